@@ -1,7 +1,7 @@
 // Lets the user of the web console act as any application user, by entering a name and claims. Handlers then see that user: in code trials,
 // in the Play section, and in gets, puts, deploys and deletes at the node.
 import { useState } from 'preact/hooks'
-import { Dialog, Form } from './parts.tsx'
+import { Button, Dialog, Field, Form, Submit } from './controls.tsx'
 import { printable } from './text.ts'
 
 interface Acting {
@@ -36,25 +36,26 @@ export function ActAs() {
   }
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <Button onClick={() => setOpen(true)}>
         {current.user === undefined ? 'Act as…' : `Acting as ${printable(current.user)}`}
-      </button>
+      </Button>
       {isOpen && (
         <Dialog title="Act as a user" onClose={() => setOpen(false)}>
-          <Form class="stack" onSubmit={(form) => choose(form)}>
-            <label>
-              User
-              <input name="user" defaultValue={current.user} placeholder="nobody" spellcheck={false} />
-            </label>
-            <label>
-              Claims, as JSON
-              <input
-                name="claims"
-                defaultValue={current.claims}
-                placeholder='{"role": "admin"}'
-                spellcheck={false}
-              />
-            </label>
+          <Form class="stack" onSubmit={choose}>
+            <Field
+              label="User"
+              name="user"
+              defaultValue={current.user}
+              placeholder="nobody"
+              autocomplete="on"
+            />
+            <Field
+              label="Claims, as JSON"
+              name="claims"
+              defaultValue={current.claims}
+              placeholder='{"role": "admin"}'
+              autocomplete="on"
+            />
             {isWrong && (
               <p class="bad" role="alert">
                 Claims are a JSON object.
@@ -64,9 +65,7 @@ export function ActAs() {
               Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. For objects at
               the node, this needs the right “operate”.
             </p>
-            <button type="submit" class="primary">
-              Apply
-            </button>
+            <Submit>Apply</Submit>
           </Form>
         </Dialog>
       )}

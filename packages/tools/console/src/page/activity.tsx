@@ -1,9 +1,8 @@
 // The part of a class's page in the console that shows its failures and the calls of its methods, summed over all nodes.
 import type { ClassSummary, ClassView, FailureGroup, MethodSummary } from 'halley'
-import { ask } from './api.ts'
-import { linkTo, useLoaded } from './hooks.ts'
+import { linkTo, useRead } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { Card, Heads, Name, NodeName, Problem } from './parts.tsx'
+import { Card, Name, NodeName, Problem, Row, WideTable } from './parts.tsx'
 import { grouped, printable, relative } from './text.ts'
 
 const POLL_MS = 2_000
@@ -13,11 +12,7 @@ export function linkToInstance({ name, ordered }: ClassView, id: string): string
 }
 
 export function Activity({ view }: { readonly view: ClassView }) {
-  const { value, error } = useLoaded(
-    async (): Promise<ClassSummary> => (await ask('GET', `/v1/classes/${view.name}/activity`)).body,
-    [view.name],
-    POLL_MS
-  )
+  const { value, error } = useRead<ClassSummary>(`/v1/classes/${view.name}/activity`, POLL_MS)
   const { failures = [], methods = [], silent = [] } = value ?? {}
   return (
     <>
@@ -43,67 +38,41 @@ export function Activity({ view }: { readonly view: ClassView }) {
   )
 }
 
-function Failures({
-  view,
-  failures
-}: {
-  readonly view: ClassView
-  readonly failures: readonly FailureGroup[]
-}) {
+function Failures({ view, failures }: { view: ClassView; failures: readonly FailureGroup[] }) {
   return (
-    <div class="scroll">
-      <table class="failures">
-        <Heads names={['Count', 'Failure', 'Latest']} />
-        <tbody>
-          {failures.map(({ code, message, file, line, source, id, count, lastAt, isMixed }) => (
-            <tr key={JSON.stringify([code, message, file, line, isMixed])}>
-              <td>{grouped(count)}</td>
-              <th scope="row">
-                <Name text={message} />
-                {isMixed && <span class="quiet"> and other messages</span>}
-                <div class="quiet">
-                  <code>{printable(code)}</code> in {printable(source)}
-                  {line !== undefined &&
-                    `, at ${file === undefined ? 'line ' : `${printable(file)}:`}${line}`}
-                </div>
-              </th>
-              <td>
-                {id === '' ? (
-                  'a query function'
-                ) : (
-                  <a href={linkToInstance(view, id)}>
-                    <Name text={id} />
-                  </a>
-                )}
-                <div class="quiet">{relative(lastAt)}</div>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <WideTable class="failures" heads={['Count', 'Failure', 'Latest']}>
+      {failures.map(({ code, message, file, line, source, id, count, lastAt, isMixed }) => (
+        <tr key={JSON.stringify([code, message, file, line, isMixed])}>
+          <td>{grouped(count)}</td>
+          <th scope="row">
+            <Name text={message} />
+            {isMixed && <span class="quiet"> and other messages</span>}
+            <div class="quiet">
+              <code>{printable(code)}</code> in {printable(source)}
+              {line !== undefined && `, at ${file === undefined ? 'line ' : `${printable(file)}:`}${line}`}
+            </div>
+          </th>
+          <td>
+            {id === '' ? 'a query function' : <Name text={id} href={linkToInstance(view, id)} />}
+            <div class="quiet">{relative(lastAt)}</div>
+          </td>
+        </tr>
+      ))}
+    </WideTable>
   )
 }
 
 function Calls({ methods }: { readonly methods: readonly MethodSummary[] }) {
   const time = (ms: number) => <td>{ms < 10 ? ms.toFixed(1) : grouped(Math.round(ms))} ms</td>
   return (
-    <div class="scroll">
-      <table>
-        <Heads names={['Method', 'Calls', 'Errors', 'Mean', 'p50', 'p99']} />
-        <tbody>
-          {methods.map(({ name, calls, errors, meanMs, p50Ms, p99Ms }) => (
-            <tr key={name}>
-              <th scope="row">
-                <code>{printable(name)}</code>
-              </th>
-              <td>{grouped(calls)}</td>
-              <td>{grouped(errors)}</td>
-              {[meanMs, p50Ms, p99Ms].map(time)}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <WideTable heads={['Method', 'Calls', 'Errors', 'Mean', 'p50', 'p99']}>
+      {methods.map(({ name, calls, errors, meanMs, p50Ms, p99Ms }) => (
+        <Row key={name} head={<code>{printable(name)}</code>}>
+          <td>{grouped(calls)}</td>
+          <td>{grouped(errors)}</td>
+          {[meanMs, p50Ms, p99Ms].map(time)}
+        </Row>
+      ))}
+    </WideTable>
   )
 }

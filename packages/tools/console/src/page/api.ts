@@ -78,6 +78,11 @@ export async function ask(
   return { body, context: response.headers.get('halley-context') ?? undefined }
 }
 
+/** The body of a GET. @throws ApiError */
+export async function read<T = Json>(path: string): Promise<T> {
+  return (await ask('GET', path)).body
+}
+
 function unreachable(): never {
   throw new ApiError({ code: 'NODE_UNREACHABLE', message: `the node at ${location.host} does not answer` })
 }
@@ -115,7 +120,7 @@ export const WITHHELD = Symbol('withheld')
 export async function exportOf(name: string): Promise<Json> {
   const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true&rows=false' : ''}`
   try {
-    const { objects, silent } = (await ask('GET', `/v1/export?${query}`)).body
+    const { objects, silent } = await read(`/v1/export?${query}`)
     return objects[0] ?? (silent.length > 0 ? WITHHELD : undefined)
   } catch (error) {
     if ((error as ApiError).code !== 'NOT_A_HOME') throw error

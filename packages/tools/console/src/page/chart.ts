@@ -1,7 +1,7 @@
 // Draws time series with uPlot, in the page's colours.
 import UPlot from 'uplot'
 
-type Columns = Readonly<Record<string, readonly (number | null)[]>>
+export type Columns = Readonly<Record<string, readonly (number | null)[]>>
 
 const HEIGHT = 150
 const COLOURS = ['--accent', '--warn']

@@ -3,23 +3,12 @@
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { Activity, linkToInstance } from './activity.tsx'
-import { type Access, type ApiError, ask, may } from './api.ts'
-import { useLoaded } from './hooks.ts'
+import { type Access, ask, may, read } from './api.ts'
+import { Button, Check, OpenById, RequestDialog } from './controls.tsx'
+import { COSTLY, useLoaded, useRead } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
-import {
-  BackToObjects,
-  Card,
-  Dialog,
-  Form,
-  Heads,
-  Level,
-  Name,
-  NodeName,
-  OpenById,
-  PartialView,
-  Problem
-} from './parts.tsx'
+import { Card, Level, Loading, Name, NodeName, PartialView, Problem, Row, Table, Title } from './parts.tsx'
 import { Runs } from './runs.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
@@ -52,21 +41,12 @@ interface Props {
   readonly reload: () => Promise<void>
 }
 
-export function ClassPage({ view, access, reload }: Props) {
-  if (view.isWorkflow) return <WorkflowPage view={view} access={access} reload={reload} />
+export function ClassPage(props: Props) {
+  const { view, access } = props
+  if (view.isWorkflow) return <WorkflowPage {...props} />
   return (
     <article>
-      <header class="title">
-        <BackToObjects />
-        <h2>
-          <Name text={view.name} />
-          <span class="badge">class</span>
-          {view.ordered && <span class="badge">ordered</span>}
-        </h2>
-        {may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing' && (
-          <Rollback view={view} reload={reload} />
-        )}
-      </header>
+      <ClassTitle {...props} />
       <Level.Provider value="h3">
         <div class="columns">
           <div>
@@ -103,6 +83,16 @@ export function ClassPage({ view, access, reload }: Props) {
   )
 }
 
+function ClassTitle({ view, access, reload }: Props) {
+  const kinds = view.isWorkflow ? ['workflow'] : ['class', ...(view.ordered ? ['ordered'] : [])]
+  const mayRollBack = may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing'
+  return (
+    <Title name={view.name} badges={kinds}>
+      {mayRollBack && <Rollback view={view} reload={reload} />}
+    </Title>
+  )
+}
+
 function Signatures({ methods }: Pick<ClassView, 'methods'>) {
   return (
     <ul>
@@ -115,20 +105,12 @@ function Signatures({ methods }: Pick<ClassView, 'methods'>) {
   )
 }
 
-function WorkflowPage({ view, access, reload }: Props) {
+function WorkflowPage(props: Props) {
+  const { view, access } = props
   const { parameters = [] } = view.methods.find(({ name }) => name === 'start') ?? {}
   return (
     <article>
-      <header class="title">
-        <BackToObjects />
-        <h2>
-          <Name text={view.name} />
-          <span class="badge">workflow</span>
-        </h2>
-        {may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing' && (
-          <Rollback view={view} reload={reload} />
-        )}
-      </header>
+      <ClassTitle {...props} />
       <p class="lead">
         <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}. A run
         keeps the version with which it began.
@@ -145,20 +127,13 @@ const RECOUNT_MS = 3_000
 /** Counting reads every instance. So it is repeated only during a sweep, when the class has changed, or on request. */
 function Rollout({ view }: { readonly view: ClassView }) {
   const { previous, error, reload } = useLoaded(
-    async (): Promise<ClassStatus> => (await ask('GET', `/v1/classes/${view.name}`)).body,
+    () => read<ClassStatus>(`/v1/classes/${view.name}`),
     [summaryOf(view)],
     view.state === 'current' ? undefined : RECOUNT_MS,
-    { isCostly: true }
+    COSTLY
   )
   return (
-    <Card
-      title="Rollout"
-      aside={
-        <button type="button" onClick={() => void reload()}>
-          Count again
-        </button>
-      }
-    >
+    <Card title="Rollout" aside={<Button onClick={reload}>Count again</Button>}>
       <Problem error={error} />
       {previous !== undefined && <Progress status={previous} />}
       {previous === undefined && error === undefined && <p class="quiet">Counting the instances…</p>}
@@ -183,21 +158,17 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           <meter min={0} max={upgraded + outdated} value={upgraded} aria-label="Upgraded instances" />
         </>
       )}
-      <table>
-        <Heads names={['Version', 'Code', 'Deployed', 'Instances']} />
-        <tbody>
-          {versions.toReversed().map(({ version, hash, deployedAt, instances }) => (
-            <tr key={version}>
-              <th scope="row">{version}</th>
-              <td title={hash}>
-                <code>{hash.slice(0, 8)}</code>
-              </td>
-              <td>{relative(deployedAt)}</td>
-              <td>{grouped(instances)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table heads={['Version', 'Code', 'Deployed', 'Instances']}>
+        {versions.toReversed().map(({ version, hash, deployedAt, instances }) => (
+          <Row key={version} head={version}>
+            <td title={hash}>
+              <code>{hash.slice(0, 8)}</code>
+            </td>
+            <td>{relative(deployedAt)}</td>
+            <td>{grouped(instances)}</td>
+          </Row>
+        ))}
+      </Table>
       {migrating && <p>Migrations have not ended in {plural(migrating.instances, 'instance')}.</p>}
       {stalled !== undefined && <p class="problem">The sweep cannot finish yet: {printable(stalled)}</p>}
       {failures.length > 0 && (
@@ -206,10 +177,8 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           <ul>
             {failures.map(({ id, code, message }) => (
               <li key={id}>
-                <a href={linkToInstance(status, id)}>
-                  <Name text={id} />
-                </a>
-                : <Name text={message} /> <code>{printable(code)}</code>
+                <Name text={id} href={linkToInstance(status, id)} />: <Name text={message} />{' '}
+                <code>{printable(code)}</code>
               </li>
             ))}
           </ul>
@@ -234,52 +203,33 @@ function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial
 
 function Rollback({ view, reload }: Omit<Props, 'access'>) {
   const [isOpen, setOpen] = useState(false)
-  const [error, setError] = useState<ApiError>()
-  const close = () => {
-    setOpen(false)
-    setError(undefined)
+  const rollBack = (form: FormData) => {
+    const json = JSON.stringify({ version: Number(form.get('version')) })
+    return ask('POST', `/v1/classes/${view.name}/rollback`, { json }).then(reload)
   }
-  const rollBack = (version: number) =>
-    ask('POST', `/v1/classes/${view.name}/rollback`, { json: JSON.stringify({ version }) })
-      .then(reload)
-      .then(close, setError)
+  const earlier = view.versions.slice(0, -1).toReversed()
+  const close = () => setOpen(false)
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
-        Roll back…
-      </button>
+      <Button onClick={() => setOpen(true)}>Roll back…</Button>
       {isOpen && (
-        <Dialog title="Roll back the class?" onClose={close}>
-          <Form class="stack" onSubmit={(form) => void rollBack(Number(form.get('version')))}>
-            <label>
-              To the code of
-              <select name="version">
-                {view.versions
-                  .slice(0, -1)
-                  .toReversed()
-                  .map(({ version }) => (
-                    <option key={version} value={version}>
-                      version {version}
-                    </option>
-                  ))}
-              </select>
-            </label>
-            <p class="quiet">
-              {view.isWorkflow
-                ? 'New runs get that code as a new version.'
-                : 'All instances get that code as a new version. Their state is not rolled back.'}
-            </p>
-            <Problem error={error} />
-            <div class="row end">
-              <button type="button" onClick={close}>
-                Cancel
-              </button>
-              <button type="submit" class="danger">
-                Roll back
-              </button>
-            </div>
-          </Form>
-        </Dialog>
+        <RequestDialog title="Roll back the class?" verb="Roll back" isDanger send={rollBack} onClose={close}>
+          <label>
+            To the code of
+            <select name="version">
+              {earlier.map(({ version }) => (
+                <option key={version} value={version}>
+                  version {version}
+                </option>
+              ))}
+            </select>
+          </label>
+          <p class="quiet">
+            {view.isWorkflow
+              ? 'New runs get that code as a new version.'
+              : 'All instances get that code as a new version. Their state is not rolled back.'}
+          </p>
+        </RequestDialog>
       )}
     </>
   )
@@ -296,10 +246,9 @@ function Instances({ view, access }: Omit<Props, 'reload'>) {
       {may(access, 'operate') ? (
         <div>
           {view.versions.length > 1 && (
-            <label class="check">
-              <input type="checkbox" checked={outdated} onChange={() => setOutdated(!outdated)} />
+            <Check checked={outdated} onChange={() => setOutdated(!outdated)}>
               Only those still to upgrade
-            </label>
+            </Check>
           )}
           <InstanceList key={outdated} view={view} query={outdated ? { outdated: 'true' } : {}} />
         </div>
@@ -313,13 +262,10 @@ function Instances({ view, access }: Omit<Props, 'reload'>) {
 /** One page of instances, and on request the pages after it. */
 function InstanceList({ view, query }: { readonly view: ClassView; readonly query: Record<string, string> }) {
   const [max, setMax] = useState(LISTED)
-  const { value, error } = useLoaded(
-    async (): Promise<InstancesPage> =>
-      (await ask('GET', `/v1/classes/${view.name}/instances?${new URLSearchParams(query)}`)).body,
-    [query]
+  const { value, error } = useRead<InstancesPage>(
+    `/v1/classes/${view.name}/instances?${new URLSearchParams(query)}`
   )
-  if (value === undefined)
-    return error === undefined ? <p class="quiet">Loading…</p> : <Problem error={error} />
+  if (value === undefined) return <Loading error={error} kind="quiet" />
   const { instances, next } = value
   const sorted = instances.toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
   // "More" first uncovers the rest of this page. The click after that appends the next page, as a list of its own.
@@ -339,9 +285,7 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
       <Silent {...value} />
       {isNextShown && <InstanceList view={view} query={{ ...query, next }} />}
       {!isNextShown && (max < instances.length || next !== undefined) && (
-        <button type="button" onClick={() => setMax(max + LISTED)}>
-          More
-        </button>
+        <Button onClick={() => setMax(max + LISTED)}>More</Button>
       )}
     </>
   )

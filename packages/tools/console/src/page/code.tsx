@@ -5,14 +5,25 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../worker/messages.ts'
 import { acting, asUser } from './acting.tsx'
-import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath, WITHHELD } from './api.ts'
+import {
+  type Access,
+  type ApiError,
+  ask,
+  exportOf,
+  type Json,
+  may,
+  objectPath,
+  read,
+  WITHHELD
+} from './api.ts'
+import { Button, Choice, Dialog, Field, Form, OrderedBox, Submit } from './controls.tsx'
 import { differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
-import { Card, Dialog, Form, KeyName, Meter, OrderedBox, Problem } from './parts.tsx'
-import { bytes, printable } from './text.ts'
-import { Changes, MAX_DIFFERENCES, Value } from './value.tsx'
+import { Card, Fact, KeyName, Meter, Problem } from './parts.tsx'
+import { bytes, grouped, printable } from './text.ts'
+import { Changes, Value } from './value.tsx'
 import { WorkerClient } from './worker-client.ts'
 
 /** Runs events in a web worker of this page (worker/trials.ts). */
@@ -47,6 +58,8 @@ const EVENTS: Readonly<
     without: 'it keeps its state'
   }
 }
+
+const INPUT_EXAMPLES: Record<string, string> = { merge: '[{"n": 1}, {"n": 2}]', update: '{"add": 2}' }
 
 const DECISIONS: Readonly<Record<string, string>> = {
   accept: 'It is carried out.',
@@ -188,8 +201,7 @@ function readDraft(): Draft {
 /** The code of an object, and its state, if the token permits it. @throws ApiError */
 async function readObject(key: string, access: Access): Promise<{ readonly code: string } & TrialObject> {
   const object = may(access, 'operate') ? await exportOf(key) : WITHHELD
-  if (object === WITHHELD)
-    return { code: (await ask('GET', objectPath(key, '/source'))).body.sources.at(-1).source }
+  if (object === WITHHELD) return { code: (await read(objectPath(key, '/source'))).sources.at(-1).source }
   const { code, value } = (object?.versions ?? [object]).at(-1) ?? {}
   if (code === undefined) return { code: '// This object has no code yet.\nexport default {\n}\n' }
   return { code, state: JSON.stringify(value) }
@@ -223,6 +235,11 @@ function Trials(props: {
   const { handler, takes, without } = EVENTS[event] as (typeof EVENTS)[string]
   // Until the code is loaded, assume that every handler exists.
   const has = (name: string): boolean => loaded?.handlers.includes(name) ?? true
+  const example = INPUT_EXAMPLES[event] ?? 'none'
+  const choose = (name: string) => {
+    setEvent(name)
+    setGiven('')
+  }
   const run = async () => {
     const { user, claims } = acting()
     const values = {
@@ -245,51 +262,20 @@ function Trials(props: {
   }
   return (
     <div>
-      <Card
-        title="Try it"
-        aside={
-          last !== undefined && (
-            <button type="button" onClick={reset}>
-              Start over
-            </button>
-          )
-        }
-      >
-        <Form class="stack" onSubmit={() => void run()}>
-          <fieldset class="events">
-            <legend>Event</legend>
-            {Object.entries(EVENTS).map(([name, about]) => (
-              <label key={name} class={has(about.handler) ? 'has' : ''}>
-                <input
-                  type="radio"
-                  name="event"
-                  checked={name === event}
-                  onChange={() => {
-                    setEvent(name)
-                    setGiven('')
-                  }}
-                />
-                {name}
-              </label>
-            ))}
-          </fieldset>
+      <Card title="Try it" aside={last !== undefined && <Button onClick={reset}>Start over</Button>}>
+        <Form class="stack" onSubmit={run}>
+          <Choice
+            legend="Event"
+            names={Object.keys(EVENTS)}
+            chosen={event}
+            has={(name) => has(EVENTS[name]!.handler)}
+            onChoose={choose}
+          />
           {takes !== undefined && (
-            <label>
-              {takes[1]}, as JSON
-              <input
-                value={given}
-                placeholder={
-                  event === 'merge' ? '[{"n": 1}, {"n": 2}]' : event === 'update' ? '{"add": 2}' : 'none'
-                }
-                spellcheck={false}
-                onInput={({ currentTarget }) => setGiven(currentTarget.value)}
-              />
-            </label>
+            <Field label={`${takes[1]}, as JSON`} value={given} placeholder={example} onText={setGiven} />
           )}
           <div class="row">
-            <button type="submit" class="primary">
-              Run {has(handler) ? handler : event}
-            </button>
+            <Submit>Run {has(handler) ? handler : event}</Submit>
             {!has(handler) && (
               <span class="quiet">
                 There is no {handler}, so {without}.
@@ -306,69 +292,42 @@ function Trials(props: {
 function Result({ run: { event, answer, before } }: { readonly run: Run }) {
   const { error } = answer
   const outcome = answer.outcome as Json
-  const changes = differences([before ?? null, outcome?.state ?? null], MAX_DIFFERENCES)
+  const changes = differences([before ?? null, outcome?.state ?? null])
+  const valueFact = (term: string, value: unknown) => (
+    <Fact term={term}>
+      <Value value={value} />
+    </Fact>
+  )
   return (
     <Card title={`After the ${event}`}>
       <Problem error={error as ApiError | undefined} />
       {outcome !== undefined && (
         <dl class="result">
-          {event !== 'get' && event !== 'timer' && (
-            <>
-              <dt>Decision</dt>
-              <dd>{DECISIONS[outcome.decision]}</dd>
-            </>
-          )}
-          {outcome.reply !== undefined && (
-            <>
-              <dt>Answer</dt>
-              <dd>
-                <Value value={outcome.reply} />
-              </dd>
-            </>
-          )}
+          {event !== 'get' && event !== 'timer' && <Fact term="Decision">{DECISIONS[outcome.decision]}</Fact>}
+          {outcome.reply !== undefined && valueFact('Answer', outcome.reply)}
           {changes.length > 0 && (
-            <>
-              <dt>Changed</dt>
-              <dd>
-                <Changes found={changes} />
-              </dd>
-            </>
+            <Fact term="Changed">
+              <Changes found={changes} />
+            </Fact>
           )}
-          <dt>State</dt>
-          <dd>
-            <Value value={outcome.state} />
-          </dd>
-          {Object.keys(outcome.local).length > 0 && (
-            <>
-              <dt>local</dt>
-              <dd>
-                <Value value={outcome.local} />
-              </dd>
-            </>
-          )}
+          {valueFact('State', outcome.state)}
+          {Object.keys(outcome.local).length > 0 && valueFact('local', outcome.local)}
           {outcome.actions.length > 0 && (
-            <>
-              <dt>It did</dt>
-              <dd>
-                {outcome.actions.map((action: Json, at: number) => (
-                  <code class="line" key={at}>
-                    {action.type === 'log' ? printable(action.text) : printable(JSON.stringify(action))}
-                  </code>
-                ))}
-              </dd>
-            </>
+            <Fact term="It did">
+              {outcome.actions.map((action: Json, at: number) => (
+                <code class="line" key={at}>
+                  {printable(action.type === 'log' ? action.text : JSON.stringify(action))}
+                </code>
+              ))}
+            </Fact>
           )}
-          {outcome.calls !== undefined && (
-            <>
-              <dt>It asked</dt>
-              <dd>
-                <Value value={outcome.calls} />
-              </dd>
-            </>
-          )}
+          {outcome.calls !== undefined && valueFact('It asked', outcome.calls)}
         </dl>
       )}
-      {answer.shares !== undefined && <Used shares={answer.shares} />}
+      {answer.shares?.map(({ limit, used, allowed }) => {
+        const show = limit === 'instructions' || limit === 'steps' ? grouped : bytes
+        return <Meter key={limit} label={LIMITS[limit] ?? limit} used={used} allowed={allowed} show={show} />
+      })}
     </Card>
   )
 }
@@ -380,23 +339,6 @@ const LIMITS: Readonly<Record<string, string>> = {
   state: 'Size of the state',
   local: 'Size of local',
   code: 'Size of the code'
-}
-
-/** Shows the usage of each limit, the nearest to exhaustion first. */
-function Used({ shares }: { readonly shares: NonNullable<TrialAnswer['shares']> }) {
-  return (
-    <>
-      {shares.map(({ limit, used, allowed }) => (
-        <Meter
-          key={limit}
-          label={LIMITS[limit] ?? limit}
-          used={used}
-          allowed={allowed}
-          {...(limit === 'instructions' || limit === 'steps' ? {} : { show: bytes })}
-        />
-      ))}
-    </>
-  )
 }
 
 function Deploy(props: {
@@ -428,23 +370,12 @@ function Deploy(props: {
       setError(thrown as ApiError)
     }
   }
+  const rename = (text: string) => change({ key: keyIn(isOrdered(key), text) })
   const deploy = () => send('').then(() => setDone(true), setError)
   return (
-    <Form class="row" onSubmit={() => void plan()}>
-      <label class="row">
-        Key
-        <input
-          value={bareKey(key)}
-          required
-          size={14}
-          spellcheck={false}
-          autocomplete="off"
-          onInput={({ currentTarget }) => change({ key: keyIn(isOrdered(key), currentTarget.value) })}
-        />
-      </label>
-      <button type="submit" class="primary" disabled={!doesLoad}>
-        Deploy
-      </button>
+    <Form class="row" onSubmit={plan}>
+      <Field label="Key" isInline value={bareKey(key)} required size={14} onText={rename} />
+      <Submit disabled={!doesLoad}>Deploy</Submit>
       {planned !== undefined && (
         <Dialog title={isDone ? 'Deployed' : 'Deploy the code?'} onClose={() => setPlanned(undefined)}>
           <Problem error={error} />
@@ -465,22 +396,15 @@ function Deploy(props: {
             )
           )}
           <div class="row end">
-            <button type="button" onClick={() => setPlanned(undefined)}>
-              {isDone ? 'Edit on' : 'Cancel'}
-            </button>
+            <Button onClick={() => setPlanned(undefined)}>{isDone ? 'Edit on' : 'Cancel'}</Button>
             {isDone ? (
               <a class="button primary" href={linkTo('objects', key)}>
                 Open the object
               </a>
             ) : (
-              <button
-                type="button"
-                class="primary"
-                disabled={planned.state === undefined}
-                onClick={() => void deploy()}
-              >
+              <Button class="primary" disabled={planned.state === undefined} onClick={deploy}>
                 Deploy
-              </button>
+              </Button>
             )}
           </div>
         </Dialog>

@@ -1,6 +1,6 @@
 // The part of an instance's page in the console that shows the connections to its room. They are polled separately, because their presence data changes
 // while the instance does not.
-import { ask, type Json, segmentOf } from './api.ts'
+import { type Json, read, segmentOf } from './api.ts'
 import type { Instance } from './class.tsx'
 import { useLoaded } from './hooks.ts'
 import { Card, Name, NodeName, Problem } from './parts.tsx'
@@ -14,7 +14,7 @@ const LINES = 4
 
 export function Connections({ instance: { of, id } }: { readonly instance: Instance }) {
   const { value: page, error } = useLoaded(
-    async () => (await ask('GET', `/v1/rooms/${of.name}/${segmentOf(id)}`)).body,
+    () => read(`/v1/rooms/${of.name}/${segmentOf(id)}`),
     [of.name, id],
     POLL_MS
   )

@@ -12,8 +12,11 @@ export interface Difference {
 /** Characters that are kept on each side of the change in a long text. */
 const CONTEXT = 40
 
+/** The most differences that are shown. */
+export const MAX_DIFFERENCES = 50
+
 /** The first `max` places at which the values differ. */
-export function differences(values: readonly unknown[], max: number): Difference[] {
+export function differences(values: readonly unknown[], max = MAX_DIFFERENCES): Difference[] {
   const found: Difference[] = []
   for (const difference of compare(values, '')) if (found.push(difference) === max) break
   return found

@@ -1,11 +1,9 @@
 // The console's Figures section: charts of the node's metrics over the last hour.
 import { useEffect, useRef } from 'preact/hooks'
-import { ask } from './api.ts'
-import { useLoaded } from './hooks.ts'
+import type { Columns } from './chart.ts'
+import { useRead } from './hooks.ts'
 import { Card, Problem } from './parts.tsx'
 import { bytes, grouped } from './text.ts'
-
-type Columns = Readonly<Record<string, readonly (number | null)[]>>
 
 const REFRESH_MS = 10_000
 
@@ -35,11 +33,7 @@ const CHARTS: readonly ChartSpec[] = [
 ]
 
 export function Figures() {
-  const { value, error } = useLoaded(
-    async () => (await ask('GET', '/v1/figures')).body as Columns,
-    [],
-    REFRESH_MS
-  )
+  const { value, error } = useRead<Columns>('/v1/figures', REFRESH_MS)
   const count = value?.at?.length ?? 0
   return (
     <>

@@ -1,5 +1,5 @@
 // The console's table of the Raft groups that hold ordered objects, shown in the Network section.
-import { Card, Heads, NodeName } from './parts.tsx'
+import { Card, NodeName, Row, WideTable } from './parts.tsx'
 
 /** A group, as `GET /v1/groups` describes it. */
 export interface Group {
@@ -15,31 +15,25 @@ export function Groups({ groups }: { readonly groups: readonly Group[] }) {
   const serving = groups.filter(({ state }) => state === 'serving').length
   return (
     <Card title="Groups of ordered objects" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>
-      <div class="scroll">
-        <table>
-          <Heads names={['Group', 'State', 'Leader', 'Other members']} />
-          <tbody>
-            {groups.map(({ group, state, leader, members }) => (
-              <tr key={group}>
-                <th scope="row">{group}</th>
-                <td class={state === 'serving' ? '' : 'down'}>{STATES[state]}</td>
-                <td>{leader !== undefined && <NodeName id={leader} />}</td>
-                <td>
-                  {members
-                    .filter(({ node }) => node !== leader)
-                    .map(({ node, state }, at) => (
-                      <span key={node} class={state === 'current' ? '' : 'down'}>
-                        {at > 0 && ', '}
-                        <NodeName id={node} />
-                        {state !== 'current' && ` (${state})`}
-                      </span>
-                    ))}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <WideTable heads={['Group', 'State', 'Leader', 'Other members']}>
+        {groups.map(({ group, state, leader, members }) => (
+          <Row key={group} head={group}>
+            <td class={state === 'serving' ? '' : 'down'}>{STATES[state]}</td>
+            <td>{leader !== undefined && <NodeName id={leader} />}</td>
+            <td>
+              {members
+                .filter(({ node }) => node !== leader)
+                .map(({ node, state }, at) => (
+                  <span key={node} class={state === 'current' ? '' : 'down'}>
+                    {at > 0 && ', '}
+                    <NodeName id={node} />
+                    {state !== 'current' && ` (${state})`}
+                  </span>
+                ))}
+            </td>
+          </Row>
+        ))}
+      </WideTable>
     </Card>
   )
 }

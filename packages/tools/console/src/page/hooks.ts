@@ -1,7 +1,7 @@
-// Hooks shared by the console's sections: the current route, and data loading.
+// Hooks shared by the console's sections: the current route, loading data, and sending requests.
 import { steadyMs } from '@halley/clock'
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import type { ApiError } from './api.ts'
+import { type ApiError, type Json, read } from './api.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 
 /**
@@ -37,6 +37,10 @@ export function linkTo(section: string, name = ''): string {
     : `#${section}${isOrdered(name) ? '.ordered' : ''}/${encodeURIComponent(key)}`
 }
 
+export function goTo(link: string): void {
+  location.hash = link
+}
+
 export function linkToClass(name: string): string {
   return `#objects.class/${name}`
 }
@@ -52,6 +56,9 @@ export interface Loaded<T> {
 
 /** After a costly load, polling pauses for this multiple of the load's duration. So an open page takes at most a tenth of a node's time. */
 const PAUSE_FACTOR = 9
+
+/** The options of a load that takes much of a node's time. */
+export const COSTLY = { isCostly: true }
 
 /**
  * Loads data on mount, whenever `inputs` change, and at an interval while the page is visible.
@@ -102,4 +109,29 @@ export function useLoaded<T>(
   }, [reload, everyMs])
   const { value: previous, error } = state
   return { value: state.inputs === inputsKey ? previous : undefined, previous, error, reload }
+}
+
+/** `useLoaded` for the body of a GET. */
+export function useRead<T = Json>(
+  path: string,
+  everyMs?: number,
+  options?: { isCostly: boolean }
+): Loaded<T> {
+  return useLoaded(() => read<T>(path), [path], everyMs, options)
+}
+
+/** A request that the user sends, and the outcome of the last one. */
+export function useRequest<Input, T>(request: (input: Input) => Promise<T>) {
+  const [outcome, setOutcome] = useState<{ readonly result?: T; readonly error?: ApiError }>({})
+  const [isSending, setSending] = useState(false)
+  const send = async (input: Input): Promise<void> => {
+    setSending(true)
+    try {
+      setOutcome({ result: await request(input) })
+    } catch (error) {
+      setOutcome({ error: error as ApiError })
+    }
+    setSending(false)
+  }
+  return { ...outcome, isSending, send, clear: () => setOutcome({}) }
 }

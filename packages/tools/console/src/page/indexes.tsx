@@ -2,9 +2,10 @@
 // code of the class, and needs the `operate` right.
 import type { ClassStatus } from 'halley'
 import { useState } from 'preact/hooks'
-import { ask, type Json, jsonOf } from './api.ts'
-import { useLoaded } from './hooks.ts'
-import { Card, Form, Heads, Name, PartialView, Problem } from './parts.tsx'
+import { type Json, jsonOf, read } from './api.ts'
+import { Check, Choice, Field, Form, Pager, Submit } from './controls.tsx'
+import { useLoaded, useRead } from './hooks.ts'
+import { Card, CodeName, Name, PartialView, Problem, Row, WideTable } from './parts.tsx'
 import { bytes, grouped, jsonText, plural } from './text.ts'
 
 type Index = NonNullable<ClassStatus['indexes']>[number]
@@ -20,66 +21,44 @@ interface Props {
 export function Indexes(props: Props) {
   const { className } = props
   const [chosen, setChosen] = useState<string>()
-  const { value: all = [], error } = useLoaded(
-    async (): Promise<Index[]> => (await ask('GET', `/v1/indexes/${className}`)).body.indexes,
-    [className],
-    RELOAD_MS
-  )
+  const { value, error } = useRead<{ indexes: Index[] }>(`/v1/indexes/${className}`, RELOAD_MS)
+  const all = value?.indexes ?? []
   // While a changed index is being built, its earlier definition serves the queries. `silent` lists the groups that this node cannot see.
   const serving = all.filter(({ state, silent }) => state !== 'building' && silent === undefined)
   const unseen = all[0]?.silent?.length
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]
+  const row = ({ name, definition, state, groups, scanned, stalled, blocked, ...size }: Index) => (
+    <Row key={`${name} ${state}`} head={<Name text={name} />}>
+      <td>
+        <Name text={definition.key.join(', ')} />
+      </td>
+      <td>
+        {unseen === groups.all ? 'unknown' : state}
+        {state === 'building' &&
+          `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
+        {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
+        {blocked !== undefined && <Name text={`; queries fail: ${blocked}`} />}
+      </td>
+      <td>{grouped(size.entries)}</td>
+      <td>{bytes(size.bytes)}</td>
+    </Row>
+  )
   return (
     <Card title="Indexes">
       <div class="indexes">
         <Problem error={error} />
-        <div class="scroll">
-          <table>
-            <Heads names={['Index', 'Key', 'State', 'Entries', 'Size']} />
-            <tbody>
-              {all.map(
-                ({ name, definition, state, groups, scanned, stalled, blocked, entries, bytes: size }) => (
-                  <tr key={`${name} ${state}`}>
-                    <th scope="row">
-                      <Name text={name} />
-                    </th>
-                    <td>
-                      <Name text={definition.key.join(', ')} />
-                    </td>
-                    <td>
-                      {unseen === groups.all ? 'unknown' : state}
-                      {state === 'building' &&
-                        `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
-                      {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
-                      {blocked !== undefined && <Name text={`; queries fail: ${blocked}`} />}
-                    </td>
-                    <td>{grouped(entries)}</td>
-                    <td>{bytes(size)}</td>
-                  </tr>
-                )
-              )}
-            </tbody>
-          </table>
-        </div>
+        <WideTable heads={['Index', 'Key', 'State', 'Entries', 'Size']}>{all.map(row)}</WideTable>
         {unseen !== undefined && (
           <PartialView lacks={`the entries of ${plural(unseen, 'group')}, so it cannot run queries`} />
         )}
         {index !== undefined && (
           <>
-            <fieldset class="events">
-              <legend>Index</legend>
-              {serving.map(({ name }) => (
-                <label key={name} class="has">
-                  <input
-                    type="radio"
-                    name="index"
-                    checked={name === index.name}
-                    onChange={() => setChosen(name)}
-                  />
-                  <Name text={name} />
-                </label>
-              ))}
-            </fieldset>
+            <Choice
+              legend="Index"
+              names={serving.map(({ name }) => name)}
+              chosen={index.name}
+              onChoose={setChosen}
+            />
             <Entries
               key={JSON.stringify([className, index.name, index.definition])}
               {...props}
@@ -94,35 +73,24 @@ export function Indexes(props: Props) {
 
 function Entries({ className, linkTo, index }: Props & { readonly index: Index }) {
   const { key, with: carried = [] } = index.definition
-  // `cursors` has the parameter `after` of each page up to the current one, except the first. `sent` counts the queries, to reload on each.
+  // `sent` counts the queries, to reload on each.
   const [query, setQuery] = useState({ form: new FormData(), cursors: [] as readonly string[], sent: 0 })
   const { form, cursors, sent } = query
   const after = cursors.at(-1)
   const { value: page, error } = useLoaded(async () => {
     const range = { where: whereOf(index, form), reverse: String(form.has('reverse')), limit: String(PAGE) }
     const parameters = new URLSearchParams({ ...range, ...(after !== undefined && { after }) })
-    return (await ask('GET', `/v1/indexes/${className}/${index.name}?${parameters}`)).body
+    return read(`/v1/indexes/${className}/${index.name}?${parameters}`)
   }, [sent, after])
-  const turnTo = (cursors: readonly string[]) => () => setQuery({ ...query, cursors })
   const fields = [...new Set([...key, ...carried])]
   return (
     <>
       <Form class="row arguments" onSubmit={(form) => setQuery({ form, cursors: [], sent: sent + 1 })}>
         {key.map((field) => (
-          <label key={field}>
-            <code>
-              <Name text={field} />
-            </code>
-            <input name="part" placeholder="Any" autocomplete="off" spellcheck={false} />
-          </label>
+          <Field key={field} name="part" label={<CodeName text={field} />} placeholder="Any" />
         ))}
-        <label class="check">
-          <input type="checkbox" name="reverse" />
-          Highest first
-        </label>
-        <button type="submit" class="primary">
-          Query
-        </button>
+        <Check name="reverse">Highest first</Check>
+        <Submit>Query</Submit>
       </Form>
       <p class="quiet">
         Give values from the left. The last may be a range, such as <code>&gt;= 10 &lt; 20</code>, or a
@@ -135,10 +103,7 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
           <ul>
             {index.failures.map(({ id, reason }) => (
               <li key={id}>
-                <a href={linkTo(id)}>
-                  <Name text={id} />
-                </a>
-                : <Name text={reason} />
+                <Name text={id} href={linkTo(id)} />: <Name text={reason} />
               </li>
             ))}
           </ul>
@@ -147,35 +112,23 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
       {page?.isProvisional && <p class="quiet">Until the instances are upgraded, this list may miss some.</p>}
       {page?.items.length === 0 && <p class="quiet">There are no such entries.</p>}
       {page?.items.length > 0 && (
-        <div class="scroll">
-          <table aria-label="Entries">
-            <Heads names={['Instance', ...fields.map((field) => <Name key={field} text={field} />)]} />
-            <tbody>
-              {page.items.map((item: Json, at: number) => (
-                <tr key={at}>
-                  <th scope="row">
-                    <a href={linkTo(item.id)}>
-                      <Name text={item.id} />
-                    </a>
-                  </th>
-                  {fields.map((field) => (
-                    <td key={field}>
-                      <code>{cellOf(item.fields[field])}</code>
-                    </td>
-                  ))}
-                </tr>
+        <WideTable
+          aria-label="Entries"
+          heads={['Instance', ...fields.map((field) => <Name key={field} text={field} />)]}
+        >
+          {page.items.map((item: Json, at: number) => (
+            <Row key={at} head={<Name text={item.id} href={linkTo(item.id)} />}>
+              {fields.map((field) => (
+                <td key={field}>
+                  <code>{cellOf(item.fields[field])}</code>
+                </td>
               ))}
-            </tbody>
-          </table>
-        </div>
+            </Row>
+          ))}
+        </WideTable>
       )}
       <div class="row end">
-        <button type="button" disabled={after === undefined} onClick={turnTo(cursors.slice(0, -1))}>
-          Previous
-        </button>
-        <button type="button" disabled={page?.next === undefined} onClick={turnTo([...cursors, page?.next])}>
-          Next
-        </button>
+        <Pager cursors={cursors} next={page?.next} onTurn={(cursors) => setQuery({ ...query, cursors })} />
       </div>
     </>
   )

@@ -1,9 +1,10 @@
 // The list in the console's Objects section: the classes, and the other keys grouped by prefix (listing.ts).
 import type { ClassView } from 'halley'
 import { useState } from 'preact/hooks'
-import { ask, NODE } from './api.ts'
+import { NODE, read } from './api.ts'
 import { summaryOf } from './class.tsx'
-import { linkTo, linkToClass, useLoaded } from './hooks.ts'
+import { Button, PrefixInput } from './controls.tsx'
+import { COSTLY, linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { keyIn } from './keys.ts'
 import { type Entry, listEntries, parentOf } from './listing.ts'
 import { KeyName, Name, PartialView, Problem } from './parts.tsx'
@@ -32,16 +33,10 @@ export function ClassList(props: {
 
 /** Loads the ordered or the always-writable keys. The two load separately, so that a Raft group without a majority does not delay the other keys. */
 function useEntries(isOrdered: boolean, prefix: string, pages: number) {
-  const read = async (after: string) =>
-    (
-      await ask(
-        'GET',
-        `/v1/${isOrdered ? 'ordered?partial&' : 'keys?'}${new URLSearchParams({ prefix, after })}`
-      )
-    ).body
-  const { previous, error } = useLoaded(() => listEntries(read, prefix, pages), [prefix, pages], REFRESH_MS, {
-    isCostly: true
-  })
+  const list = isOrdered ? '/v1/ordered?partial&' : '/v1/keys?'
+  const readPage = (after: string) => read(list + new URLSearchParams({ prefix, after }))
+  const load = () => listEntries(readPage, prefix, pages)
+  const { previous, error } = useLoaded(load, [prefix, pages], REFRESH_MS, COSTLY)
   // While the user types, the list stays until the next one has loaded.
   return { ...previous, entries: previous?.entries.map((entry) => ({ ...entry, isOrdered })), error }
 }
@@ -66,19 +61,8 @@ export function KeyList(props: {
   return (
     <>
       <div class="row">
-        {prefix !== '' && (
-          <button type="button" onClick={() => setPrefix(parentOf(prefix))}>
-            Up
-          </button>
-        )}
-        <input
-          type="search"
-          aria-label="Keys that begin with"
-          placeholder="Keys that begin with…"
-          value={prefix}
-          spellcheck={false}
-          onInput={({ currentTarget }) => setPrefix(currentTarget.value)}
-        />
+        {prefix !== '' && <Button onClick={() => setPrefix(parentOf(prefix))}>Up</Button>}
+        <PrefixInput label="Keys that begin with" prefix={prefix} onText={setPrefix} />
       </div>
       <Problem error={plain.error ?? ordered.error} />
       {matching.length > 0 && <ClassList classes={matching} chosen={chosenClass} />}
@@ -89,13 +73,13 @@ export function KeyList(props: {
         {entries.map((entry) => (
           <li key={keyIn(entry.isOrdered, entry.name)}>
             {entry.count > 1 || entry.isCut ? (
-              <button type="button" onClick={() => setPrefix(entry.name)}>
+              <Button onClick={() => setPrefix(entry.name)}>
                 <KeyName name={keyIn(entry.isOrdered, `${entry.name}…`)} />
                 <small>
                   {grouped(entry.count)}
                   {entry.isCut && ' or more'} objects
                 </small>
-              </button>
+              </Button>
             ) : (
               <KeyLink
                 listed={{ ...entry.first, key: keyIn(entry.isOrdered, entry.first.key) }}
@@ -105,11 +89,7 @@ export function KeyList(props: {
           </li>
         ))}
       </ul>
-      {hasMore && (
-        <button type="button" onClick={() => setQuery({ prefix, pages: pages + 1 })}>
-          More
-        </button>
-      )}
+      {hasMore && <Button onClick={() => setQuery({ prefix, pages: pages + 1 })}>More</Button>}
       {ordered.isPartial && <PartialView lacks="all ordered objects" />}
       {!!plain.unread && (
         <p class="problem">The copies of {plural(plain.unread, 'key')} are damaged at this node.</p>

@@ -2,14 +2,15 @@
 import { render } from 'preact'
 import { useState } from 'preact/hooks'
 import { ActAs } from './acting.tsx'
-import { ask, findAccess, hasToken, may, setToken } from './api.ts'
+import { findAccess, hasToken, may, read, setToken } from './api.ts'
 import { Code } from './code.tsx'
+import { Button, Form, Submit } from './controls.tsx'
 import { Figures } from './figures.tsx'
-import { linkTo, useLoaded, useRoute } from './hooks.ts'
+import { linkTo, useLoaded, useRead, useRoute } from './hooks.ts'
 import { bareKey } from './keys.ts'
 import { Network } from './network.tsx'
 import { Objects } from './objects.tsx'
-import { Form, Problem } from './parts.tsx'
+import { Problem } from './parts.tsx'
 import { Play } from './play.tsx'
 import { printable, shortId } from './text.ts'
 import { Tracker } from './tracker.tsx'
@@ -30,10 +31,7 @@ function Console() {
   const [section, chosen, className] = useRoute()
   const { value: access, error, reload } = useLoaded(findAccess, [])
   const mayMonitor = access !== undefined && may(access, 'monitor')
-  const tracker = useLoaded(
-    async () => mayMonitor && (await ask('GET', '/v1/tracker')).body.running,
-    [mayMonitor]
-  )
+  const tracker = useLoaded(async () => mayMonitor && (await read('/v1/tracker')).running, [mayMonitor])
   // Only a node that runs a tracker can fail to answer `/v1/tracker`. The Tracker section then shows the error.
   const isTracker = tracker.value === true || (tracker.error !== undefined && section === 'tracker')
   if (access === undefined)
@@ -48,6 +46,10 @@ function Console() {
   )
   const [name, { title, View }] =
     shown.find(([name]) => name === section) ?? (shown[0] as (typeof shown)[number])
+  const forgetToken = () => {
+    setToken(undefined)
+    void reload()
+  }
   document.title = `${name === section && chosen !== '' ? printable(bareKey(chosen)) : printable(className ?? title)} · Halley`
   return (
     <>
@@ -64,17 +66,7 @@ function Console() {
         </nav>
         <NodeState />
         <ActAs />
-        {hasToken() && (
-          <button
-            type="button"
-            onClick={() => {
-              setToken(undefined)
-              void reload()
-            }}
-          >
-            Forget the token
-          </button>
-        )}
+        {hasToken() && <Button onClick={forgetToken}>Forget the token</Button>}
       </header>
       <main>
         <View access={access} chosen={name === section ? chosen : ''} className={className} />
@@ -85,8 +77,8 @@ function Console() {
 
 /** Whether the node that serves the page still answers. */
 function NodeState() {
-  const { value, error } = useLoaded(() => ask('GET', '/healthz'), [], 5_000)
-  const id: string = value?.body.id ?? ''
+  const { value, error } = useRead('/healthz', 5_000)
+  const id: string = value?.id ?? ''
   return (
     <span class={error === undefined ? 'state' : 'state down'} role="status" title={id}>
       {error === undefined ? shortId(id) : 'The node does not answer'}
@@ -116,9 +108,7 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
             The node does not know this token.
           </p>
         )}
-        <button type="submit" class="primary">
-          Continue
-        </button>
+        <Submit>Continue</Submit>
         <p class="quiet">
           The node’s operator has it in the <code>--tokens</code> file. With the right “operate”, the console
           shows everything. The token is forgotten when this tab is closed.

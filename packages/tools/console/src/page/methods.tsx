@@ -1,65 +1,42 @@
 // The console's form for calling the methods of a class on one of its instances.
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { type ApiError, ask, type Json, jsonOf, segmentOf } from './api.ts'
+import { ask, type Json, jsonOf, segmentOf } from './api.ts'
 import type { Instance } from './class.tsx'
-import { Card, Form, Name, NodeName, Problem } from './parts.tsx'
+import { Choice, Field, Form, Submit } from './controls.tsx'
+import { useRequest } from './hooks.ts'
+import { Card, CodeName, NodeName, Problem } from './parts.tsx'
 import { plural } from './text.ts'
 import { Value } from './value.tsx'
 
 export function Methods(props: { readonly instance: Instance; readonly onCalled: () => void }) {
   const { of, id } = props.instance
   const [chosen, setChosen] = useState<string>()
-  const [got, setGot] = useState<{ readonly body?: Json; readonly error?: ApiError }>({})
-  const [isSending, setSending] = useState(false)
   // `http.onRequest` cannot be called as a method. It takes only requests at /v1/http.
   const methods = of.methods.filter(({ name }) => name !== 'http.onRequest')
   const method = methods.find(({ name }) => name === chosen) ?? methods[0]
+  const call = useRequest(async (form: FormData): Promise<Json> => {
+    const path = `/v1/classes/${of.name}/${segmentOf(id)}/${segmentOf(method!.name)}`
+    const json = argumentsOf(method!.parameters, form.getAll('argument').map(String))
+    return (await ask('POST', asUser(path), { json })).body
+  })
   if (method === undefined) return null
-  const call = async (typed: readonly string[]) => {
-    setSending(true)
-    try {
-      const path = `/v1/classes/${of.name}/${segmentOf(id)}/${segmentOf(method.name)}`
-      setGot(await ask('POST', asUser(path), { json: argumentsOf(method.parameters, typed) }))
-    } catch (error) {
-      setGot({ error: error as ApiError })
-    }
-    setSending(false)
-    props.onCalled()
+  const { result: body, error, isSending } = call
+  const choose = (name: string) => {
+    setChosen(name)
+    call.clear()
   }
-  const { body, error } = got
+  const names = methods.map(({ name }) => name)
   return (
     <Card title="Methods">
-      <Form class="stack" onSubmit={(form) => void call(form.getAll('argument').map(String))}>
-        <fieldset class="events" disabled={isSending}>
-          <legend>Method</legend>
-          {methods.map(({ name }) => (
-            <label key={name} class="has">
-              <input
-                type="radio"
-                name="method"
-                checked={name === method.name}
-                onChange={() => {
-                  setChosen(name)
-                  setGot({})
-                }}
-              />
-              <Name text={name} />
-            </label>
-          ))}
-        </fieldset>
+      <Form class="stack" onSubmit={(form) => call.send(form).then(props.onCalled)}>
+        <Choice legend="Method" names={names} chosen={method.name} disabled={isSending} onChoose={choose} />
         <div class="row arguments" key={method.name}>
-          {method.parameters.map((parameter) => (
-            <label key={parameter}>
-              <code>
-                <Name text={parameter.replace(/\s+/g, ' ')} />
-              </code>
-              <input name="argument" placeholder="JSON or plain text" autocomplete="off" spellcheck={false} />
-            </label>
-          ))}
-          <button type="submit" class="primary" disabled={isSending}>
-            Call
-          </button>
+          {method.parameters.map((parameter) => {
+            const label = <CodeName text={parameter.replace(/\s+/g, ' ')} />
+            return <Field key={parameter} name="argument" label={label} placeholder="JSON or plain text" />
+          })}
+          <Submit disabled={isSending}>Call</Submit>
         </div>
       </Form>
       <div aria-live="polite">

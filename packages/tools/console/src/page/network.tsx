@@ -2,12 +2,13 @@
 // chosen key, with a mark in front if it is ordered (keys.ts), or empty.
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
-import { useEffect, useState } from 'preact/hooks'
-import { type Access, type ApiError, ask, type Json, may, objectPath } from './api.ts'
+import { useEffect } from 'preact/hooks'
+import { type Access, type ApiError, type Json, may, objectPath, read } from './api.ts'
+import { Button, Form, Input, OrderedBox } from './controls.tsx'
 import { type Group, Groups } from './groups.tsx'
-import { linkTo, useLoaded } from './hooks.ts'
+import { goTo, linkTo, useLoaded, useRequest } from './hooks.ts'
 import { bareKey, isOrdered, keyOfForm } from './keys.ts'
-import { Card, Drawing, Form, Heads, KeyName, NodeName, OrderedBox, Problem } from './parts.tsx'
+import { Card, Drawing, KeyName, Loading, NodeName, Problem, WideTable } from './parts.tsx'
 import { keyPosition, nodePosition } from './positions.ts'
 import { grouped, plural, printable, shortId, withShortIds } from './text.ts'
 
@@ -40,40 +41,28 @@ interface TracedLookup {
 
 export function Network({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
   const seen = useLoaded(loadNodes, [access.right], REFRESH_MS)
-  const health = useLoaded(() => ask('GET', '/v1/health'), [access.right], 2 * REFRESH_MS)
+  const health = useLoaded(() => read('/v1/health'), [access.right], 2 * REFRESH_MS)
   const name = useChosenKey(access, chosen)
   const copies = useLoaded(
-    async () => (name === '' ? undefined : (await ask('GET', objectPath(name, '/inspect'))).body),
+    async () => (name === '' ? undefined : await read(objectPath(name, '/inspect'))),
     [name],
     REFRESH_MS
   )
-  const [traced, setTraced] = useState<TracedLookup>()
-  const [error, setError] = useState<ApiError>()
-  // Clear the result when the key changes.
-  useEffect(() => {
-    setTraced(undefined)
-    setError(undefined)
-  }, [name])
-  if (seen.value === undefined)
-    return seen.error === undefined ? <p class="empty">Loading…</p> : <Problem error={seen.error} />
+  const get = useRequest(async (): Promise<TracedLookup> => {
+    const start = steadyMs()
+    const { coordinator, usage } = await read(objectPath(name))
+    return { coordinator, ms: steadyMs() - start, instructions: usage.instructions }
+  })
+  // The route is hidden during a get, so that the drawing plays its hops again.
+  const traced = get.isSending ? undefined : get.result
+  useEffect(get.clear, [name])
+  if (seen.value === undefined) return <Loading error={seen.error} />
   const { status, members } = seen.value
   const holders: string[] = (copies.value?.replicas ?? [])
     .filter(({ versions = [] }: Json) => versions.length > 0)
     .map(({ node }: Json) => node)
-  const groups: readonly Group[] = health.value?.body.groups ?? []
+  const groups: readonly Group[] = health.value?.groups ?? []
   const isByDistance = status.placement === 'xor' && !isOrdered(name)
-  const follow = async () => {
-    setTraced(undefined)
-    const start = steadyMs()
-    try {
-      const { body } = await ask('GET', objectPath(name))
-      const { coordinator, usage } = body
-      setTraced({ coordinator, ms: steadyMs() - start, instructions: usage.instructions })
-      setError(undefined)
-    } catch (thrown) {
-      setError(thrown as ApiError)
-    }
-  }
   const space: KeySpace = {
     nodes: members.map((member) => ({ ...member, name: nameOf(member.id, status.id) })),
     ...(name !== '' && {
@@ -88,13 +77,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   return (
     <>
       <h1>Network</h1>
-      <Health
-        health={health.value?.body}
-        isRing={status.placement === 'ring'}
-        error={health.error}
-        members={members}
-        quorum={status.quorum}
-      />
+      <Health health={health.value} error={health.error} {...seen.value} />
       <div class="columns even">
         <Card title="Key space">
           <Drawing drawn={drawKeySpace(space)} />
@@ -104,20 +87,8 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
         </Card>
         <div>
           <Card title="Follow a key">
-            <Form
-              class="row"
-              onSubmit={(form) => {
-                location.hash = linkTo('network', keyOfForm(form))
-              }}
-            >
-              <input
-                key={name}
-                name="key"
-                aria-label="Key"
-                defaultValue={bareKey(name)}
-                placeholder="Key"
-                spellcheck={false}
-              />
+            <Form class="row" onSubmit={(form) => goTo(linkTo('network', keyOfForm(form)))}>
+              <Input key={name} name="key" aria-label="Key" defaultValue={bareKey(name)} placeholder="Key" />
               <OrderedBox key={`space of ${name}`} defaultChecked={isOrdered(name)} />
               <button type="submit">Show</button>
             </Form>
@@ -141,22 +112,15 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
                   )}
                 </p>
                 {copies.error === undefined && may(access, 'read') && (
-                  <button type="button" class="primary" onClick={() => void follow()}>
+                  <Button class="primary" onClick={get.send}>
                     Send a get
-                  </button>
+                  </Button>
                 )}
               </>
             )}
             <div aria-live="polite">
-              <Problem error={error} />
-              {traced !== undefined && (
-                <RequestRoute
-                  traced={traced}
-                  self={status.id}
-                  quorum={status.quorum}
-                  isOrdered={isOrdered(name)}
-                />
-              )}
+              <Problem error={get.error} />
+              {traced !== undefined && <RequestRoute {...traced} status={status} name={name} />}
             </div>
           </Card>
           <Nodes members={members} self={status.id} holders={holders} groups={groups} />
@@ -171,17 +135,17 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
 function useChosenKey(access: Access, chosen: string): string {
   const { value } = useLoaded(async () => {
     if (chosen !== '' || !may(access, 'operate')) return ''
-    const { keys } = (await ask('GET', '/v1/keys')).body
+    const { keys } = await read('/v1/keys')
     return keys.toSorted((a: Json, b: Json) => b.writtenAt - a.writtenAt)[0]?.key ?? ''
   }, [chosen])
   return chosen === '' ? (value ?? '') : chosen
 }
 
 async function loadNodes(): Promise<NetworkState> {
-  const [{ body: status }, { body }] = await Promise.all([ask('GET', '/v1/status'), ask('GET', '/v1/peers')])
-  const peers = new Map<string, Json>(body.peers.map((peer: Json) => [peer.id, peer]))
+  const [status, known] = await Promise.all([read('/v1/status'), read('/v1/peers')])
+  const peers = new Map<string, Json>(known.peers.map((peer: Json) => [peer.id, peer]))
   if (status.placement === 'ring') {
-    const { members } = (await ask('GET', '/v1/ring')).body
+    const { members } = await read('/v1/ring')
     const joined = members.filter(({ status }: Json) => status === 'joined')
     return {
       status,
@@ -232,15 +196,9 @@ const FOR_GOOD = 'If one never comes back, the others make new copies by themsel
 const FOR_GOOD_IN_RING =
   'If one never comes back, remove it with halley leave and its id, and the others make new copies.'
 
-interface HealthProps {
-  readonly health: Json
-  readonly isRing: boolean
-  readonly error: ApiError | undefined
-  readonly members: readonly Member[]
-  readonly quorum: Json
-}
-
-function Health({ health, isRing, error, members, quorum }: HealthProps) {
+function Health(props: NetworkState & { readonly health: Json; readonly error: ApiError | undefined }) {
+  const { health, error, members, status } = props
+  const { placement, quorum } = status
   if (health === undefined) return <Problem error={error} />
   const { summary, copies, warnings, beforeStop, groups = [] } = health
   const isServing = groups.every(
@@ -257,7 +215,7 @@ function Health({ health, isRing, error, members, quorum }: HealthProps) {
       {!isComplete && hasMajorities && (
         <p>
           {copies.unknown > 0 || down > 0
-            ? `Restart the nodes that are down. ${isRing ? FOR_GOOD_IN_RING : FOR_GOOD}`
+            ? `Restart the nodes that are down. ${placement === 'ring' ? FOR_GOOD_IN_RING : FOR_GOOD}`
             : 'The nodes are making new copies by themselves. There is nothing to do.'}
         </p>
       )}
@@ -282,14 +240,9 @@ function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
-function RequestRoute(props: {
-  readonly traced: TracedLookup
-  readonly self: string
-  readonly quorum: Json
-  readonly isOrdered: boolean
-}) {
-  const { traced, self, quorum } = props
-  const { coordinator, ms, instructions } = traced
+function RequestRoute(props: TracedLookup & { readonly status: Json; readonly name: string }) {
+  const { coordinator, ms, instructions, status, name } = props
+  const { id: self, quorum } = status
   return (
     <ol class="way">
       <li>
@@ -302,7 +255,7 @@ function RequestRoute(props: {
       )}
       <li>
         <NodeName id={coordinator} />{' '}
-        {props.isOrdered
+        {isOrdered(name)
           ? 'confirmed with a majority that it leads the group'
           : `compared ${quorum.r === 1 ? 'one copy' : `${quorum.r} copies`}`}
         {instructions > 0 && ` and ran onGet, in ${grouped(instructions)} instructions`}.
@@ -345,37 +298,25 @@ function Nodes(props: {
   readonly groups: readonly Group[]
 }) {
   const { members, self, holders, groups } = props
+  const heads = ['Node and address', 'State', 'Round trip', 'Version', 'Copy']
+  if (groups.length > 0) heads.push('Groups')
   return (
     <Card title={plural(members.length, 'node')}>
-      <div class="scroll">
-        <table>
-          <Heads
-            names={[
-              'Node and address',
-              'State',
-              'Round trip',
-              'Version',
-              'Copy',
-              ...(groups.length > 0 ? ['Groups'] : [])
-            ]}
-          />
-          <tbody>
-            {members.slice(0, LISTED).map(({ id, isUp, rttMs, version, relayed, addresses }) => (
-              <tr key={id}>
-                <th scope="row">
-                  <NodeName id={id} self={self} />
-                  <Addresses id={id} addresses={addresses} />
-                </th>
-                <td class={isUp ? '' : 'down'}>{isUp ? (relayed ? 'up, by relay' : 'up') : 'down'}</td>
-                <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>
-                <td>{version}</td>
-                <td>{holders.includes(id) && 'yes'}</td>
-                {groups.length > 0 && <td>{seatsOf(id, groups)}</td>}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <WideTable heads={heads}>
+        {members.slice(0, LISTED).map(({ id, isUp, rttMs, version, relayed, addresses }) => (
+          <tr key={id}>
+            <th scope="row">
+              <NodeName id={id} self={self} />
+              <Addresses id={id} addresses={addresses} />
+            </th>
+            <td class={isUp ? '' : 'down'}>{isUp ? (relayed ? 'up, by relay' : 'up') : 'down'}</td>
+            <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>
+            <td>{version}</td>
+            <td>{holders.includes(id) && 'yes'}</td>
+            {groups.length > 0 && <td>{seatsOf(id, groups)}</td>}
+          </tr>
+        ))}
+      </WideTable>
       {members.length > LISTED && (
         <p class="quiet">The first {LISTED} are listed. halley peers lists them all.</p>
       )}

@@ -4,35 +4,48 @@
 // Viewing runs no handler, because a get may change or consume the object. The state therefore comes from an export, which needs the
 // `operate` right. Without that right, the view falls back to a get if the object has no `onGet`.
 import { wallMs } from '@halley/clock'
-import { Fragment } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, WITHHELD, watch } from './api.ts'
+import {
+  type Access,
+  ApiError,
+  ask,
+  exportOf,
+  type Json,
+  may,
+  objectPath,
+  read,
+  WITHHELD,
+  watch
+} from './api.ts'
 import type { Instance } from './class.tsx'
 import { Connections } from './connections.tsx'
+import { Button, Form, Input, RequestDialog, Submit } from './controls.tsx'
 import { type Difference, differences } from './differences.ts'
 import { Editor } from './editor.tsx'
-import { linkTo, linkToClass, useLoaded } from './hooks.ts'
-import { isOrdered } from './keys.ts'
+import { goTo, linkTo, linkToClass, useLoaded, useRequest } from './hooks.ts'
+import { bareKey, isOrdered } from './keys.ts'
 import { Methods } from './methods.tsx'
 import { Outbox } from './outbox.tsx'
 import {
-  BackToObjects,
   Card,
-  Dialog,
-  Form,
+  Fact,
   KeyName,
   Level,
+  Loading,
   Meter,
   Name,
   NodeName,
   PartialView,
-  Problem
+  Problem,
+  Row,
+  Table,
+  Title
 } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { Rows } from './rows.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
-import { Changes, Comparison, MAX_DIFFERENCES, Value } from './value.tsx'
+import { Changes, Comparison, Value } from './value.tsx'
 
 /** One concurrent version. */
 interface Version {
@@ -75,18 +88,13 @@ export function ObjectView(props: {
   const isOther = shown !== undefined && (code === undefined ? !shown.isActive : version === undefined)
   const instance = isOther ? undefined : props.instance
   if (isMissing && instance === undefined) return <Missing name={name} access={access} reload={reload} />
-  if (shown === undefined && !isMissing)
-    return error === undefined ? <p class="empty">Loading…</p> : <Problem error={error} />
+  if (shown === undefined && !isMissing) return <Loading error={error} />
   const part = { name, access, reload }
   return (
     <article>
-      <header class="title">
-        <BackToObjects />
-        <h2>
-          <KeyName name={name} />
-        </h2>
+      <Title name={bareKey(name)} badges={isOrdered(name) ? ['ordered'] : []}>
         {shown !== undefined && <Actions {...part} shown={shown} isInstance={instance !== undefined} />}
-      </header>
+      </Title>
       {!isMissing && <Problem error={error} />}
       {instance === undefined ? (
         shown?.isActive && <p class="lead">{explain(shown.handlers)}</p>
@@ -159,6 +167,7 @@ function Contents({ name, access, reload, shown, isInstance }: ShownPart & { rea
 
 function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
   const latest = inspection.versions.at(-1)
+  const allowed = inspection.limits[latest.codeHash === undefined ? 'valueBytes' : 'stateBytes']
   return (
     <>
       <Copies inspection={inspection} name={name} access={access} />
@@ -173,14 +182,7 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
           <dt>Expires</dt>
           <dd>{latest.expiresAt === undefined ? 'never' : relative(latest.expiresAt)}</dd>
         </dl>
-        <Meter
-          label="State"
-          used={latest.stateBytes}
-          allowed={
-            latest.codeHash === undefined ? inspection.limits.valueBytes : inspection.limits.stateBytes
-          }
-          show={bytes}
-        />
+        <Meter label="State" used={latest.stateBytes} allowed={allowed} show={bytes} />
       </Card>
       {isActive && <Timers timers={latest.timers ?? []} />}
       {inspection.outbox !== undefined && <Outbox outbox={inspection.outbox} />}
@@ -278,48 +280,31 @@ function Missing({ name, access, reload }: Part) {
         There is no object under <KeyName name={name} />.
       </p>
       {may(access, 'write') && (
-        <button type="button" class="primary" onClick={() => setPutting(true)}>
+        <Button class="primary" onClick={() => setPutting(true)}>
           Put one
-        </button>
+        </Button>
       )}
-      {isPutting && (
-        <PutDialog
-          name={name}
-          onClose={() => setPutting(false)}
-          onDone={() => {
-            setPutting(false)
-            void reload()
-          }}
-        />
-      )}
+      {isPutting && <PutDialog name={name} onClose={() => setPutting(false)} onDone={reload} />}
     </div>
   )
 }
 
 function Actions({ name, shown, access, reload, isInstance }: ShownPart & { readonly isInstance: boolean }) {
   const [open, setOpen] = useState<'put' | 'delete'>()
-  const [error, setError] = useState<ApiError>()
   if (!may(access, 'write')) return null
   const { versions, context, isActive } = shown
   const close = () => setOpen(undefined)
-  const remove = () =>
-    ask(
-      'DELETE',
-      asUser(objectPath(name)),
-      context === undefined ? {} : { headers: { 'halley-context': context } }
-    ).then(() => {
-      location.hash = linkTo('objects')
-    }, setError)
+  const remove = async () => {
+    const headers = context === undefined ? {} : { 'halley-context': context }
+    await ask('DELETE', asUser(objectPath(name)), { headers })
+    goTo(linkTo('objects'))
+  }
   return (
     <div class="row">
       {!isInstance && (versions === undefined || versions.length === 1 || isActive) && (
-        <button type="button" onClick={() => setOpen('put')}>
-          {isActive ? 'Put' : 'Edit'}
-        </button>
+        <Button onClick={() => setOpen('put')}>{isActive ? 'Put' : 'Edit'}</Button>
       )}
-      <button type="button" onClick={() => setOpen('delete')}>
-        Delete
-      </button>
+      <Button onClick={() => setOpen('delete')}>Delete</Button>
       {open === 'put' && (
         <PutDialog
           name={name}
@@ -327,27 +312,15 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
           context={context}
           isActive={isActive}
           onClose={close}
-          onDone={() => {
-            close()
-            void reload()
-          }}
+          onDone={reload}
         />
       )}
       {open === 'delete' && (
-        <Dialog title="Delete the object?" onClose={close}>
+        <RequestDialog title="Delete the object?" verb="Delete" isDanger send={remove} onClose={close}>
           <p>
             <KeyName name={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
           </p>
-          <Problem error={error} />
-          <div class="row end">
-            <button type="button" onClick={close}>
-              Cancel
-            </button>
-            <button type="button" class="danger" onClick={() => void remove()}>
-              Delete
-            </button>
-          </div>
-        </Dialog>
+        </RequestDialog>
       )}
     </div>
   )
@@ -356,30 +329,17 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
 /** What a client would get. Unlike the rest of the page, this runs the object's code. */
 function Get({ name, handlers, reload }: Part & { readonly handlers: readonly string[] }) {
   const [payload, setPayload] = useState('')
-  const [got, setGot] = useState<{ readonly body?: Json; readonly error?: ApiError }>({})
-  const get = async () => {
-    try {
-      const query = payload.trim() === '' ? '' : `?payload=${encodeURIComponent(payload)}`
-      const { body } = await ask('GET', asUser(objectPath(name) + query))
-      setGot({ body })
-    } catch (error) {
-      setGot({ error: error as ApiError })
-    }
-    void reload()
-  }
-  const { body, error } = got
+  const query = payload.trim() === '' ? '' : `?payload=${encodeURIComponent(payload)}`
+  const { result: body, error, send } = useRequest(() => read(asUser(objectPath(name) + query)))
   return (
     <Card title="What clients get">
-      <Form class="row" onSubmit={() => void get()}>
-        <button type="submit" class="primary">
-          Get
-        </button>
-        <input
+      <Form class="row" onSubmit={(form) => send(form).then(reload)}>
+        <Submit>Get</Submit>
+        <Input
           aria-label="Payload, as JSON"
           placeholder="Payload as JSON, if it wants one"
           value={payload}
-          spellcheck={false}
-          onInput={({ currentTarget }) => setPayload(currentTarget.value)}
+          onText={setPayload}
         />
       </Form>
       <div aria-live="polite">
@@ -400,14 +360,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
 function Versions(props: ShownPart & { readonly versions: readonly Version[] }) {
   const { name, shown, versions, access, reload } = props
   const [merging, setMerging] = useState<string>()
-  const found = useMemo(
-    () =>
-      differences(
-        versions.map(({ value }) => value),
-        MAX_DIFFERENCES
-      ),
-    [versions]
-  )
+  const found = useMemo(() => differences(versions.map(({ value }) => value)), [versions])
   if (versions.length === 1)
     return (
       <Card title={shown.isActive ? 'State' : 'Value'}>
@@ -434,11 +387,7 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
                 {writtenAt !== undefined && relative(writtenAt)}
               </small>
               <Value value={value} lines={0} />
-              {canMerge && (
-                <button type="button" onClick={() => setMerging(jsonText(value))}>
-                  Merge, from this one
-                </button>
-              )}
+              {canMerge && <Button onClick={() => setMerging(jsonText(value))}>Merge, from this one</Button>}
             </div>
           )
         })}
@@ -450,10 +399,7 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
           context={shown.context}
           isMerge
           onClose={() => setMerging(undefined)}
-          onDone={() => {
-            setMerging(undefined)
-            void reload()
-          }}
+          onDone={reload}
         />
       )}
     </Card>
@@ -472,7 +418,7 @@ function History({ versions }: { readonly versions: readonly Version[] | undefin
     if (versions === undefined) return
     const state = versions.at(-1)?.value
     setSeen(({ state: before = state, changes }) => {
-      const found = differences([before, state], MAX_DIFFERENCES)
+      const found = differences([before, state])
       const added = found.length === 0 ? [] : [{ at: new Date(wallMs()), found }]
       return { state, changes: [...added, ...changes].slice(0, CHANGES) }
     })
@@ -501,32 +447,23 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
     if (latest.every((version) => versions.includes(version))) return 'has it'
     return versions.length === 0 ? 'has no copy yet' : 'has an older version'
   }
+  const roleOf = ({ node, role }: Json) => {
+    if (node === coordinator) return isOrdered(name) ? 'leader' : 'coordinates'
+    return role === 'home' ? '' : role
+  }
   return (
     <Card
       title={isOrdered(name) ? 'Members of its group' : 'Copies'}
       aside={may(access, 'monitor') && <a href={linkTo('network', name)}>In the network</a>}
     >
-      <table>
-        <tbody>
-          {replicas.map((replica: Json) => (
-            <tr key={replica.node}>
-              <th scope="row">
-                <NodeName id={replica.node} />
-              </th>
-              <td>{stateOf(replica)}</td>
-              <td class="quiet">
-                {replica.node === coordinator
-                  ? isOrdered(name)
-                    ? 'leader'
-                    : 'coordinates'
-                  : replica.role === 'home'
-                    ? ''
-                    : replica.role}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table>
+        {replicas.map((replica: Json) => (
+          <Row key={replica.node} head={<NodeName id={replica.node} />}>
+            <td>{stateOf(replica)}</td>
+            <td class="quiet">{roleOf(replica)}</td>
+          </Row>
+        ))}
+      </Table>
       <p class="quiet">
         {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`}.{' '}
         {isOrdered(name)
@@ -543,17 +480,12 @@ function Timers({ timers }: { readonly timers: readonly Json[] }) {
       {timers.length === 0 && <p class="quiet">None.</p>}
       <dl>
         {timers.map(({ name, due, every, on, failures }) => (
-          <Fragment key={name}>
-            <dt>
-              <Name text={name} />
-            </dt>
-            <dd>
-              {relative(due)}
-              {every !== undefined && `, every ${duration(every)}`}
-              {on === 'replica' && ', at each copy'}
-              {failures !== undefined && `. Failed attempts: ${failures}`}
-            </dd>
-          </Fragment>
+          <Fact key={name} term={<Name text={name} />}>
+            {relative(due)}
+            {every !== undefined && `, every ${duration(every)}`}
+            {on === 'replica' && ', at each copy'}
+            {failures !== undefined && `. Failed attempts: ${failures}`}
+          </Fact>
         ))}
       </dl>
     </Card>
@@ -574,8 +506,8 @@ function Budgets({ spent }: { readonly spent: Json }) {
 }
 
 function Log({ name }: { readonly name: string }) {
-  const { value } = useLoaded(() => ask('GET', objectPath(name, '/logs')), [name], POLL_MS)
-  const lines: readonly Json[] = value?.body.lines ?? []
+  const { value } = useLoaded(() => read(objectPath(name, '/logs')), [name], POLL_MS)
+  const lines: readonly Json[] = value?.lines ?? []
   return (
     <Card title="Log at this node">
       {lines.length === 0 && (

@@ -1,14 +1,15 @@
 // The console's Objects section: the list of classes and keys (key-list.tsx), and beside it the selected class or object.
 import type { ClassView } from 'halley'
 import { useState } from 'preact/hooks'
-import { type Access, ask, may } from './api.ts'
+import { type Access, may, read } from './api.ts'
 import { ClassPage, instanceAt } from './class.tsx'
-import { linkTo, useLoaded } from './hooks.ts'
+import { Button, Form, Input, OrderedBox } from './controls.tsx'
+import { COSTLY, goTo, linkTo, useLoaded } from './hooks.ts'
 import { ClassList, KeyList, REFRESH_MS } from './key-list.tsx'
 import { keyOfForm } from './keys.ts'
 import type { Listed } from './listing.ts'
 import { ObjectView } from './object.tsx'
-import { Form, KeyName, Name, OrderedBox, Problem } from './parts.tsx'
+import { KeyName, Name, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { RunPage } from './runs.tsx'
 
@@ -20,7 +21,7 @@ export function Objects(props: {
   const { access, chosen, className } = props
   const [isPutting, setPutting] = useState(false)
   const catalog = useLoaded(
-    async (): Promise<readonly ClassView[]> => (await ask('GET', '/v1/classes')).body.classes,
+    async (): Promise<readonly ClassView[]> => (await read('/v1/classes')).classes,
     [access.right],
     REFRESH_MS
   )
@@ -28,18 +29,15 @@ export function Objects(props: {
   const instance = instanceAt(chosen, classes)
   const view = classes.find(({ name }) => name === className)
   const chosenClass = className ?? instance?.of.name
-  const open = (key: string) => {
-    location.hash = linkTo('objects', key)
-  }
   return (
     <div class={chosen === '' && className === undefined ? 'split' : 'split chosen'}>
       <aside>
         <div class="row">
           <h1>Objects</h1>
           {may(access, 'write') && (
-            <button type="button" class="primary" onClick={() => setPutting(true)}>
+            <Button class="primary" onClick={() => setPutting(true)}>
               Put
-            </button>
+            </Button>
           )}
         </div>
         {may(access, 'operate') ? (
@@ -79,27 +77,22 @@ export function Objects(props: {
         )}
         {chosen === '' && className === undefined && <Welcome access={access} />}
       </div>
-      {isPutting && (
-        <PutDialog
-          onClose={() => setPutting(false)}
-          onDone={(key) => {
-            setPutting(false)
-            open(key)
-          }}
-        />
-      )}
+      {isPutting && <PutDialog onClose={() => setPutting(false)} onDone={showKey} />}
     </div>
   )
+}
+
+function showKey(key: string): void {
+  goTo(linkTo('objects', key))
 }
 
 /** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
-    async (): Promise<readonly Listed[]> =>
-      may(access, 'operate') ? (await ask('GET', '/v1/keys')).body.keys : [],
+    async (): Promise<readonly Listed[]> => (may(access, 'operate') ? (await read('/v1/keys')).keys : []),
     [access.right],
     REFRESH_MS,
-    { isCostly: true }
+    COSTLY
   )
   const active = value?.find(({ codeHash }) => codeHash !== undefined)
   return (
@@ -121,13 +114,8 @@ function Welcome({ access }: { readonly access: Access }) {
 /** Opens an object whose key the user knows. */
 function OpenKey() {
   return (
-    <Form
-      class="row"
-      onSubmit={(form) => {
-        location.hash = linkTo('objects', keyOfForm(form))
-      }}
-    >
-      <input name="key" aria-label="Key" placeholder="Key" required autocomplete="off" spellcheck={false} />
+    <Form class="row" onSubmit={(form) => showKey(keyOfForm(form))}>
+      <Input name="key" aria-label="Key" placeholder="Key" required autocomplete="off" />
       <OrderedBox />
       <button type="submit">Open</button>
     </Form>
@@ -149,12 +137,12 @@ function Share({ access }: { readonly access: Access }) {
 }
 
 async function findShare(): Promise<number> {
-  const { body: status } = await ask('GET', '/v1/status')
+  const status = await read('/v1/status')
   if (status.placement === 'ring') {
-    const { body: ring } = await ask('GET', '/v1/ring')
+    const ring = await read('/v1/ring')
     const self = ring.members.find((member: { self: boolean }) => member.self)
     return self === undefined ? 0 : self.homes / ring.partitions
   }
-  const { body } = await ask('GET', '/v1/peers')
-  return Math.min(1, status.quorum.n / (body.peers.length + 1))
+  const { peers } = await read('/v1/peers')
+  return Math.min(1, status.quorum.n / (peers.length + 1))
 }

@@ -1,8 +1,8 @@
-// UI components shared by the console's sections.
+// The components with which the console's sections show data. Those that take input are in controls.tsx.
 
 import type { SvgElement } from '@halley/drawing'
-import { type ComponentChildren, createContext, Fragment, h, type VNode } from 'preact'
-import { useContext, useEffect, useRef } from 'preact/hooks'
+import { type ComponentChildren, createContext, h, type TableHTMLAttributes, type VNode } from 'preact'
+import { useContext } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered } from './keys.ts'
@@ -22,13 +22,20 @@ export function Problem({ error }: { readonly error: ApiError | undefined }) {
       <p>
         {printable(error.message)} <code>{error.code}</code>
       </p>
-      {remedy && (
-        <p>
-          <WithCode text={remedy} />
-        </p>
-      )}
+      {remedy && <p>{withCode(remedy)}</p>}
     </div>
   )
+}
+
+/** Text in which backticks mark code. */
+function withCode(text: string): ComponentChildren {
+  return text.split('`').map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))
+}
+
+/** Stands in for data that has not arrived. */
+export function Loading(props: { readonly error: ApiError | undefined; readonly kind?: 'empty' | 'quiet' }) {
+  const { error, kind = 'empty' } = props
+  return error === undefined ? <p class={kind}>Loading…</p> : <Problem error={error} />
 }
 
 /** Says that an open network does not show something to this node. That is not an error, so it is not styled as one. */
@@ -41,18 +48,19 @@ export function PartialView({ lacks }: { readonly lacks: string }) {
   )
 }
 
-/** Text in which backticks mark code. */
-function WithCode({ text }: { readonly text: string }) {
-  return (
-    <Fragment>
-      {text.split('`').map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}
-    </Fragment>
-  )
+/** User-supplied text, such as a key, isolated in its own writing direction. With `href`, it is a link. */
+export function Name({ text, href }: { readonly text: string; readonly href?: string }) {
+  const name = <bdi class="name">{printable(text)}</bdi>
+  return href === undefined ? name : <a href={href}>{name}</a>
 }
 
-/** User-supplied text, such as a key, isolated in its own writing direction. */
-export function Name({ text }: { readonly text: string }) {
-  return <bdi class="name">{printable(text)}</bdi>
+/** A name from the code of a class. */
+export function CodeName({ text }: { readonly text: string }) {
+  return (
+    <code>
+      <Name text={text} />
+    </code>
+  )
 }
 
 /** The key of an object, with a badge if the object is ordered. */
@@ -62,27 +70,6 @@ export function KeyName({ name }: { readonly name: string }) {
       <Name text={bareKey(name)} />
       {isOrdered(name) && <span class="badge">ordered</span>}
     </>
-  )
-}
-
-/** Chooses the key space. In a form, its field is called `ordered`. */
-export function OrderedBox(props: {
-  readonly checked?: boolean
-  readonly defaultChecked?: boolean
-  readonly disabled?: boolean
-  readonly onChange?: (isOrdered: boolean) => void
-}) {
-  const { onChange, ...state } = props
-  return (
-    <label class="check" title="An ordered object has one order of events, and needs a majority of its nodes">
-      <input
-        type="checkbox"
-        name="ordered"
-        {...state}
-        onChange={({ currentTarget }) => onChange?.(currentTarget.checked)}
-      />
-      Ordered
-    </label>
   )
 }
 
@@ -123,24 +110,6 @@ export function Drawing({ drawn }: { readonly drawn: SvgElement }): VNode {
   )
 }
 
-/** A modal dialog. Escape closes it. */
-export function Dialog(props: {
-  readonly title: string
-  readonly onClose: () => void
-  readonly children: ComponentChildren
-}) {
-  const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => {
-    dialog.current?.showModal()
-  }, [])
-  return (
-    <dialog ref={dialog} onClose={props.onClose} aria-labelledby="dialog-title">
-      <h2 id="dialog-title">{props.title}</h2>
-      {props.children}
-    </dialog>
-  )
-}
-
 /** The heading level of cards: one below that of their section or object. */
 export const Level = createContext<'h2' | 'h3'>('h2')
 
@@ -161,66 +130,79 @@ export function Card(props: {
   )
 }
 
-export function BackToObjects() {
-  return (
-    <a class="back" href={linkTo('objects')}>
-      Objects
-    </a>
-  )
+/** The states of runs and their steps have colours of their own (runs.css). */
+export function Badge({ text }: { readonly text: string }) {
+  return <span class={`badge ${text.replace(' ', '-')}`}>{text}</span>
 }
 
-/** A form that goes to the page of the instance or run whose id is entered. */
-export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf: (id: string) => string }) {
+/** The top of the page of an object, a class or a run. The children are its actions. */
+export function Title(props: { name: string; badges: readonly string[]; children: ComponentChildren }) {
+  const { name, badges, children } = props
   return (
-    <Form
-      class="row"
-      onSubmit={(form) => {
-        location.hash = linkOf(String(form.get('id')))
-      }}
-    >
-      <input
-        name="id"
-        aria-label="Id"
-        placeholder={placeholder}
-        required
-        autocomplete="off"
-        spellcheck={false}
-      />
-      <button type="submit">Open</button>
-    </Form>
-  )
-}
-
-/** A form that calls `onSubmit` instead of loading another page. */
-export function Form(props: {
-  readonly class: string
-  readonly onSubmit: (form: FormData) => void
-  readonly children: ComponentChildren
-}) {
-  return (
-    <form
-      class={props.class}
-      onSubmit={(event) => {
-        event.preventDefault()
-        props.onSubmit(new FormData(event.currentTarget))
-      }}
-    >
-      {props.children}
-    </form>
-  )
-}
-
-/** The titles of a table's columns. */
-export function Heads({ names }: { readonly names: readonly ComponentChildren[] }) {
-  return (
-    <thead>
-      <tr>
-        {names.map((name, at) => (
-          <th key={at} scope="col">
-            {name}
-          </th>
+    <header class="title">
+      <a class="back" href={linkTo('objects')}>
+        Objects
+      </a>
+      <h2>
+        <Name text={name} />
+        {badges.map((badge) => (
+          <Badge key={badge} text={badge} />
         ))}
-      </tr>
-    </thead>
+      </h2>
+      {children}
+    </header>
+  )
+}
+
+/** One entry of a `<dl>`. */
+export function Fact({ term, children }: { term: ComponentChildren; children: ComponentChildren }) {
+  return (
+    <>
+      <dt>{term}</dt>
+      <dd>{children}</dd>
+    </>
+  )
+}
+
+interface TableProps extends TableHTMLAttributes<HTMLTableElement> {
+  /** The titles of the columns. */
+  readonly heads?: readonly ComponentChildren[]
+}
+
+/** The children are its rows. */
+export function Table({ heads, children, ...attributes }: TableProps) {
+  const titles = heads?.map((title, at) => (
+    <th key={at} scope="col">
+      {title}
+    </th>
+  ))
+  return (
+    <table {...attributes}>
+      {titles && (
+        <thead>
+          <tr>{titles}</tr>
+        </thead>
+      )}
+      <tbody>{children}</tbody>
+    </table>
+  )
+}
+
+/** A table that scrolls sideways on a narrow screen. */
+export function WideTable(props: TableProps) {
+  return (
+    <div class="scroll">
+      <Table {...props} />
+    </div>
+  )
+}
+
+/** A row of a table. The cell `head` names it, and the children are its other cells. */
+export function Row({ head, children }: { head: ComponentChildren; children: ComponentChildren }) {
+  return (
+    <tr>
+      <th scope="row">{head}</th>
+      {children}
+    </tr>
   )
 }

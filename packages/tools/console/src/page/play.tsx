@@ -4,8 +4,9 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PlayAnswer, PlayRequest, World } from '../worker/messages.ts'
 import { acting } from './acting.tsx'
 import type { ApiError, Json } from './api.ts'
+import { Button, Field, OrderedBox } from './controls.tsx'
 import { Editor } from './editor.tsx'
-import { Card, OrderedBox, Problem } from './parts.tsx'
+import { Card, Problem } from './parts.tsx'
 import { duration, jsonText } from './text.ts'
 import { Value } from './value.tsx'
 import { WorkerClient } from './worker-client.ts'
@@ -116,6 +117,11 @@ export function Play() {
   const error = happened[0]?.answer.error
   const { isOrdered } = world
   const begin: Step = { do: 'begin', code, ordered: isOrdered }
+  const stepButton = (label: string, step: Step) => (
+    <Button disabled={busy} onClick={() => act(step)}>
+      {label}
+    </Button>
+  )
   return (
     <>
       <h1>Play</h1>
@@ -126,43 +132,25 @@ export function Play() {
           ' An ordered object is served only where a majority of its copies is. A leader that is cut off may log a change, but cannot commit it.'}
       </p>
       <div class="row controls">
-        <button
-          type="button"
+        <Button
           class="primary"
           disabled={busy}
           onClick={() => void act(begin, ...(isOrdered ? ORDERED_STORY : STORY))}
         >
           Show me
-        </button>
-        <button
-          type="button"
-          disabled={busy}
-          onClick={() => void act({ do: world.isSplit ? 'heal' : 'split' })}
-        >
-          {world.isSplit ? 'Heal the network' : 'Split the network'}
-        </button>
-        <button type="button" disabled={busy} onClick={() => void act({ do: 'pass', ms: MINUTE })}>
-          Let a minute pass
-        </button>
+        </Button>
+        {world.isSplit
+          ? stepButton('Heal the network', { do: 'heal' })
+          : stepButton('Split the network', { do: 'split' })}
+        {stepButton('Let a minute pass', { do: 'pass', ms: MINUTE })}
         {/* An hour of the groups' heartbeats would keep the page busy for too long. */}
-        {!isOrdered && (
-          <button type="button" disabled={busy} onClick={() => void act({ do: 'pass', ms: 60 * MINUTE })}>
-            Let an hour pass
-          </button>
-        )}
+        {!isOrdered && stepButton('Let an hour pass', { do: 'pass', ms: 60 * MINUTE })}
         <OrderedBox
           checked={isOrdered}
           disabled={busy}
           onChange={(ordered) => void act({ ...begin, ordered })}
         />
-        <label class="row">
-          What is put
-          <input
-            value={value}
-            spellcheck={false}
-            onInput={({ currentTarget }) => setValue(currentTarget.value)}
-          />
-        </label>
+        <Field label="What is put" isInline value={value} onText={setValue} />
       </div>
       <Alike world={world} />
       <div class={world.isSplit ? 'world split-world' : 'world'}>
@@ -171,7 +159,7 @@ export function Play() {
             {world.nodes
               .filter((node) => node.isCutOff === isCutOff)
               .map((node) => (
-                <NodeCard key={node.id} node={node} busy={busy} put={put} act={(step) => void act(step)} />
+                <NodeCard key={node.id} node={node} busy={busy} put={put} act={act} />
               ))}
           </div>
         ))}
@@ -189,14 +177,7 @@ export function Play() {
             ))}
           </ol>
         </Card>
-        <Card
-          title="The object"
-          aside={
-            <button type="button" disabled={busy} onClick={() => void act(begin)}>
-              Start over with this code
-            </button>
-          }
-        >
+        <Card title="The object" aside={stepButton('Start over with this code', begin)}>
           <Editor text={code} label="Code of the simulated object" onChange={setCode} />
         </Card>
       </div>
@@ -248,13 +229,9 @@ function NodeCard(props: {
           {id}
           {!isUp && ', down'}
         </h2>
-        <button
-          type="button"
-          disabled={busy}
-          onClick={() => act({ do: isUp ? 'kill' : 'restart', node: id })}
-        >
+        <Button disabled={busy} onClick={() => act({ do: isUp ? 'kill' : 'restart', node: id })}>
           {isUp ? 'Kill' : 'Start'}
-        </button>
+        </Button>
       </header>
       {versions.length === 0 && <p class="quiet">No copy. It passes requests on.</p>}
       {versions.map(({ version, state }: { version: string; state: Json }) => (
@@ -262,12 +239,12 @@ function NodeCard(props: {
       ))}
       {isUp && (
         <div class="row">
-          <button type="button" disabled={busy} onClick={() => put(id)}>
+          <Button disabled={busy} onClick={() => put(id)}>
             Put
-          </button>
-          <button type="button" disabled={busy} onClick={() => act({ do: 'get', node: id })}>
+          </Button>
+          <Button disabled={busy} onClick={() => act({ do: 'get', node: id })}>
             Get
-          </button>
+          </Button>
         </div>
       )}
     </section>

@@ -1,9 +1,10 @@
 // The console's dialog for editing an object's value and putting it.
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { type ApiError, ask, jsonOf, objectPath } from './api.ts'
+import { ask, jsonOf, objectPath } from './api.ts'
+import { Field, OrderedBox, RequestDialog } from './controls.tsx'
 import { keyIn } from './keys.ts'
-import { Dialog, Form, KeyName, OrderedBox, Problem } from './parts.tsx'
+import { KeyName } from './parts.tsx'
 
 interface PutDialogProps {
   /** The key. If absent, the user enters it. */
@@ -26,73 +27,43 @@ export function PutDialog(props: PutDialogProps) {
   const [isOrdered, setOrdered] = useState(false)
   const key = name ?? keyIn(isOrdered, typed)
   const [text, setText] = useState(props.text ?? '')
-  const [error, setError] = useState<ApiError>()
-  const [isSending, setSending] = useState(false)
   // Fixed when the dialog opens, so that it matches the text. The page keeps loading later versions.
   const [condition] = useState(() => conditionOf(props))
   const put = async () => {
-    setSending(true)
-    try {
-      // An edit changes the value and nothing else.
-      const isEdit = 'if-match' in condition
-      await ask('PUT', asUser(objectPath(key, isEdit ? '?set=true' : '')), {
-        json: `{"value": ${jsonOf(text)}${isEdit ? ', "ttl": "keep"' : ''}}`,
-        headers: condition
-      })
-      onDone(key)
-    } catch (thrown) {
-      setError(thrown as ApiError)
-    }
-    setSending(false)
+    // An edit changes the value and nothing else.
+    const isEdit = 'if-match' in condition
+    await ask('PUT', asUser(objectPath(key, isEdit ? '?set=true' : '')), {
+      json: `{"value": ${jsonOf(text)}${isEdit ? ', "ttl": "keep"' : ''}}`,
+      headers: condition
+    })
+    onDone(key)
   }
   const title = isMerge ? 'Merge the versions' : name === undefined ? 'Put a value' : 'Put a new value'
   return (
-    <Dialog title={title} onClose={onClose}>
-      <Form class="stack" onSubmit={() => void put()}>
-        {name === undefined ? (
-          <label>
-            Key
-            <input
-              value={typed}
-              onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-              required
-              autocomplete="off"
-              spellcheck={false}
-            />
-          </label>
-        ) : (
-          <p>
-            Key <KeyName name={name} />
-          </p>
-        )}
-        {name === undefined && <OrderedBox checked={isOrdered} onChange={setOrdered} />}
-        <label>
-          Value, as JSON or plain text
-          <textarea
-            rows={10}
-            value={text}
-            onInput={({ currentTarget }) => setText(currentTarget.value)}
-            required
-            spellcheck={false}
-          />
-        </label>
-        {isActive && (
-          <p class="quiet">The object is active: its onUpdate decides what becomes of the value.</p>
-        )}
-        {name === undefined && (
-          <p class="quiet">If there is an object under this key already, nothing is written.</p>
-        )}
-        <Problem error={error} />
-        <div class="row end">
-          <button type="button" onClick={onClose}>
-            Cancel
-          </button>
-          <button type="submit" class="primary" disabled={isSending}>
-            {isMerge ? 'Merge' : 'Put'}
-          </button>
-        </div>
-      </Form>
-    </Dialog>
+    <RequestDialog title={title} verb={isMerge ? 'Merge' : 'Put'} send={put} onClose={onClose}>
+      {name === undefined ? (
+        <Field label="Key" value={typed} onText={setTyped} required />
+      ) : (
+        <p>
+          Key <KeyName name={name} />
+        </p>
+      )}
+      {name === undefined && <OrderedBox checked={isOrdered} onChange={setOrdered} />}
+      <label>
+        Value, as JSON or plain text
+        <textarea
+          rows={10}
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
+          required
+          spellcheck={false}
+        />
+      </label>
+      {isActive && <p class="quiet">The object is active: its onUpdate decides what becomes of the value.</p>}
+      {name === undefined && (
+        <p class="quiet">If there is an object under this key already, nothing is written.</p>
+      )}
+    </RequestDialog>
   )
 }
 

@@ -4,10 +4,11 @@ import type { ListedRun, RunCounts, RunError, RunState, RunStatus, RunsPage } fr
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { type Access, type ApiError, ask, type Json, jsonOf, may, segmentOf } from './api.ts'
-import { linkTo, linkToClass, useLoaded } from './hooks.ts'
+import { type Access, ask, type Json, jsonOf, may, read, segmentOf } from './api.ts'
+import { Button, Check, Field, OpenById, Pager, RequestDialog } from './controls.tsx'
+import { COSTLY, linkTo, linkToClass, useLoaded, useRead } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { BackToObjects, Card, Dialog, Form, Heads, Level, Name, OpenById, Problem } from './parts.tsx'
+import { Badge, Card, Level, Name, Problem, Row, Table, Title } from './parts.tsx'
 import { duration, grouped, plural, printable, relative } from './text.ts'
 import { Value } from './value.tsx'
 import './runs.css'
@@ -22,19 +23,15 @@ function linkToRun(workflow: string, id: string): string {
   return linkTo('objects', keyIn(true, `${workflow}/${id}`))
 }
 
-function State({ state }: { readonly state: string }) {
-  return <span class={`badge ${state.replace(' ', '-')}`}>{state}</span>
-}
-
 export function Runs({ workflow, access }: { readonly workflow: string; readonly access: Access }) {
   const mayList = may(access, 'operate')
   const [chosen, setChosen] = useState<RunState>()
   const { value: counts, error } = useLoaded(
     async (): Promise<RunCounts | undefined> =>
-      mayList ? (await ask('GET', `/v1/workflows?name=${workflow}`)).body.workflows[0].runs : undefined,
+      mayList ? (await read(`/v1/workflows?name=${workflow}`)).workflows[0].runs : undefined,
     [workflow, mayList],
     REFRESH_MS,
-    { isCostly: true }
+    COSTLY
   )
   const state = chosen ?? STATES.find((one) => counts?.[one])
   // The first choice is kept. Otherwise the list would jump to another state while the user reads it.
@@ -48,15 +45,14 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
         {counts !== undefined && (
           <div class="row">
             {STATES.map((one) => (
-              <button
+              <Button
                 key={one}
-                type="button"
                 class={one === state ? 'primary' : ''}
                 aria-pressed={one === state}
                 onClick={() => setChosen(one)}
               >
                 {grouped(counts[one])} {one}
-              </button>
+              </Button>
             ))}
           </div>
         )}
@@ -67,24 +63,13 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
 }
 
 function RunList({ workflow, state }: { readonly workflow: string; readonly state: RunState }) {
-  // `cursors` has the `next` of each page before the current one.
   const [cursors, setCursors] = useState<readonly string[]>([])
   const next = cursors.at(-1)
   const query = new URLSearchParams({ state, limit: String(PAGE), ...(next !== undefined && { next }) })
-  const { value: page, error } = useLoaded(
-    async (): Promise<RunsPage> => (await ask('GET', `/v1/workflows/${workflow}?${query}`)).body,
-    [workflow, String(query)],
-    REFRESH_MS,
-    { isCostly: true }
-  )
+  const { value: page, error } = useRead<RunsPage>(`/v1/workflows/${workflow}?${query}`, REFRESH_MS, COSTLY)
   if (page === undefined) return <Problem error={error} />
   const row = ({ id, startedAt, endedAt = wallMs(), version, code }: ListedRun) => (
-    <tr key={id}>
-      <th scope="row">
-        <a href={linkToRun(workflow, id)}>
-          <Name text={id} />
-        </a>
-      </th>
+    <Row key={id} head={<Name text={id} href={linkToRun(workflow, id)} />}>
       <td>{relative(startedAt)}</td>
       <td>{duration(Math.max(0, endedAt - startedAt))}</td>
       <td>{version}</td>
@@ -93,36 +78,23 @@ function RunList({ workflow, state }: { readonly workflow: string; readonly stat
           <code>{printable(code ?? '')}</code>
         </td>
       )}
-    </tr>
+    </Row>
   )
   return (
     <>
       {page.runs.length === 0 ? (
         <p class="quiet">None.</p>
       ) : (
-        <table class="runs">
-          <Heads
-            names={['Run', 'Started', 'Duration', 'Version', ...(state === 'failed' ? ['Error'] : [])]}
-          />
-          <tbody>{page.runs.map(row)}</tbody>
-        </table>
+        <Table
+          class="runs"
+          heads={['Run', 'Started', 'Duration', 'Version', ...(state === 'failed' ? ['Error'] : [])]}
+        >
+          {page.runs.map(row)}
+        </Table>
       )}
       {(next ?? page.next) !== undefined && (
         <div class="row end">
-          <button
-            type="button"
-            disabled={next === undefined}
-            onClick={() => setCursors(cursors.slice(0, -1))}
-          >
-            Newer
-          </button>
-          <button
-            type="button"
-            disabled={page.next === undefined}
-            onClick={() => setCursors([...cursors, page.next as string])}
-          >
-            Older
-          </button>
+          <Pager cursors={cursors} next={page.next} onTurn={setCursors} labels={['Newer', 'Older']} />
         </div>
       )}
     </>
@@ -137,11 +109,7 @@ interface RunProps {
 
 export function RunPage({ workflow, id, access }: RunProps) {
   const pathOf = (rest = '') => `/v1/workflows/${workflow}/${segmentOf(id)}${rest}`
-  const { value, error, reload } = useLoaded(
-    async (): Promise<RunStatus> => (await ask('GET', pathOf())).body,
-    [workflow, id],
-    REFRESH_MS
-  )
+  const { value, error, reload } = useLoaded(() => read<RunStatus>(pathOf()), [workflow, id], REFRESH_MS)
   const status = error?.code === 'RUN_UNKNOWN' ? undefined : value
   const post = async (rest: string, json: string) => {
     await ask('POST', asUser(pathOf(rest)), { json })
@@ -149,15 +117,11 @@ export function RunPage({ workflow, id, access }: RunProps) {
   }
   const mayAct = may(access, 'write')
   const isOpen = status !== undefined && status.state !== 'completed' && status.state !== 'cancelled'
+  const badges =
+    status === undefined ? [] : [status.state, ...(status.isCancelling ? ['being cancelled'] : [])]
   return (
     <article>
-      <header class="title">
-        <BackToObjects />
-        <h2>
-          <Name text={`${workflow}/${id}`} />
-          {status !== undefined && <State state={status.state} />}
-          {status?.isCancelling && <State state="being cancelled" />}
-        </h2>
+      <Title name={`${workflow}/${id}`} badges={badges}>
         {mayAct && error?.code === 'RUN_UNKNOWN' && (
           <Action verb="Start" send={({ args }) => post('', jsonOf(`[${args}]`))}>
             <Field name="args" label="Arguments" placeholder="JSON, with commas between them" />
@@ -174,10 +138,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
                   The run continues with the latest code. If that does not repeat the steps below, the run
                   stays as it is.
                 </p>
-                <label class="check">
-                  <input type="checkbox" name="retry" />
-                  Perform the step again on whose outcome it has failed
-                </label>
+                <Check name="retry">Perform the step again on whose outcome it has failed</Check>
               </Action>
             )}
             <Action
@@ -201,14 +162,11 @@ export function RunPage({ workflow, id, access }: RunProps) {
             >
               <p>The current await of the run throws. Nothing that it has done is undone.</p>
               <Field name="reason" label="Reason" />
-              <label class="check">
-                <input type="checkbox" name="force" />
-                End it at once, without its cleanup
-              </label>
+              <Check name="force">End it at once, without its cleanup</Check>
             </Action>
           </>
         )}
-      </header>
+      </Title>
       <p class="lead">
         A <strong>run</strong> of the workflow <a href={linkToClass(workflow)}>{workflow}</a>
         {status === undefined ? '.' : `, version ${status.version}. It started ${relative(status.startedAt)}`}
@@ -241,32 +199,25 @@ function Failure({ error, lead = '' }: { readonly error: RunError; readonly lead
   )
 }
 
+function ValueCard({ title, ...shown }: { title: string; value: unknown; lines?: number }) {
+  if (shown.value === undefined) return null
+  return (
+    <Card title={title}>
+      <Value {...shown} />
+    </Card>
+  )
+}
+
 function Outcome({ status }: { readonly status: RunStatus }) {
   const { error, cleanupError, refused, unanswered, result, progress } = status
   return (
     <>
       {error !== undefined && <Failure error={error} />}
       {cleanupError !== undefined && <Failure error={cleanupError} lead="Its cleanup has failed: " />}
-      {refused !== undefined && (
-        <Card title="Refused after the cancellation">
-          <Value value={refused.map(({ name }) => name)} />
-        </Card>
-      )}
-      {unanswered !== undefined && (
-        <Card title="Requests without a response">
-          <Value value={unanswered.map(({ name }) => name)} />
-        </Card>
-      )}
-      {result !== undefined && (
-        <Card title="Result">
-          <Value value={result} />
-        </Card>
-      )}
-      {progress !== undefined && (
-        <Card title="Progress">
-          <Value value={progress} lines={12} />
-        </Card>
-      )}
+      <ValueCard title="Refused after the cancellation" value={refused?.map(({ name }) => name)} />
+      <ValueCard title="Requests without a response" value={unanswered?.map(({ name }) => name)} />
+      <ValueCard title="Result" value={result} />
+      <ValueCard title="Progress" value={progress} lines={12} />
     </>
   )
 }
@@ -279,10 +230,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
   const [limit, setLimit] = useState(SHOWN)
   const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`
   const [wanted, setWanted] = useState(stage(status))
-  const { value, previous, error } = useLoaded(
-    async () => (await ask('GET', `${path}?limit=${limit}`)).body,
-    [path, limit, wanted]
-  )
+  const { value, previous, error } = useLoaded(() => read(`${path}?limit=${limit}`), [path, limit, wanted])
   if ((value ?? error) !== undefined && wanted !== stage(status)) setWanted(stage(status))
   const end = status.endedAt ?? Math.max(wallMs(), status.updatedAt)
   const share = (ms: number) => `${(100 * Math.max(0, ms)) / Math.max(1, end - status.startedAt)}%`
@@ -295,7 +243,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
         {detail !== undefined && <code>{printable(detail)}</code>}
       </th>
       <td>
-        {state !== undefined && <State state={state} />}
+        {state !== undefined && <Badge text={state} />}
         {state === 'pending' && until !== undefined && <small> ends {relative(until)}</small>}
       </td>
       <td>+{duration(at - status.startedAt)}</td>
@@ -318,36 +266,17 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
       title="Timeline"
       aside={
         previous?.omitted > 0 && (
-          <button type="button" onClick={() => setLimit(Math.min(5 * limit, 100_000))}>
+          <Button onClick={() => setLimit(Math.min(5 * limit, 100_000))}>
             Show more of {plural(previous.omitted, 'earlier item')}
-          </button>
+          </Button>
         )
       }
     >
       <Problem error={error} />
-      <table class="runs timeline">
-        <Heads names={['Step', 'What', 'State', 'Began', 'Took', 'When']} />
-        <tbody>{previous?.items.map(row)}</tbody>
-      </table>
+      <Table class="runs timeline" heads={['Step', 'What', 'State', 'Began', 'Took', 'When']}>
+        {previous?.items.map(row)}
+      </Table>
     </Card>
-  )
-}
-
-function Field({
-  label,
-  ...input
-}: {
-  readonly label: string
-  readonly name: string
-  readonly placeholder?: string
-  readonly required?: boolean
-  readonly defaultValue?: string
-}) {
-  return (
-    <label>
-      {label}
-      <input {...input} autocomplete="off" spellcheck={false} />
-    </label>
   )
 }
 
@@ -359,38 +288,22 @@ function Action(props: {
   readonly children: ComponentChildren
 }) {
   const { verb, isDanger, send, children } = props
-  const [dialog, setDialog] = useState<{ readonly error?: ApiError; readonly isSending?: true }>()
-  const close = () => setDialog(undefined)
-  const submit = async (form: FormData) => {
-    const fields = Object.fromEntries(form) as Record<string, string>
-    setDialog({ isSending: true })
-    try {
-      await send(fields)
-      close()
-    } catch (error) {
-      setDialog({ error: error as ApiError })
-    }
-  }
+  const [isOpen, setOpen] = useState(false)
+  const title = `${verb} the run`
   return (
     <>
-      <button type="button" onClick={() => setDialog({})}>
-        {verb}…
-      </button>
-      {dialog !== undefined && (
-        <Dialog title={`${verb} the run`} onClose={close}>
-          <Form class="stack" onSubmit={(form) => void submit(form)}>
-            {children}
-            <Problem error={dialog.error} />
-            <div class="row end">
-              <button type="button" onClick={close}>
-                Close
-              </button>
-              <button type="submit" class={isDanger ? 'danger' : 'primary'} disabled={dialog.isSending}>
-                {verb} the run
-              </button>
-            </div>
-          </Form>
-        </Dialog>
+      <Button onClick={() => setOpen(true)}>{verb}…</Button>
+      {isOpen && (
+        <RequestDialog
+          title={title}
+          verb={title}
+          isDanger={isDanger}
+          closeLabel="Close"
+          send={(form) => send(Object.fromEntries(form) as Record<string, string>)}
+          onClose={() => setOpen(false)}
+        >
+          {children}
+        </RequestDialog>
       )}
     </>
   )

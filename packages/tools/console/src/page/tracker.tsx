@@ -1,7 +1,7 @@
 // The console's Tracker section: the swarms and the policy of the network's BitTorrent trackers.
-import { type Access, ask, may } from './api.ts'
-import { useLoaded } from './hooks.ts'
-import { Card, Heads, Problem } from './parts.tsx'
+import { type Access, may } from './api.ts'
+import { COSTLY, useRead } from './hooks.ts'
+import { Card, Problem, Row, Table, WideTable } from './parts.tsx'
 import { grouped } from './text.ts'
 
 const REFRESH_MS = 3_000
@@ -15,9 +15,7 @@ interface Swarm {
 }
 
 export function Tracker({ access }: { readonly access: Access }) {
-  const { value, error } = useLoaded(async () => (await ask('GET', '/v1/tracker')).body, [], REFRESH_MS, {
-    isCostly: true
-  })
+  const { value, error } = useRead('/v1/tracker', REFRESH_MS, COSTLY)
   const { settings } = value ?? {}
   return (
     <>
@@ -56,55 +54,38 @@ export function Tracker({ access }: { readonly access: Access }) {
   )
 }
 
-function Facts({
-  title,
-  facts
-}: {
-  readonly title: string
-  readonly facts: Readonly<Record<string, string>>
-}) {
+function Facts({ title, facts }: { title: string; facts: Readonly<Record<string, string>> }) {
   return (
     <Card title={title}>
-      <table>
-        <tbody>
-          {Object.entries(facts).map(([name, text]) => (
-            <tr key={name}>
-              <th scope="row">{name}</th>
-              <td>{text}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table>
+        {Object.entries(facts).map(([name, text]) => (
+          <Row key={name} head={name}>
+            <td>{text}</td>
+          </Row>
+        ))}
+      </Table>
     </Card>
   )
 }
 
 function Busiest() {
-  const load = async () => (await ask('GET', '/v1/tracker/swarms')).body.swarms as Swarm[]
-  const { value: swarms = [], error } = useLoaded(load, [], REFRESH_MS, { isCostly: true })
+  const { value, error } = useRead<{ swarms: Swarm[] }>('/v1/tracker/swarms', REFRESH_MS, COSTLY)
+  const swarms = value?.swarms ?? []
   return (
     <Card title="Busiest swarms">
       <Problem error={error} />
       {swarms.length === 0 ? (
         <p class="empty">No swarm has peers.</p>
       ) : (
-        <div class="scroll">
-          <table>
-            <Heads names={['Info-hash', 'Seeds', 'Leechers', 'Completed']} />
-            <tbody>
-              {swarms.map(({ infoHash, seeds, leechers, completed }) => (
-                <tr key={infoHash}>
-                  <th scope="row">
-                    <code>{infoHash}</code>
-                  </th>
-                  <td>{grouped(seeds)}</td>
-                  <td>{grouped(leechers)}</td>
-                  <td>{grouped(completed)}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <WideTable heads={['Info-hash', 'Seeds', 'Leechers', 'Completed']}>
+          {swarms.map(({ infoHash, seeds, leechers, completed }) => (
+            <Row key={infoHash} head={<code>{infoHash}</code>}>
+              <td>{grouped(seeds)}</td>
+              <td>{grouped(leechers)}</td>
+              <td>{grouped(completed)}</td>
+            </Row>
+          ))}
+        </WideTable>
       )}
     </Card>
   )

@@ -2,8 +2,9 @@
 // markup. Only expanded parts have DOM elements, so a value of a megabyte is shown as quickly as a small one.
 import { type ComponentChildren, Fragment } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Difference } from './differences.ts'
-import { Heads } from './parts.tsx'
+import { Button } from './controls.tsx'
+import { type Difference, MAX_DIFFERENCES } from './differences.ts'
+import { Row, Table } from './parts.tsx'
 import { grouped, jsonText, plural, printable } from './text.ts'
 
 /** Lines that are unfolded at first, and after each click. */
@@ -84,13 +85,7 @@ function Nested({ value, name, indent, lines, isWrapped }: PartProps & { readonl
   const share = ((choice ? LINES : lines) - count) / entries.filter(([, item]) => isNested(item)).length
   return (
     <>
-      <button
-        type="button"
-        class="fold"
-        aria-label={printable(name)}
-        aria-expanded={isOpen}
-        onClick={toggle}
-      />
+      <Button class="fold" aria-label={printable(name)} aria-expanded={isOpen} onClick={toggle} />
       {opening}
       {entries.map(([key, item], at) => (
         <Fragment key={key}>
@@ -139,14 +134,12 @@ function Preview({ value }: { readonly value: object }) {
 
 function More({ onClick, children }: { readonly onClick: () => void; readonly children: ComponentChildren }) {
   return (
-    <button type="button" class="more" onClick={onClick}>
+    <Button class="more" onClick={onClick}>
       … {children}
-    </button>
+    </Button>
   )
 }
 
-/** The most differences that are shown. Callers pass this to `differences`. */
-export const MAX_DIFFERENCES = 50
 /** Lines that are unfolded of each value in a difference. */
 const DIFFERENCE_LINES = 8
 
@@ -182,25 +175,21 @@ export function Comparison(props: {
   const { found, heads } = props
   return (
     <div class="scroll">
-      <table class="comparison">
-        <Heads names={['Differs at', ...heads]} />
-        <tbody>
-          {found.map(({ path, values }) => (
-            <tr key={path}>
-              <th scope="row">{path === '' ? <small>the whole value</small> : <Path path={path} />}</th>
-              {values.map((value, at) => (
-                <td key={at}>
-                  {value === undefined ? (
-                    <small>absent</small>
-                  ) : (
-                    <Value value={value} lines={DIFFERENCE_LINES} />
-                  )}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table class="comparison" heads={['Differs at', ...heads]}>
+        {found.map(({ path, values }) => (
+          <Row key={path} head={path === '' ? <small>the whole value</small> : <Path path={path} />}>
+            {values.map((value, at) => (
+              <td key={at}>
+                {value === undefined ? (
+                  <small>absent</small>
+                ) : (
+                  <Value value={value} lines={DIFFERENCE_LINES} />
+                )}
+              </td>
+            ))}
+          </Row>
+        ))}
+      </Table>
       {found.length === 0 && <p class="quiet">Their values are equal.</p>}
       <Cut found={found} />
     </div>
