@@ -1,6 +1,6 @@
 // Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones.
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -22,8 +22,7 @@ export async function checkOut(
   commit = git('status', '--porcelain') === '' ? 'HEAD~1' : 'HEAD'
 ): Promise<Checkout> {
   const title = git('log', '-1', '--format=%h %s', '--end-of-options', commit, '--')
-  const folder = await mkdtemp(join(tmpdir(), 'halley-bench-checkout-'))
-  const remove = () => rm(folder, { recursive: true, force: true })
+  const { path: folder, remove } = await mkdtempDisposable(join(tmpdir(), 'halley-bench-checkout-'))
   try {
     await checkOutInto(commit, folder)
   } catch (error) {

@@ -23,6 +23,24 @@ export function figure(value: number): number {
   return Number(value.toPrecision(3))
 }
 
+export interface Latency {
+  readonly p50Ms: number
+  readonly p99Ms: number
+}
+
+export function latencyOf(samplesMs: ArrayLike<number>): Latency {
+  return { p50Ms: figure(median(samplesMs)), p99Ms: figure(quantile(samplesMs, 0.99)) }
+}
+
+/** Several rounds as one: the median of each of the named figures. */
+export function mediansOf<Name extends string>(
+  rounds: readonly Record<NoInfer<Name>, number>[],
+  ...names: Name[]
+): Record<Name, number> {
+  const medians = names.map((name) => [name, figure(median(rounds.map((round) => round[name])))])
+  return Object.fromEntries(medians)
+}
+
 /** A number with commas between thousands. NaN and null stand for what was not measured, and become a dash. */
 export function count(value: number | null | undefined): string {
   if (value == null || !Number.isFinite(value)) return '–'
@@ -41,11 +59,15 @@ export function failed(failures: Readonly<Record<string, number>>): string {
   return each.length === 0 ? '0' : each.join(', ')
 }
 
+export type Cell = string | number | null | undefined
+
+/** A table of records, whose keys are the heads of the columns. */
+export function tableOfRecords(records: readonly Record<string, Cell>[]): string {
+  return table(Object.keys(records[0] ?? {}), records.map(Object.values))
+}
+
 /** A Markdown table whose columns are aligned, so that it is also readable in a terminal. */
-export function table(
-  heads: readonly string[],
-  rows: readonly (readonly (string | number | null | undefined)[])[]
-): string {
+export function table(heads: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const texts = rows.map((row) => row.map((cell) => (typeof cell === 'string' ? cell : count(cell))))
   const widths = heads.map((head, at) =>
     Math.max(3, head.length, ...texts.map((row) => row[at]?.length ?? 0))

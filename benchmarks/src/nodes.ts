@@ -3,7 +3,8 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Client, createClient } from '@halley/client'
-import { acquainted, Processes, type Started } from '../../test/force/processes.ts'
+import { Cluster } from '../../test/force/cluster.ts'
+import { acquainted, Processes, type Started, type Surroundings } from '../../test/force/processes.ts'
 import { classCode } from '../../test/support/class-code.ts'
 import { eventually, LIMIT_MS } from '../../test/support/wait.ts'
 
@@ -13,7 +14,7 @@ export const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 /** The token that a suite's own requests carry. Nodes without tokens ignore it. */
 export const OPERATOR = 'o'.repeat(32)
 
-export const temporaryFolder = () => mkdtempDisposable(join(tmpdir(), 'halley-bench-'))
+export const temporaryFolder = (parent = tmpdir()) => mkdtempDisposable(join(parent, 'halley-bench-'))
 
 export interface Setup {
   readonly flags?: readonly string[]
@@ -21,12 +22,17 @@ export interface Setup {
   readonly files?: Readonly<Record<string, string>>
   /** The sources of the classes to deploy, by their names. */
   readonly classes?: Readonly<Record<string, string>>
+  /** Called before each start, for what differs between the nodes. */
+  readonly placeNode?: () => Promise<Surroundings & { readonly flags: readonly string[] }>
 }
 
 export type Nodes = Awaited<ReturnType<typeof startNodes>>
 
 /** Starts a network with default flags, and waits until its nodes know each other. */
-export async function startNodes(count: number, { flags = [], files = {}, classes = {} }: Setup = {}) {
+export async function startNodes(
+  count: number,
+  { flags = [], files = {}, classes = {}, placeNode }: Setup = {}
+) {
   await using starting = new AsyncDisposableStack()
   const processes = starting.adopt(await Processes.create(), (all) => all.close())
   const words = [...flags, ...(count === 1 ? ALONE : [])]
@@ -35,8 +41,10 @@ export async function startNodes(count: number, { flags = [], files = {}, classe
     words.push(flag, processes.folderOf(flag))
   }
   const all: Started[] = []
-  while (all.length < count)
-    all.push(await processes.start(`n${all.length}`, all[0]?.addresses, words, { hasAllWorkers: true }))
+  while (all.length < count) {
+    const place = { flags: [], hasAllWorkers: true, ...(await placeNode?.()) }
+    all.push(await processes.start(`n${all.length}`, all[0]?.addresses, [...words, ...place.flags], place))
+  }
   await acquainted(all, OPERATOR)
   const url = (at = 0): string => (all[at % count] as Started).http
   for (const [name, source] of Object.entries(classes)) await deploy(url(), name, await classCode(source))
@@ -55,6 +63,21 @@ export async function startNodes(count: number, { flags = [], files = {}, classe
     client: (at = 0): Client => (clients[at % count] ??= connect(at)),
     [Symbol.asyncDispose]: () => opened.disposeAsync()
   }
+}
+
+/** The nodes of `startProxied`. */
+export const NAMES = ['a', 'b', 'c']
+
+export type Proxied = Awaited<ReturnType<typeof startProxied>>
+
+/** Starts three nodes behind proxies, which can delay and cut their links. */
+export async function startProxied(seed: string, flags: readonly string[] = []) {
+  const cluster = await Cluster.start({ names: NAMES, placement: 'xor', seed, flags })
+  return Object.assign(cluster, {
+    url: (name: string) => cluster.http(name) as string,
+    pids: () => NAMES.map((name) => cluster.pid(name) as number),
+    [Symbol.asyncDispose]: () => cluster.close()
+  })
 }
 
 /** Deploys compiled code. A new network refuses that until it has its groups. */

@@ -14,6 +14,21 @@ export async function repeat(
   await Promise.all(Array.from({ length: inFlight }, work))
 }
 
+/** Keeps one request of each client in flight for this long. Returns the number of requests. */
+export async function repeatFor(
+  ms: number,
+  clients: number,
+  request: (client: number) => unknown
+): Promise<number> {
+  const end = performance.now() + ms
+  let requests = 0
+  const work = async (_: unknown, client: number): Promise<void> => {
+    for (; performance.now() < end; requests++) await request(client)
+  }
+  await Promise.all(Array.from({ length: clients }, work))
+  return requests
+}
+
 /** The milliseconds of requests that follow each other. @param limit their number, or a promise whose end ends them */
 export async function latenciesOf(
   request: (at: number) => unknown,

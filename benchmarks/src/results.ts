@@ -1,5 +1,5 @@
 // Reads and writes the results of suites, as JSON files in benchmarks/results.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 export interface Written<Result = unknown> {
   /** When it was measured. */
@@ -22,12 +22,8 @@ const FOLDER = new URL('../results/', import.meta.url)
 
 /** The last result of a suite, or undefined if there is none. */
 export function readResult<Result>(suite: string): Written<Result> | undefined {
-  try {
-    return JSON.parse(readFileSync(new URL(`${suite}.json`, FOLDER), 'utf8')) as Written<Result>
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
-  }
+  const file = new URL(`${suite}.json`, FOLDER)
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
 }
 
 export function writeResult(suite: string, written: Written): void {

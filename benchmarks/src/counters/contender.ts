@@ -1,5 +1,5 @@
 // What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP request that raises one.
-import { type AddressInfo, connect, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { createPrng } from '@halley/model'
 import { Pipe } from '../../../test/force/proxy/pipe.ts'
 import { FAIR } from '../../../test/force/proxy/weather.ts'
@@ -38,16 +38,15 @@ export const PEER_HOST = '127.0.0.2'
 export async function portForPeers(port: number, { rttMs }: Layout): Promise<number> {
   if (rttMs === 0) return port
   const [weather, prng] = [{ ...FAIR, delayMs: rttMs / 2 }, createPrng('delays')]
+  const forward = (source: Socket, sink: Socket): void => {
+    new Pipe(source, sink, () => weather, prng)
+    // Nodes start one by one, and are killed. The pipe passes the end on.
+    source.on('error', () => {})
+  }
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (dialled) => {
     const onward = connect({ host: PEER_HOST, port, allowHalfOpen: true, noDelay: true })
-    for (const [source, sink] of [
-      [dialled, onward],
-      [onward, dialled]
-    ] as const) {
-      new Pipe(source, sink, () => weather, prng)
-      // Nodes start one by one, and are killed. The pipe passes the end on.
-      source.on('error', () => {})
-    }
+    forward(dialled, onward)
+    forward(onward, dialled)
   })
   await new Promise<void>((resolve) => server.unref().listen(0, PEER_HOST, resolve))
   return (server.address() as AddressInfo).port

@@ -1,8 +1,7 @@
 // Halley as a contender: `halley start` with default flags, and deployed classes.
-import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { freePort, LAUNCHER } from '../../../test/support/program.ts'
 import { sum } from '../figures.ts'
-import { ALONE, deploy } from '../nodes.ts'
+import { deploy, startNodes } from '../nodes.ts'
 import { CLASSES, type ClassName } from './classes.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers, raise } from './contender.ts'
 
@@ -12,22 +11,12 @@ export async function startHalley(
   classes: readonly ClassName[],
   launcher = LAUNCHER
 ): Promise<Contender> {
-  const processes = await Processes.create()
-  const nodes: Started[] = []
-  while (nodes.length < layout.nodes) {
+  const placeNode = async () => {
     const port = await freePort(PEER_HOST)
     const announce = ['--announce', `/ip4/${PEER_HOST}/tcp/${await portForPeers(port, layout)}`]
-    const flags = layout.nodes === 1 ? ALONE : announce
-    const listen = `/ip4/${PEER_HOST}/tcp/${port}`
-    nodes.push(
-      await processes.start(`n${nodes.length}`, nodes[0]?.addresses, flags, {
-        listen,
-        launcher,
-        hasAllWorkers: true
-      })
-    )
+    return { launcher, listen: `/ip4/${PEER_HOST}/tcp/${port}`, flags: layout.nodes === 1 ? [] : announce }
   }
-  await acquainted(nodes)
+  const { all: nodes, processes, pids } = await startNodes(layout.nodes, { placeNode })
   const urls = nodes.map(({ http }) => http)
   for (const name of classes) await deploy(urls[0] as string, name, await CLASSES[name].code())
   const change = (name = classes[0] as ClassName) => ({
@@ -39,7 +28,6 @@ export async function startHalley(
     await processes.kill(...nodes.filter(({ id }) => id === coordinator))
     return nodes.find(({ id }) => id !== coordinator)?.http as string
   }
-  const pids = nodes.map(({ process }) => process.pid as number)
   return {
     urls,
     pids,
@@ -51,9 +39,8 @@ export async function startHalley(
 }
 
 async function countsOf(urls: readonly string[]): ReturnType<NonNullable<Contender['counts']>> {
-  const metrics = (await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()))).join(
-    ''
-  )
+  const pages = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()))
+  const metrics = pages.join('')
   const total = (name: string): number =>
     sum(Array.from(metrics.matchAll(new RegExp(`^${name}\\S* (\\S+)$`, 'gm')), ([, value]) => Number(value)))
   return {

@@ -2,13 +2,11 @@
 // results as JSON. Its arguments are `--short`, `--setups`, and the names of cases. With names it measures only those.
 //
 // Two tables come of it: `costs` has an entry for each case (loads.ts), and `rows` has each system's rates under the loads of COLUMNS.
-import { execFileSync } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
-import { figure, median, sum } from '../figures.ts'
+import { figure, mediansOf, sum } from '../figures.ts'
+import { printIsolated } from '../isolated.ts'
+import { temporaryFolder } from '../nodes.ts'
 import { type Cost, type Figures, ROUNDS, type Row, WARM_SECONDS } from '../suites/counters.ts'
 import { type Contender, FIRST_COUNTER, type Layout, raise, untilServing } from './contender.ts'
 import { startEtcd } from './etcd.ts'
@@ -128,20 +126,11 @@ async function warm(first: Trial, rest: readonly Trial[], script: string): Promi
 }
 
 function summary({ rounds }: Trial): Figures {
-  const middle = (name: keyof Figures): number => figure(median(rounds.map((round) => round[name] ?? 0)))
-  const failed = sum(rounds.map((round) => round.failed))
-  const work = rounds[0]?.commits !== undefined && {
-    messages: middle('messages'),
-    commits: middle('commits'),
-    writtenKb: middle('writtenKb')
-  }
+  const hasWork = rounds[0]?.commits !== undefined
   return {
-    perSecond: middle('perSecond'),
-    medianMs: middle('medianMs'),
-    p99Ms: middle('p99Ms'),
-    cpuUs: middle('cpuUs'),
-    failed,
-    ...work
+    ...mediansOf(rounds, 'perSecond', 'medianMs', 'p99Ms', 'cpuUs'),
+    failed: sum(rounds.map((round) => round.failed)),
+    ...(hasWork && mediansOf(rounds as Required<Figures>[], 'messages', 'commits', 'writtenKb'))
   }
 }
 
@@ -160,17 +149,11 @@ async function timePause(contender: Contender): Promise<number> {
   return figure(performance.now() - begun)
 }
 
-if (!isolated()) process.exit(enterNamespace())
-// The namespace has process ids of its own, and CPU times are read by these.
-execFileSync('mount', ['-t', 'proc', 'proc', '/proc'])
-const folder = await mkdtemp(join(tmpdir(), 'halley-counters-'))
-try {
+await printIsolated(async () => {
   const parts = []
-  for (const layout of LAYOUTS) parts.push(await compare(layout, await mkdtemp(join(folder, 'run-'))))
-  const result = { rows: parts.flatMap(({ rows }) => rows), costs: parts.flatMap(({ costs }) => costs) }
-  process.stdout.write(`${JSON.stringify(result)}\n`)
-} finally {
-  await rm(folder, { recursive: true, force: true, maxRetries: 5 })
-}
-// Attempts may still wait for a node that was killed.
-process.exit(0)
+  for (const layout of LAYOUTS) {
+    await using folder = await temporaryFolder()
+    parts.push(await compare(layout, folder.path))
+  }
+  return { rows: parts.flatMap(({ rows }) => rows), costs: parts.flatMap(({ costs }) => costs) }
+})

@@ -1,9 +1,11 @@
 // Loads a contender for some seconds, and measures what a call costs meanwhile.
+import { createClient } from '@halley/client'
+import type { Counter } from '../../../test/support/class-code.ts'
+import { latencyOf } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import type { Figures } from '../suites/counters.ts'
 import type { Contender } from './contender.ts'
-import type { Load } from './loads.ts'
-import { callOverSockets } from './socket.ts'
+import type { Load, Rate } from './loads.ts'
 import { callOverHttp } from './wrk.ts'
 
 /** @param script where wrk's script may be written */
@@ -26,4 +28,25 @@ export async function measure(
     writtenKb: (after.writtenBytes - before.writtenBytes) / 1_000 / succeeded
   }
   return { ...rate, cpuUs: (1e6 * (after.cpuSeconds - before.cpuSeconds)) / succeeded, ...work }
+}
+
+/** Loads Halley with its own client library, which has one WebSocket to each node. */
+async function callOverSockets(urls: readonly string[], load: Load, seconds: number): Promise<Rate> {
+  const clients = urls.map((nodes) => createClient({ nodes }))
+  const counters = clients.map((client) => client.object<Counter>('counter', '0000'))
+  const latencies: number[] = []
+  let failed = 0
+  const begun = performance.now()
+  const keepCalling = async (_: unknown, at: number): Promise<void> => {
+    for (let now = begun; now < begun + 1_000 * seconds; now = performance.now())
+      await counters[at % counters.length]?.add().then(
+        () => latencies.push(performance.now() - now),
+        () => failed++
+      )
+  }
+  await Promise.all(Array.from({ length: load.clients }, keepCalling))
+  const perSecond = (1_000 * latencies.length) / (performance.now() - begun)
+  for (const client of clients) client.close()
+  const { p50Ms, p99Ms } = latencyOf(latencies)
+  return { perSecond, succeeded: latencies.length, failed, medianMs: p50Ms, p99Ms }
 }

@@ -1,12 +1,12 @@
 // Clients that load a contender in slices of a fraction of a second, which wrk cannot. They keep their connections until the nodes end.
 import { createPrng } from '@halley/model'
-import { sum } from '../figures.ts'
+import { repeatFor } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 import type { Contender } from './contender.ts'
 import type { Load } from './loads.ts'
 
 /** Keeps calling for this long, and returns the number of calls. @throws Error if one fails */
-export type CallFor = (ms: number) => Promise<number>
+type CallFor = (ms: number) => Promise<number>
 
 /** The clients are spread over all nodes. A single client visits them in turn. */
 export async function connectClients({ urls, change }: Contender, load: Load): Promise<CallFor> {
@@ -17,19 +17,12 @@ export async function connectClients({ urls, change }: Contender, load: Load): P
   )
   const { path, body } = change(load.className)
   const [args, prng] = [JSON.parse(body), createPrng('clients')]
-  const keepCalling = async (end: number): Promise<number> => {
-    let calls = 0
-    for (; performance.now() < end; calls++) {
-      const connection = connections.shift() as HttpConnection
-      const counter = String(prng.below(load.counters)).padStart(4, '0')
-      const answer = await connection.ask('POST', path.replace('%s', counter), args)
-      connections.push(connection)
-      if (answer.status !== 200) throw new Error(answer.body)
-    }
-    return calls
+  const call = async (): Promise<void> => {
+    const connection = connections.shift() as HttpConnection
+    const counter = String(prng.below(load.counters)).padStart(4, '0')
+    const answer = await connection.ask('POST', path.replace('%s', counter), args)
+    connections.push(connection)
+    if (answer.status !== 200) throw new Error(answer.body)
   }
-  return async (ms) => {
-    const end = performance.now() + ms
-    return sum(await Promise.all(Array.from({ length: load.clients }, () => keepCalling(end))))
-  }
+  return (ms) => repeatFor(ms, load.clients, call)
 }

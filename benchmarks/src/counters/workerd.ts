@@ -1,18 +1,15 @@
 // workerd as a contender: one process, in which each counter is a Durable Object with SQLite on the local disk.
-import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { freePort, Program } from '../../../test/support/program.ts'
+import { installPackages } from '../systems/program.ts'
 import { type Contender, PEER_HOST } from './contender.ts'
 
 export const WORKERD_VERSION = '1.20261211.1'
 
 /** It is installed here on first use, because it is no dependency of Halley. */
-const HOME = fileURLToPath(
-  new URL(`../../../node_modules/.cache/workerd-${WORKERD_VERSION}`, import.meta.url)
-)
+const HOME = join(import.meta.dirname, `../../../node_modules/.cache/workerd-${WORKERD_VERSION}`)
 
 const WORKER = `
 import { DurableObject } from 'cloudflare:workers'
@@ -43,12 +40,7 @@ const worker :Workerd.Worker = (
   bindings = [(name = "COUNTERS", durableObjectNamespace = "Counter")]
 );`
 
-/** Needs the npm registry, unless workerd is installed already. */
-export async function installWorkerd(): Promise<void> {
-  if (existsSync(join(HOME, 'package-lock.json'))) return
-  const words = ['install', '--prefix', HOME, '--ignore-scripts', '--no-audit', `workerd@${WORKERD_VERSION}`]
-  await new Program('npm', words, { stdin: 'ignore' }).succeeds()
-}
+export const installWorkerd = () => installPackages(HOME, `workerd@${WORKERD_VERSION}`)
 
 /** @param worker a module that exports the Durable Object `Counter`, which is bound to `COUNTERS` */
 export async function startWorkerd(folder: string, worker = WORKER): Promise<Contender> {

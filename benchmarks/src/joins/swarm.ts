@@ -1,11 +1,11 @@
-// A child process that hosts many nodes of one system, for the suite `joins`. The parent calls the functions of `swarm` by name over IPC,
-// one at a time.
+// A child process that hosts many nodes of one system, for the suite `joins`. The parent calls the functions of `swarm`.
 import { setTimeout as pause } from 'node:timers/promises'
 import { noise } from '@chainsafe/libp2p-noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { sum } from '../figures.ts'
+import { serveParent } from '../network/child.ts'
 import type { StartInMemory, System } from '../systems/system.ts'
 
 const { start } = (await import(`../systems/${process.argv[2]}.ts`)) as { start: StartInMemory }
@@ -31,14 +31,10 @@ const REQUEST_MS = 10_000
 /** The pace of the joins is that of this many. */
 const PACE_JOINS = 10
 
-const succeeds = (request: Promise<unknown>): Promise<boolean> =>
-  Promise.race([
-    request.then(
-      () => true,
-      () => false
-    ),
-    pause(REQUEST_MS, false, { ref: false })
-  ])
+function succeeds(request: Promise<unknown>): Promise<boolean> {
+  const answered = request.then(() => true).catch(() => false)
+  return Promise.race([answered, pause(REQUEST_MS, false, { ref: false })])
+}
 
 const swarm = {
   /** Starts the first node of a network. Resolves to its addresses. */
@@ -130,8 +126,4 @@ const swarm = {
 
 export type Swarm = typeof swarm
 
-process.on('message', async ([name, ...args]: [keyof Swarm, ...unknown[]]) => {
-  process.send?.(await (swarm[name] as (...args: unknown[]) => Promise<object>)(...args))
-})
-process.on('disconnect', () => process.exit(0))
-process.send?.('ready')
+serveParent(swarm)

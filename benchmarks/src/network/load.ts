@@ -3,8 +3,9 @@
 // A load is either closed-loop, with a fixed number of requests in flight, or open-loop, with a fixed rate. A closed loop measures
 // throughput, and a latency is the caller's wait. In an open loop, each request has a scheduled time from which its latency counts, so a
 // system that stalls is not rewarded with fewer requests (no coordinated omission).
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '../../../packages/dht/model/src/prng.ts'
+import { repeat } from '../requests.ts'
 import type { System } from '../systems/system.ts'
 
 /** Objects under the keys PREFIX-0 to PREFIX-(count - 1). */
@@ -91,7 +92,7 @@ async function atRate(
     while (performance.now() < due) await setTimeout(1)
     open.push(begin(due))
     // A generator that falls behind must still yield, so that responses are processed.
-    if (at % 64 === 0) await new Promise((resolve) => setImmediate(resolve))
+    if (at % 64 === 0) await setImmediate()
   }
   await Promise.all(open)
 }
@@ -114,7 +115,9 @@ function requests(
   }
 }
 
-function put(system: System, key: string, { valueBytes, code }: Objects): Promise<void> {
+type Writable = Pick<System, 'put' | 'putActive'>
+
+function put(system: Writable, key: string, { valueBytes, code }: Objects): Promise<void> {
   if (code === undefined) return system.put(key, new Uint8Array(valueBytes).fill(FILL))
   if (system.putActive === undefined) throw new Error('this system has no active objects')
   return system.putActive(key, code)
@@ -150,21 +153,15 @@ const LONGEST_PAUSE_MS = 10_000
  * Creates objects before something is measured. A put that a busy machine refuses is tried again, with pauses that double.
  * @throws the last error of a put, after about twenty seconds
  */
-export async function fill(system: System, objects: Objects, from = 0, inFlight = 16): Promise<void> {
-  let next = from
-  const client = async (): Promise<void> => {
-    while (next < objects.count) {
-      const key = `${objects.prefix}-${next++}`
-      for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
-        try {
-          await put(system, key, objects)
-          break
-        } catch (error) {
-          if (pauseMs > LONGEST_PAUSE_MS) throw error
-          await setTimeout(pauseMs)
-        }
+export async function fill(system: Writable, objects: Objects, inFlight = 16): Promise<void> {
+  await repeat(objects.count, inFlight, async (at) => {
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
+      try {
+        return await put(system, `${objects.prefix}-${at}`, objects)
+      } catch (error) {
+        if (pauseMs > LONGEST_PAUSE_MS) throw error
+        await setTimeout(pauseMs)
       }
     }
-  }
-  await Promise.all(Array.from({ length: inFlight }, client))
+  })
 }

@@ -1,16 +1,16 @@
 // Starts and controls a network of one system's nodes on this machine. Each node has a process of its own (worker.ts).
-import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { figure, quantile } from '../figures.ts'
+import { figure, type Latency, latencyOf, mediansOf } from '../figures.ts'
 import type { StartOptions } from '../systems/system.ts'
+import { type Child, startChild } from './child.ts'
 import type { Load } from './load.ts'
-import { usageOf, watch } from './usage.ts'
-import type { Answer, Call, Worker } from './worker.ts'
+import { watch } from './usage.ts'
+import type { Worker } from './worker.ts'
 
 /** The number of nodes that start concurrently. If all started at once, they would not find each other until their next lookup. */
 const START_CONCURRENCY = 4
@@ -24,7 +24,7 @@ const COMPILED = fileURLToPath(new URL('../../../node_modules/.cache/halley', im
 export class Network implements AsyncDisposable {
   /** All processes: the workers, and the programs that they started. */
   readonly pids: number[] = []
-  readonly #nodes: ChildProcess[] = []
+  readonly #nodes: Child<Worker>[] = []
   readonly #folder: string
   readonly #callMs: number | undefined
 
@@ -82,25 +82,7 @@ export class Network implements AsyncDisposable {
   ): Promise<Awaited<ReturnType<Worker[Name]>>> {
     const child = this.#nodes[node]
     if (child === undefined) throw new Error(`there is no node ${node}`)
-    const over = new AbortController()
-    const late = this.#callMs && globalThis.setTimeout(() => child.kill('SIGKILL'), this.#callMs)
-    try {
-      const answered = once(child, 'message', over)
-      const ended = once(child, 'exit', over).then(([code]) => {
-        throw new Error(
-          child.killed ? 'a node did not answer in time' : `a node ended with exit code ${code}`
-        )
-      })
-      // The one that loses the race is aborted below.
-      for (const pending of [answered, ended]) pending.catch(() => {})
-      child.send({ name, args } satisfies Call)
-      const [answer] = (await Promise.race([answered, ended])) as [Answer]
-      if ('failure' in answer) throw new Error(answer.failure)
-      return answer.result as Awaited<ReturnType<Worker[Name]>>
-    } finally {
-      over.abort()
-      clearTimeout(late)
-    }
+    return child.call(name, args, this.#callMs)
   }
 
   /** Suspends all processes, so that they take no CPU time while other networks are measured. Not on Windows, which cannot do that. */
@@ -141,15 +123,14 @@ export class Network implements AsyncDisposable {
   }
 
   #start(system: string, options: StartOptions) {
-    // Advanced serialization carries typed arrays: the latencies of a load.
     const env = { NODE_COMPILE_CACHE: COMPILED, ...process.env }
-    const child = fork(new URL('./worker.ts', import.meta.url), { serialization: 'advanced', env })
+    const child = startChild<Worker>(new URL('./worker.ts', import.meta.url), [], { env })
     return this.call(this.#nodes.push(child) - 1, 'start', system, options)
   }
 
   // A worker that loses its parent ends, and the programs that it started end with it.
   async #end(): Promise<void> {
-    const connected = this.#nodes.filter((node) => node.connected)
+    const connected = this.#nodes.map((node) => node.process).filter((node) => node.connected)
     const ended = connected.map((node) => once(node, 'exit'))
     for (const node of connected) node.disconnect()
     await Promise.all(ended)
@@ -182,10 +163,8 @@ export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPL
 }
 
 /** The results of a load on a network. */
-export interface Measured {
+export interface Measured extends Latency {
   readonly perSecond: number
-  readonly p50Ms: number
-  readonly p99Ms: number
   readonly failures: Readonly<Record<string, number>>
   /** CPU time of all processes for one request, including the client. */
   readonly cpuMs: number
@@ -198,15 +177,15 @@ export async function measure(network: Network, load: Load, node = 0, client = n
   const { latencies, seconds, failures } = result
   return {
     perSecond: figure(latencies.length / seconds),
-    p50Ms: figure(quantile(latencies, 0.5)),
-    p99Ms: figure(quantile(latencies, 0.99)),
+    ...latencyOf(latencies),
     failures,
     cpuMs: figure((1_000 * cpuSeconds) / latencies.length)
   }
 }
 
-export function residentMbOf({ pids, size }: Network): number {
-  return figure(usageOf(pids).residentBytes / size / 1e6)
+/** Several rounds of the same load as one: medians, and all failures. */
+export function combined(rounds: readonly Measured[]): Measured {
+  return { ...mediansOf(rounds, 'perSecond', 'p50Ms', 'p99Ms', 'cpuMs'), failures: failuresOf(rounds) }
 }
 
 /** The failures of several loads together, by code. */

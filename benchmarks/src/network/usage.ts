@@ -1,6 +1,6 @@
 // Reads from Linux's /proc how much CPU, memory and I/O processes use. On other platforms every figure is NaN, and reports show a dash.
-import { readdirSync, readFileSync } from 'node:fs'
-import { sum } from '../figures.ts'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { figure, sum } from '../figures.ts'
 
 export interface Usage {
   /** In user mode and in the kernel, since the processes started. */
@@ -12,6 +12,8 @@ export interface Usage {
   readonly openFiles: number
   /** Written to files and sockets together. */
   readonly writtenBytes: number
+  /** Written to disks. A single written page of a database counts as a whole group of pages. */
+  readonly pagesWrittenBytes: number
 }
 
 /** Linux counts CPU time in hundredths of a second. */
@@ -19,30 +21,34 @@ const TICKS = 100
 
 /** The usage of all these processes together. */
 export function usageOf(pids: readonly number[]): Usage {
-  const all = pids.map(usage)
-  const total = (of: keyof Usage): number => sum(all.map((one) => one[of]))
+  const total = (file: string, pattern: RegExp): number =>
+    sum(pids.map((pid) => numberIn(read(`/proc/${pid}/${file}`), pattern)))
   return {
-    cpuSeconds: total('cpuSeconds'),
-    residentBytes: total('residentBytes'),
-    anonymousBytes: total('anonymousBytes'),
-    openFiles: total('openFiles'),
-    writtenBytes: total('writtenBytes')
+    cpuSeconds: sum(pids.map((pid) => cpuSecondsOf(pid))),
+    residentBytes: 1_024 * total('status', /^VmRSS:\s+(\d+)/m),
+    anonymousBytes: 1_024 * total('status', /^RssAnon:\s+(\d+)/m),
+    openFiles: sum(
+      pids.map((pid) => (existsSync(`/proc/${pid}`) ? readdirSync(`/proc/${pid}/fd`).length : NaN))
+    ),
+    writtenBytes: total('io', /^wchar: (\d+)/m),
+    pagesWrittenBytes: total('io', /^write_bytes: (\d+)/m)
   }
 }
 
-function usage(pid: number): Usage {
+/** The memory of one of these processes, on average. */
+export function memoryOf(pids: readonly number[]): { residentMb: number; anonymousMb: number } {
+  const { residentBytes, anonymousBytes } = usageOf(pids)
+  const mbEach = (bytes: number): number => figure(bytes / pids.length / 1e6)
+  return { residentMb: mbEach(residentBytes), anonymousMb: mbEach(anonymousBytes) }
+}
+
+/** @param whose the process itself, or its children that have ended */
+export function cpuSecondsOf(pid: number, whose: 'own' | 'children' = 'own'): number {
   const stat = read(`/proc/${pid}/stat`)
-  // The program's name is in parentheses and may hold spaces. `fields` begins after it, so 11 and 12 are utime and stime of proc(5).
+  // The program's name is in parentheses and may hold spaces. Counted from there, 11 to 14 are utime, stime, cutime and cstime of proc(5).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const status = read(`/proc/${pid}/status`)
-  return {
-    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS,
-    residentBytes: 1_024 * numberIn(status, /^VmRSS:\s+(\d+)/m),
-    anonymousBytes: 1_024 * numberIn(status, /^RssAnon:\s+(\d+)/m),
-    openFiles: stat === '' ? Number.NaN : readdirSync(`/proc/${pid}/fd`).length,
-    // `write_bytes` would count a whole group of pages for a single written page of a database.
-    writtenBytes: numberIn(read(`/proc/${pid}/io`), /^wchar: (\d+)/m)
-  }
+  const [user, kernel] = fields.slice(whose === 'own' ? 11 : 13)
+  return (Number(user) + Number(kernel)) / TICKS
 }
 
 /** Bytes sent over loopback since the machine started, headers included, by all its programs. */
@@ -55,12 +61,7 @@ function numberIn(text: string, pattern: RegExp): number {
 }
 
 function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
-    throw error
-  }
+  return existsSync(path) ? readFileSync(path, 'utf8') : ''
 }
 
 export interface Watched<Result> {

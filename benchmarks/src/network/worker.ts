@@ -1,8 +1,8 @@
-// A child process that hosts one node of a system and its client. The parent calls the functions of `worker` by name over IPC (network.ts),
-// one at a time.
+// A child process that hosts one node of a system and its client. The parent calls the functions of `worker` (network.ts).
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Start, StartOptions, System } from '../systems/system.ts'
+import { serveParent } from './child.ts'
 import { fill, type Load, load, type Objects } from './load.ts'
 
 const STARTS: Readonly<Record<string, () => Promise<{ start: Start }>>> = {
@@ -31,7 +31,7 @@ const worker = {
     system = await (await found()).start(options)
     return { addresses: system.addresses, pids: [process.pid, ...(system.pids ?? [])] }
   },
-  fill: (objects: Objects, from?: number, inFlight?: number) => fill(system, objects, from, inFlight),
+  fill: (objects: Objects, inFlight?: number) => fill(system, objects, inFlight),
   load: (what: Load) => load(system, what),
   serve: () => system.serve?.(),
   serveNothing: () => system.serveNothing?.(),
@@ -45,18 +45,4 @@ const worker = {
 
 export type Worker = typeof worker
 
-export interface Call {
-  readonly name: keyof Worker
-  readonly args: readonly unknown[]
-}
-
-export type Answer = { readonly result: unknown } | { readonly failure: string }
-
-process.on('message', ({ name, args }: Call) => {
-  const called = (worker[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args)
-  called.then(
-    (result) => process.send?.({ result } satisfies Answer),
-    (error: Error) => process.send?.({ failure: error.stack ?? error.message } satisfies Answer)
-  )
-})
-process.on('disconnect', () => process.exit(0))
+serveParent(worker)

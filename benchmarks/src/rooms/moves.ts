@@ -1,12 +1,11 @@
 // Users who move their cursors, and see those of all others: on Halley, and on a Durable Object with WebSockets.
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { GATEWAY_LIMITS } from '../../../packages/interfaces/gateway/src/limits.ts'
 import { startWorkerd } from '../counters/workerd.ts'
-import { figure, quantile, sum } from '../figures.ts'
-import { watch } from '../network/usage.ts'
+import { figure, type Latency, latencyOf } from '../figures.ts'
+import { usageOf, watch } from '../network/usage.ts'
 import { type Nodes, temporaryFolder } from '../nodes.ts'
 
 export const USERS = 50
@@ -42,11 +41,9 @@ export class Counter extends DurableObject {
 }
 export default { fetch: (request, { COUNTERS }) => COUNTERS.getByName('room').fetch(request) }`
 
-export interface Moves {
+export interface Moves extends Latency {
   readonly system: 'Halley' | `workerd, ${Relay}`
   readonly nodes: number
-  readonly p50Ms: number
-  readonly p99Ms: number
   /** The share of the moves that the others saw. Halley may skip a value when it has the next. */
   readonly shown: number
   readonly cores: number
@@ -120,7 +117,7 @@ async function measure(
   const begunMs = performance.now()
   let sent = 0
   // The users take turns. A timer that is late makes up for the moves that were due, one for each user at most.
-  const moving = setInterval(() => {
+  using moving = setInterval(() => {
     const due = Math.floor(((performance.now() - begunMs) * USERS * MOVES_PER_SECOND) / 1_000)
     for (sent = Math.max(sent, due - USERS); sent < due; sent++) {
       const at = performance.now()
@@ -128,33 +125,22 @@ async function measure(
       if (isMeasured(at)) moved++
     }
   }, 1)
-  try {
-    await setTimeout(1_000 * seconds.warm)
-    const written = diskBytesOf(pids)
-    fromMs = performance.now()
-    const used = await watch(pids, () => setTimeout(1_000 * seconds.measured))
-    untilMs = performance.now()
-    const diskBytes = diskBytesOf(pids) - written
-    clearInterval(moving)
-    // A system that has fallen behind gets time to deliver the rest.
-    while (performance.now() < Math.min(seenMs + 1_000, untilMs + DRAIN_MS)) await setTimeout(100)
-    return {
-      nodes: pids.length,
-      p50Ms: figure(quantile(delays, 0.5)),
-      p99Ms: figure(quantile(delays, 0.99)),
-      shown: figure(delays.length / (moved * (USERS - 1))),
-      cores: figure(used.cpuSeconds / used.seconds),
-      cpuUs: figure((1e6 * used.cpuSeconds * (USERS - 1)) / seen),
-      diskBytes
-    }
-  } finally {
-    clearInterval(moving)
+  await setTimeout(1_000 * seconds.warm)
+  // `watch` subtracts the traffic from all that was written, which cannot show an exact zero.
+  const written = usageOf(pids).pagesWrittenBytes
+  fromMs = performance.now()
+  const used = await watch(pids, () => setTimeout(1_000 * seconds.measured))
+  untilMs = performance.now()
+  const diskBytes = usageOf(pids).pagesWrittenBytes - written
+  clearInterval(moving)
+  // A system that has fallen behind gets time to deliver the rest.
+  while (performance.now() < Math.min(seenMs + 1_000, untilMs + DRAIN_MS)) await setTimeout(100)
+  return {
+    nodes: pids.length,
+    ...latencyOf(delays),
+    shown: figure(delays.length / (moved * (USERS - 1))),
+    cores: figure(used.cpuSeconds / used.seconds),
+    cpuUs: figure((1e6 * used.cpuSeconds * (USERS - 1)) / seen),
+    diskBytes
   }
-}
-
-/** `watch` subtracts the traffic from all that was written, which cannot show an exact zero. */
-function diskBytesOf(pids: readonly number[]): number {
-  return sum(
-    pids.map((pid) => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]))
-  )
 }

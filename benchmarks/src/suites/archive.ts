@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { freePort, type Program, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { figure, median, table } from '../figures.ts'
+import { figure, mediansOf, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
 import { temporaryFolder } from '../nodes.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -31,7 +31,7 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
   const folder = temporary.path
   await using programs = new Programs()
   const env = { ...process.env, RESTIC_PASSWORD: 'secret', RESTIC_CACHE_DIR: join(folder, 'cache') }
-  const serverOf = (address: string, processes: readonly Program[]) => ({
+  const serverOf = (address: string, ...processes: readonly Program[]) => ({
     restic: (...args: readonly string[]) =>
       programs
         .start('restic', [...args, '-r', `rest:http://ann:password@${address}/backups/`], { env })
@@ -46,14 +46,10 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
   }
   const first = await start('a')
   const machines = [first, await start('b', first.bootstrap), await start('c', first.bootstrap)]
-  const halley = serverOf(
-    first.address,
-    machines.map(({ program }) => program)
-  )
+  const halley = serverOf(first.address, ...machines.map(({ program }) => program))
   const address = `127.0.0.1:${await freePort()}`
-  const rclone = serverOf(address, [
-    programs.start('rclone', ['serve', 'restic', '--addr', address, join(folder, 'rclone')])
-  ])
+  const served = programs.start('rclone', ['serve', 'restic', '--addr', address, join(folder, 'rclone')])
+  const rclone = serverOf(address, served)
   await eventually(() => fetch(`http://${address}`))
   for (const { restic } of [halley, rclone]) await restic('init')
   const [source, target] = [join(folder, 'source'), join(folder, 'target')]
@@ -68,15 +64,10 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
       }
   }
   const both = (task: (typeof TASKS)[number]) => ({
-    halley: medianOf(halley.costs[task]),
-    rclone: medianOf(rclone.costs[task])
+    halley: mediansOf(halley.costs[task], 'seconds', 'cpuMsPerMegabyte'),
+    rclone: mediansOf(rclone.costs[task], 'seconds', 'cpuMsPerMegabyte')
   })
   return { backup: both('backup'), restore: both('restore') }
-}
-
-function medianOf(costs: readonly Cost[]): Cost {
-  const of = (field: keyof Cost) => figure(median(costs.map((cost) => cost[field])))
-  return { seconds: of('seconds'), cpuMsPerMegabyte: of('cpuMsPerMegabyte') }
 }
 
 export function show(result: ArchiveResult): string {

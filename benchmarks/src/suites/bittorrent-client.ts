@@ -1,6 +1,6 @@
 // A load generator that simulates BitTorrent clients: it keeps many requests in flight to a gateway, from a few sockets. Packets are built
 // by hand, so that it uses little of the CPU that it shares with the gateway.
-import { randomBytes } from 'node:crypto'
+import { randomBytes, randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -61,7 +61,7 @@ export class Client {
       socket.on('message', (packet, { port }) => this.#received(packet, port, at))
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const socket of this.#sockets) socket.close()
   }
 
@@ -215,7 +215,7 @@ export function peerQueries(port: number, { hashes }: Swarms): RequestKind {
       const head = bytes(`d1:ad2:id20:${id}9:info_hash20:`)
       const packet = Buffer.concat([
         head,
-        hashes[drawn(hashes.length)] as Buffer,
+        hashes[randomInt(hashes.length)] as Buffer,
         bytes(`e1:q9:get_peers1:t4:____${QUESTION}`)
       ])
       packet.writeUInt32BE(transaction, packet.length - QUESTION.length - 4)
@@ -235,8 +235,4 @@ export function peerQueries(port: number, { hashes }: Swarms): RequestKind {
       return bytes(`d1:rd2:id20:${id}e1:t4:${packet.toString('latin1', end - 4, end)}${ANSWER}`)
     }
   }
-}
-
-function drawn(below: number): number {
-  return Math.floor(Math.random() * below)
 }

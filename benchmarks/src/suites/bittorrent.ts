@@ -3,15 +3,15 @@
 
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { chmod, mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { chmod, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { freePort, Programs } from '../../../test/support/program.ts'
-import { count, failed, figure, median, percent, quantile, sum, table } from '../figures.ts'
+import { count, failed, figure, median, mediansOf, percent, sum, tableOfRecords } from '../figures.ts'
 import { failuresOf } from '../network/network.ts'
-import { usageOf } from '../network/usage.ts'
-import { ALONE } from '../nodes.ts'
+import { memoryOf, usageOf } from '../network/usage.ts'
+import { ALONE, ask, temporaryFolder } from '../nodes.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
 import { isInstalled } from '../systems/program.ts'
 import {
@@ -58,6 +58,8 @@ interface Contender {
   readonly inFlight: number
 }
 
+type Trial = Contender & { readonly kind: RequestKind }
+
 export async function bench(_input?: string, isShort = false): Promise<BittorrentResult> {
   const [rounds, seconds, many] = isShort ? [1, 1, 1_000] : [3, 4, 100_000]
   const swarmsOf = (length: number, peers: number): Swarms => ({
@@ -66,28 +68,18 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   })
   const [few, small] = [swarmsOf(4, 400), swarmsOf(many, 10)]
   await using stack = new AsyncDisposableStack()
-  const client = stack.adopt(await Client.open(), (one) => one.close())
-  const folderIn = async (parent: string) =>
-    stack.use(await mkdtempDisposable(join(parent, 'halley-bench-'))).path
+  const client = stack.use(await Client.open())
+  const folderIn = async (parent: string) => stack.use(await temporaryFolder(parent)).path
   const startNetwork = async (system: string, parent: string, size: number, quorum: readonly string[]) => {
     const nodes: HalleyProgram[] = []
     while (nodes.length < size) {
       const options = [...quorum, ...(nodes.length === 0 ? GATEWAY : [])]
-      nodes.push(
-        stack.adopt(await startHalley(await folderIn(parent), nodes[0]?.addresses ?? [], options), (node) =>
-          node.stop()
-        )
-      )
+      nodes.push(stack.use(await startHalley(await folderIn(parent), nodes[0]?.addresses ?? [], options)))
     }
     const gateway = nodes[0] as HalleyProgram
+    const [port, pids] = [portOf(gateway.bittorrent?.tracker), nodes.map(({ pid }) => pid)]
     // An answer waits for its batch, so Halley needs many requests in flight.
-    return {
-      system,
-      gateway,
-      port: portOf(gateway.bittorrent?.tracker),
-      pids: nodes.map(({ pid }) => pid),
-      inFlight: 3_000
-    }
+    return { system, gateway, port, pids, inFlight: 3_000 }
   }
   const durable = await startNetwork(DURABLE, tmpdir(), 3, [])
   const contenders: Contender[] = [durable]
@@ -99,10 +91,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   if (isInstalled(OPENTRACKER)) contenders.push(await startOpentracker(programs, folder, [few, small]))
   await setTimeout(SETTLE_MS)
 
-  const measure = async (
-    what: string,
-    all: readonly (Contender & { kind: RequestKind })[]
-  ): Promise<BittorrentCase[]> => {
+  const measure = async (what: string, all: readonly Trial[]): Promise<BittorrentCase[]> => {
     const measured = all.map((): Round[] => [])
     for (let round = 0; round < rounds; round++)
       for (const [at, contender] of all.entries())
@@ -127,18 +116,9 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   }
   const cases = [...(await announce(few)), ...(await announce(small))]
   const api = `${durable.gateway.http}/v1/tracker`
-  const { seeds, leechers } = (await (await fetch(api)).json()) as { seeds: number; leechers: number }
-  const { residentBytes, anonymousBytes } = usageOf([durable.gateway.pid])
-  const memory = {
-    peers: seeds + leechers,
-    residentMb: figure(residentBytes / 1e6),
-    anonymousMb: figure(anonymousBytes / 1e6)
-  }
-  await fetch(`${api}/settings`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: '{"joinDht":true}'
-  })
+  const { seeds, leechers } = await ask<{ seeds: number; leechers: number }>(api)
+  const memory = { peers: seeds + leechers, ...memoryOf([durable.gateway.pid]) }
+  await ask(`${api}/settings`, 'POST', { joinDht: true })
   const kind = peerQueries(portOf(durable.gateway.bittorrent?.mainline[0]), few)
   await client.flood(kind, 100, 1)
   cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: 1_000 }])))
@@ -169,10 +149,8 @@ async function startOpentracker(
   all: readonly Swarms[]
 ): Promise<Contender> {
   await chmod(folder, 0o755)
-  await writeFile(
-    join(folder, 'list'),
-    all.flatMap(({ hashes }) => hashes.map((hash) => `${hash.toString('hex')}\n`)).join('')
-  )
+  const lines = all.flatMap(({ hashes }) => hashes.map((hash) => `${hash.toString('hex')}\n`))
+  await writeFile(join(folder, 'list'), lines.join(''))
   const port = await freePort()
   const place = ['-i', '127.0.0.1', '-p', `${port}`, '-P', `${port}`]
   const words = [...place, '-d', folder, '-u', 'nobody', '-w', 'list']
@@ -183,32 +161,26 @@ async function startOpentracker(
 
 type Round = Awaited<ReturnType<typeof runRound>>
 
-async function runRound(
-  client: Client,
-  { kind, inFlight, pids }: Contender & { kind: RequestKind },
-  seconds: number
-) {
+async function runRound(client: Client, { kind, inFlight, pids }: Trial, seconds: number) {
   const cpu = () => [pids.slice(0, 1), pids.slice(1)].map((some) => usageOf(some).cpuSeconds)
   const before = cpu()
   const answered = await client.flood(kind, inFlight, seconds)
-  const [gateway = 0, others = 0] = cpu().map(
-    (after, at) => (1e6 * (after - before[at]!)) / answered.latencies.length
-  )
-  return { ...answered, failures: answered.faults, gateway, others }
+  const { length } = answered.latencies
+  const [gateway = 0, others = 0] = cpu().map((after, at) => (1e6 * (after - before[at]!)) / length)
+  return { ...answered, perSecond: length / answered.seconds, failures: answered.faults, gateway, others }
 }
 
 function summary(what: string, system: string, rounds: readonly Round[]): BittorrentCase {
   const latencies = rounds.flatMap((round) => round.latencies)
   const lost = sum(rounds.map((round) => round.lost))
-  const middle = (of: (round: Round) => number) => figure(median(rounds.map(of)))
   return {
     what,
     system,
-    perSecond: middle((round) => round.latencies.length / round.seconds),
-    p50Ms: figure(quantile(latencies, 0.5)),
+    ...mediansOf(rounds, 'perSecond'),
+    p50Ms: figure(median(latencies)),
     lostShare: figure(lost / (latencies.length + lost)),
     faults: failuresOf(rounds),
-    cpuUs: { gateway: middle((round) => round.gateway), others: middle((round) => round.others) }
+    cpuUs: mediansOf(rounds, 'gateway', 'others')
   }
 }
 
@@ -223,29 +195,18 @@ export function show({ rounds, seconds, cases, memory }: BittorrentResult): stri
   }
   return [
     `The gateway answers announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT. Each figure is the median of ${rounds} rounds of ${seconds} s. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory. The echo is a program that answers each packet without reading it, which is the least that any tracker can cost in Node.js.`,
-    table(
-      [
-        '',
-        'tracker',
-        'a second',
-        'p50 ms',
-        'lost',
-        'refused',
-        'CPU µs',
-        'other nodes µs',
-        'ratio to opentracker'
-      ],
-      cases.map((one) => [
-        one.what,
-        one.system,
-        one.perSecond,
-        one.p50Ms,
-        percent(one.lostShare),
-        failed(one.faults),
-        one.cpuUs.gateway,
-        one.cpuUs.others,
-        ratioOf(one)
-      ])
+    tableOfRecords(
+      cases.map((one) => ({
+        '': one.what,
+        tracker: one.system,
+        'a second': one.perSecond,
+        'p50 ms': one.p50Ms,
+        lost: percent(one.lostShare),
+        refused: failed(one.faults),
+        'CPU µs': one.cpuUs.gateway,
+        'other nodes µs': one.cpuUs.others,
+        'ratio to opentracker': ratioOf(one)
+      }))
     ),
     `With ${count(memory.peers)} peers the gateway had ${count(memory.anonymousMb)} MB, or ${count(memory.residentMb)} MB with the mapped files of its program and database.`
   ].join('\n\n')

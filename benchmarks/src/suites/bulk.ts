@@ -1,9 +1,9 @@
 // Measures the CPU time that `halley import` takes for each object, in the command and in the nodes.
 
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { count, figure, table } from '../figures.ts'
-import { watch } from '../network/usage.ts'
+import { cpuSecondsOf, watch } from '../network/usage.ts'
 import { startNodes, temporaryFolder } from '../nodes.ts'
 
 const VALUE_BYTES = 100
@@ -28,21 +28,14 @@ export async function bench(_input?: string, isShort = false): Promise<readonly 
 
 async function measure(nodes: number, file: string, objects: number): Promise<Row> {
   await using network = await startNodes(nodes)
-  const before = await secondsOfChildren()
+  const before = cpuSecondsOf(process.pid, 'children')
   const { result, seconds, cpuSeconds } = await watch(network.pids, () =>
     network.processes.run('import', file, '--node', network.url())
   )
   if (result.code !== 0) throw new Error(`the import failed: ${result.err}`)
   const each = (all: number): number => figure((1_000 * all) / objects)
-  const commandMs = each((await secondsOfChildren()) - before)
+  const commandMs = each(cpuSecondsOf(process.pid, 'children') - before)
   return { nodes, objects, perSecond: figure(objects / seconds), commandMs, nodesMs: each(cpuSeconds) }
-}
-
-/** The CPU time of the child processes that have ended: cutime and cstime of proc(5), in hundredths of a second. */
-async function secondsOfChildren(): Promise<number> {
-  const stat = await readFile('/proc/self/stat', 'utf8')
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[13]) + Number(fields[14])) / 100
 }
 
 export function show(rows: readonly Row[]): string {

@@ -4,14 +4,12 @@
 import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
-import { Cluster } from '../../../test/force/cluster.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { count, figure, table } from '../figures.ts'
 import { cpuMsEach } from '../network/usage.ts'
-import { ask, deploy } from '../nodes.ts'
+import { ask, deploy, NAMES, type Proxied, startProxied } from '../nodes.ts'
 import { inTurns, repeat } from '../requests.ts'
 
-const NAMES = ['a', 'b', 'c']
 const INSTANCES = 100_000
 /** Requests in flight while instances are created or compared, and during the rollout. */
 const AT_ONCE = 96
@@ -39,40 +37,36 @@ export interface ClassesResult {
 
 export async function bench(input = String(INSTANCES), isShort = false): Promise<ClassesResult> {
   const instances = isShort ? 1_000 : Number(input)
-  const cluster = await Cluster.start({ names: NAMES, placement: 'xor', seed: 'classes' })
-  const urls = NAMES.map((name) => cluster.http(name) as string)
+  await using cluster = await startProxied('classes')
+  using opened = new DisposableStack()
+  const urls = NAMES.map(cluster.url)
   // Each client begins at another node, and knows all.
   const clients = urls.map((_, at) => createClient({ nodes: [...urls.slice(at), ...urls.slice(0, at)] }))
-  try {
-    await deployEdition(cluster, 1)
-    await cluster.healthy()
-    const before = await compactedBytes(cluster)
-    await spread(clients, instances, (client, at) => counterAt(client, at).add())
-    const bytesEach = figure(((await compactedBytes(cluster)) - before) / instances)
-    const cpuMs = await compare(cluster, clients, isShort ? 1 : ROUND.count)
-    return { instances, bytesEach, cpuMs, rollout: await rollOut(cluster, clients, instances) }
-  } finally {
-    for (const client of clients) client.close()
-    await cluster.close()
-  }
+  for (const client of clients) opened.defer(() => client.close())
+  await deployEdition(cluster, 1)
+  await cluster.healthy()
+  const before = await compactedBytes(cluster)
+  await spread(clients, instances, (client, at) => counterAt(client, at).add())
+  const bytesEach = figure(((await compactedBytes(cluster)) - before) / instances)
+  const cpuMs = await compare(cluster, clients, isShort ? 1 : ROUND.count)
+  return { instances, bytesEach, cpuMs, rollout: await rollOut(cluster, clients, instances) }
 }
 
-async function compare(cluster: Cluster, clients: Client[], rounds: number): Promise<ClassesResult['cpuMs']> {
+async function compare(cluster: Proxied, clients: Client[], rounds: number): Promise<ClassesResult['cpuMs']> {
   const { requests, objects } = ROUND
-  const pids = NAMES.map((name) => cluster.pid(name) as number)
   await spread(clients, objects, (client, at) => client.ordered.put(`single/${at}`, { code: SINGLE }))
   const kinds = {
     update: (client: Client, at: number) => client.ordered.put(`single/${at % objects}`, { value: 1 }),
     call: (client: Client, at: number) => counterAt(client, at % objects).add(1)
   }
   return inTurns({ warmUp: 0, rounds }, kinds, (request: Request) =>
-    cpuMsEach(pids, requests, () => spread(clients, requests, request))
+    cpuMsEach(cluster.pids(), requests, () => spread(clients, requests, request))
   )
 }
 
 /** The node that deploys, and so most likely sweeps, is cut off soon after. */
 async function rollOut(
-  cluster: Cluster,
+  cluster: Proxied,
   clients: Client[],
   instances: number
 ): Promise<ClassesResult['rollout']> {
@@ -95,25 +89,25 @@ async function rollOut(
   await setTimeout(SPLIT_MS)
   await cluster.proxies.between(['a'], ['b', 'c'], {})
   const isSwept = async (): Promise<boolean> =>
-    (await ask<{ classes: ClassStatus[] }>(`${cluster.http('b')}/v1/classes`)).classes[0]?.state === 'current'
+    (await ask<{ classes: ClassStatus[] }>(`${cluster.url('b')}/v1/classes`)).classes[0]?.state === 'current'
   while (!(await isSwept())) await setTimeout(1_000)
   const seconds = figure((performance.now() - begun) / 1_000)
   isOver = true
   await Promise.all(loads)
-  const status = await ask<ClassStatus>(`${cluster.http('b')}/v1/classes/counter`)
+  const status = await ask<ClassStatus>(`${cluster.url('b')}/v1/classes/counter`)
   if (status.instances !== instances)
     throw new Error(`${status.instances} of ${instances} instances are left`)
   return { seconds, ...tally, outdated: status.outdated }
 }
 
-async function deployEdition(cluster: Cluster, edition: number): Promise<void> {
+async function deployEdition(cluster: Proxied, edition: number): Promise<void> {
   const code = await counterCode(edition, 'onUpgrade() { this.count++ }')
-  await deploy(cluster.http('a') as string, 'counter', code)
+  await deploy(cluster.url('a'), 'counter', code)
 }
 
-async function compactedBytes(cluster: Cluster): Promise<number> {
-  await ask(`${cluster.http('b')}/v1/compact`, 'POST')
-  return (await ask<Status>(`${cluster.http('b')}/v1/status`)).disk?.databaseBytes ?? Number.NaN
+async function compactedBytes(cluster: Proxied): Promise<number> {
+  await ask(`${cluster.url('b')}/v1/compact`, 'POST')
+  return (await ask<Status>(`${cluster.url('b')}/v1/status`)).disk?.databaseBytes ?? Number.NaN
 }
 
 function counterAt(client: Client, at: number) {
@@ -127,24 +121,16 @@ function spread(clients: readonly Client[], times: number, request: Request): Pr
 }
 
 export function show({ instances, bytesEach, cpuMs, rollout }: ClassesResult): string {
+  const measured = {
+    'disk of an instance at one node, with its state and the receipt of its first call': `${count(bytesEach)} bytes`,
+    'CPU for a call, as a multiple of an `onUpdate` that does the same': figure(cpuMs.call / cpuMs.update),
+    'time to upgrade all instances': `${count(rollout.seconds)} s`,
+    'instances that were left out': rollout.outdated,
+    [`failed calls meanwhile, of ${count(rollout.calls)}`]: rollout.failed,
+    'the slowest of these calls': `${count(rollout.longestMs)} ms`
+  }
   return [
     `This table shows what an instance costs, and how a deploy reaches many. Three nodes with default flags hold ${count(instances)} ordered instances of a counter. While a new version is rolled out, ${LOAD} clients call random instances, and the node that deployed is cut off for ${SPLIT_MS / 1_000} s.`,
-    table(
-      ['', 'measured'],
-      [
-        [
-          'disk of an instance at one node, with its state and the receipt of its first call',
-          `${count(bytesEach)} bytes`
-        ],
-        [
-          'CPU for a call, as a multiple of an `onUpdate` that does the same',
-          figure(cpuMs.call / cpuMs.update)
-        ],
-        ['time to upgrade all instances', `${count(rollout.seconds)} s`],
-        ['instances that were left out', rollout.outdated],
-        [`failed calls meanwhile, of ${count(rollout.calls)}`, rollout.failed],
-        ['the slowest of these calls', `${count(rollout.longestMs)} ms`]
-      ]
-    )
+    table(['', 'measured'], Object.entries(measured))
   ].join('\n\n')
 }

@@ -1,17 +1,16 @@
 // Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's speed drifts by a quarter within seconds,
 // so all versions run at once and are loaded in turn, in short slices. Each round is compared with the baseline's same round.
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { checkOut, launcherIn } from '../../../test/upgrade/checkout.ts'
 import { type Contender, untilServing } from '../counters/contender.ts'
 import { startHalley } from '../counters/halley.ts'
 import { CASES, type Case, type Load } from '../counters/loads.ts'
-import { type CallFor, connectClients } from '../counters/slices.ts'
+import { connectClients } from '../counters/slices.ts'
 import { figure, median, quantile, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
+import { temporaryFolder } from '../nodes.ts'
 
 /**
  * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of calls, but a lone client would need minutes
@@ -44,28 +43,23 @@ export async function bench(input = 'HEAD,.', isShort = false): Promise<CompareR
   if (versions.length < 2) throw new RangeError(`${input} does not name two versions.`)
   if (names.some((name) => CASES[name]?.load.isSocket))
     throw new RangeError('This suite calls over HTTP only.')
-  const folder = await mkdtemp(join(tmpdir(), 'halley-compare-'))
-  try {
-    const launchers: string[] = []
-    for (const [at, version] of versions.entries())
-      launchers.push(await launcherOf(version, join(folder, `${at}`)))
-    const result: Record<string, Line[]> = {}
-    for (const name of names.length === 0 ? ['one'] : names) {
-      const { title, nodes, load } = CASES[name] as Case
-      const contenders: Contender[] = []
-      try {
-        for (const launcher of launchers)
-          contenders.push(await startHalley({ nodes, rttMs: 0 }, [load.className ?? 'counter'], launcher))
-        const lines = await compare(contenders, load, isShort ? SHORT : FULL)
-        result[title] = lines.map((line, at) => ({ version: versions[at] as string, ...line }))
-      } finally {
-        await Promise.all(contenders.map((contender) => contender.stop()))
-      }
+  await using folder = await temporaryFolder()
+  const launchers: string[] = []
+  for (const [at, version] of versions.entries())
+    launchers.push(await launcherOf(version, join(folder.path, `${at}`)))
+  const result: Record<string, Line[]> = {}
+  for (const name of names.length === 0 ? ['one'] : names) {
+    const { title, nodes, load } = CASES[name] as Case
+    await using running = new AsyncDisposableStack()
+    const contenders: Contender[] = []
+    for (const launcher of launchers) {
+      const halley = await startHalley({ nodes, rttMs: 0 }, [load.className ?? 'counter'], launcher)
+      contenders.push(running.adopt(halley, halley.stop))
     }
-    return result
-  } finally {
-    await rm(folder, { recursive: true, force: true })
+    const lines = await compare(contenders, load, isShort ? SHORT : FULL)
+    result[title] = lines.map((line, at) => ({ version: versions[at] as string, ...line }))
   }
+  return result
 }
 
 /** @param folder where a commit is checked out */
@@ -75,29 +69,24 @@ async function launcherOf(version: string, folder: string): Promise<string> {
   return launcherIn(folder)
 }
 
-class Trial {
-  readonly cpuUs: number[] = []
-  calls = 0
-  readonly #pids: readonly number[]
-  readonly #callFor: CallFor
-  #cpuSeconds: number
-
-  constructor(pids: readonly number[], callFor: CallFor) {
-    this.#pids = pids
-    this.#callFor = callFor
-    this.#cpuSeconds = usageOf(pids).cpuSeconds
-  }
-
-  async load(ms: number): Promise<void> {
-    this.calls += await this.#callFor(ms)
-  }
-
-  /** A round includes the slices of the others, because a node collects garbage and writes to its disk after its own. */
-  endRound(): void {
-    const { cpuSeconds } = usageOf(this.#pids)
-    this.cpuUs.push((1e6 * (cpuSeconds - this.#cpuSeconds)) / this.calls)
-    this.#cpuSeconds = cpuSeconds
-    this.calls = 0
+/** Loads one version in slices, and notes the CPU time of a call in each round. */
+async function startTrial(contender: Contender, load: Load) {
+  await untilServing(contender, load.className)
+  const callFor = await connectClients(contender, load)
+  let before = usageOf(contender.pids).cpuSeconds
+  return {
+    cpuUs: [] as number[],
+    calls: 0,
+    async takeSlice(): Promise<void> {
+      this.calls += await callFor(SLICE_MS)
+    },
+    /** A round includes the slices of the others, because a node collects garbage and writes to its disk after its own. */
+    endRound(): void {
+      const { cpuSeconds } = usageOf(contender.pids)
+      this.cpuUs.push((1e6 * (cpuSeconds - before)) / this.calls)
+      before = cpuSeconds
+      this.calls = 0
+    }
   }
 }
 
@@ -109,19 +98,16 @@ async function compare(
   const memory = (): number[] => contenders.map(({ pids }) => usageOf(pids).residentBytes / 1e6 / pids.length)
   await setTimeout(plan.settledMs)
   const idle = memory()
-  const trials: Trial[] = []
-  for (const contender of contenders) {
-    await untilServing(contender, load.className)
-    trials.push(new Trial(contender.pids, await connectClients(contender, load)))
-  }
+  const trials = []
+  for (const contender of contenders) trials.push(await startTrial(contender, load))
   const end = performance.now() + plan.warmMs
   while (trials.some(({ calls }) => calls < plan.warmCalls) && performance.now() < end)
-    await Promise.all(trials.map((trial) => trial.load(SLICE_MS)))
+    await Promise.all(trials.map((trial) => trial.takeSlice()))
   for (const trial of trials) trial.endRound()
   for (let round = 0; round < plan.rounds; round++) {
     // The order is reversed each time, so that a steady drift favours no version.
     for (let slice = 0; slice < SLICES_IN_ROUND; slice++)
-      for (const trial of slice % 2 === 0 ? trials : trials.toReversed()) await trial.load(SLICE_MS)
+      for (const trial of slice % 2 === 0 ? trials : trials.toReversed()) await trial.takeSlice()
     for (const trial of trials) trial.endRound()
   }
   const loaded = memory()

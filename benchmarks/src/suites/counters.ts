@@ -1,12 +1,10 @@
 // Compares Halley's main job, an object that changes, with workerd and etcd: the rate and the CPU time of durable changes.
-import { fileURLToPath } from 'node:url'
 import { Program } from '../../../test/support/program.ts'
 import { CASES, type Case } from '../counters/loads.ts'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
-import { figure, table } from '../figures.ts'
+import { type Cell, figure, table } from '../figures.ts'
+import { runIsolated } from '../isolated.ts'
 import { isInstalled } from '../systems/program.ts'
-
-const MAIN = fileURLToPath(new URL('../counters/main.ts', import.meta.url))
 
 export interface Row {
   readonly system: 'ordered' | 'always-writable' | 'workerd' | 'etcd'
@@ -69,11 +67,9 @@ export async function runContenders(words: readonly string[], isShort: boolean):
       'This suite needs wrk and etcd. Debian has them in the packages wrk and etcd-server.'
     )
   const [etcd = ''] = /\d[\d.]+/.exec(await new Program('etcd', ['--version']).succeeds()) ?? []
-  const program = new Program(process.execPath, [MAIN, ...words, ...(isShort ? ['--short'] : [])], {
-    stderr: 'inherit',
-    limitMs: 1_800_000
-  })
-  return { etcd, workerd: WORKERD_VERSION, ...JSON.parse(await program.succeeds()) }
+  const args = [...words, ...(isShort ? ['--short'] : [])]
+  const tables = await runIsolated<Pick<CountersResult, 'rows' | 'costs'>>('counters/main.ts', args)
+  return { etcd, workerd: WORKERD_VERSION, ...tables }
 }
 
 export function show({ etcd, workerd, costs }: CountersResult): string {
@@ -85,48 +81,39 @@ export function show({ etcd, workerd, costs }: CountersResult): string {
 }
 
 function showCosts(costs: readonly Cost[]): string[] {
-  const all = costs.map((cost) => ({ ...cost, ...(CASES[cost.name] as Case), theirs: cost.peer }))
   const cells = ({ perSecond, medianMs, p99Ms, cpuUs }: Figures) => [perSecond, medianMs, p99Ms, cpuUs]
   const heads = ['calls a second', 'median, ms', 'p99, ms', 'CPU, µs']
-  const compared = all.flatMap(({ title, nodes, halley, theirs, firstCpuUs }) =>
-    theirs === undefined
-      ? []
-      : [
-          [
-            ...[title, ...cells(halley), firstCpuUs, nodes === 1 ? 'workerd' : 'etcd', ...cells(theirs)],
-            ...[figure(theirs.cpuUs / halley.cpuUs), halley.failed + theirs.failed]
-          ]
-        ]
-  )
-  const alone = all.flatMap(({ title, halley, theirs }) =>
-    theirs === undefined
-      ? [[title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed]]
-      : []
-  )
-  const work = all.flatMap(({ title, halley: { messages = 0, commits, writtenKb = 0 }, theirs }) =>
-    theirs === undefined || commits === undefined ? [] : [[title, messages, commits, writtenKb]]
-  )
+  const [compared, work, alone]: [Cell[][], Cell[][], Cell[][]] = [[], [], []]
+  for (const { name, halley, peer, firstCpuUs } of costs) {
+    const { title, nodes } = CASES[name] as Case
+    if (peer === undefined) {
+      alone.push([title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed])
+      continue
+    }
+    const theirs = [nodes === 1 ? 'workerd' : 'etcd', ...cells(peer), figure(peer.cpuUs / halley.cpuUs)]
+    compared.push([title, ...cells(halley), firstCpuUs, ...theirs, halley.failed + peer.failed])
+    if (halley.commits !== undefined) work.push([title, halley.messages, halley.commits, halley.writtenKb])
+  }
   return [
-    ...(compared.length === 0
-      ? []
-      : [
-          'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
-          table(
-            ['', ...heads, `first ${WARM_SECONDS.first} s`, 'peer', ...heads, 'ratio', 'failed'],
-            compared
-          )
-        ]),
-    ...(work.length === 0
-      ? []
-      : [
-          'This is what all nodes of Halley do for one of those calls:',
-          table(['', 'messages', 'syncs', 'KB written to sockets and files'], work)
-        ]),
-    ...(alone.length === 0
-      ? []
-      : [
-          'A class with more state, or one that uses a package, costs more. These have one node and 16 clients, and one instance unless the row says otherwise:',
-          table(['', ...heads, 'cores in use', 'failed'], alone)
-        ])
+    ...introduced(
+      'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+      ['', ...heads, `first ${WARM_SECONDS.first} s`, 'peer', ...heads, 'ratio', 'failed'],
+      compared
+    ),
+    ...introduced(
+      'This is what all nodes of Halley do for one of those calls:',
+      ['', 'messages', 'syncs', 'KB written to sockets and files'],
+      work
+    ),
+    ...introduced(
+      'A class with more state, or one that uses a package, costs more. These have one node and 16 clients, and one instance unless the row says otherwise:',
+      ['', ...heads, 'cores in use', 'failed'],
+      alone
+    )
   ]
+}
+
+/** A table after its introduction, or nothing if it has no rows. */
+function introduced(text: string, heads: readonly string[], rows: readonly Cell[][]): string[] {
+  return rows.length === 0 ? [] : [text, table(heads, rows)]
 }

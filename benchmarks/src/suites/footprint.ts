@@ -8,7 +8,7 @@ import { createNode } from 'halley'
 import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { fill } from '../network/load.ts'
-import { type Usage, usageOf, watch } from '../network/usage.ts'
+import { memoryOf, type Usage, usageOf, watch } from '../network/usage.ts'
 import { ALONE, startNodes, temporaryFolder } from '../nodes.ts'
 import { startHalley } from '../systems/halley-http.ts'
 import { httpClient } from '../systems/program.ts'
@@ -72,10 +72,8 @@ async function watchIdle(shorter: number): Promise<FootprintResult['idle']> {
   const { cpuSeconds, sentBytes, seconds } = await watch(pids, () =>
     setTimeout(1_000 * WATCH_SECONDS * shorter)
   )
-  const { residentBytes, anonymousBytes } = usageOf(pids)
   return {
-    residentMb: figure(residentBytes / pids.length / 1e6),
-    anonymousMb: figure(anonymousBytes / pids.length / 1e6),
+    ...memoryOf(pids),
     coreEach: figure(cpuSeconds / seconds / pids.length),
     sentBytesPerHour: figure((3_600 * sentBytes) / seconds / pids.length)
   }
@@ -86,14 +84,9 @@ async function putObjects(data: string, objects: number): Promise<void> {
   // All objects have one owner, whose budgets would make the puts wait.
   const tuning = { handlerPercent: 100, ownerCpuMs: 3_600_000 }
   const node = await createNode({ data, n: 1, r: 1, w: 1, tuning })
-  const system = {
-    addresses: [],
-    put: async () => {},
-    get: (key: string) => node.get(key),
-    putActive: async (key: string, code: string) => void (await node.put(key, { code })),
-    stop: () => node.stop()
-  }
-  await fill(system, { prefix: 'object', count: objects, valueBytes: 0, code: HANDLERS.greeting }, 0, 256)
+  const putActive = async (key: string, code: string) => void (await node.put(key, { code }))
+  const greetings = { prefix: 'object', count: objects, valueBytes: 0, code: HANDLERS.greeting }
+  await fill({ put: async () => {}, putActive }, greetings, 256)
   await node.stop()
 }
 
@@ -102,23 +95,18 @@ async function timeStarts(data: string, shorter: number): Promise<{ started: Sta
   const [up, answers]: [number[], number[]] = [[], []]
   for (let at = 1; ; at++) {
     const begun = performance.now()
-    const node = await startHalley(data, [], ALONE)
+    await using node = await startHalley(data, [], ALONE)
     up.push(performance.now() - begun)
-    const http = httpClient(node.http)
-    try {
-      await eventually(async () => {
-        const { status } = await http.ask('GET', '/v1/objects/object-0')
-        if (status !== 200) throw new Error(`HTTP ${status}`)
-      })
-      answers.push(performance.now() - begun)
-      if (at < STARTS) continue
-      await setTimeout(1_000 * SETTLE_SECONDS * shorter)
-      const started = { upMs: figure(median(up)), answersMs: figure(median(answers)) }
-      return { started, usage: usageOf([node.pid]) }
-    } finally {
-      http.close()
-      await node.stop()
-    }
+    using http = httpClient(node.http)
+    await eventually(async () => {
+      const { status } = await http.ask('GET', '/v1/objects/object-0')
+      if (status !== 200) throw new Error(`HTTP ${status}`)
+    })
+    answers.push(performance.now() - begun)
+    if (at < STARTS) continue
+    await setTimeout(1_000 * SETTLE_SECONDS * shorter)
+    const started = { upMs: figure(median(up)), answersMs: figure(median(answers)) }
+    return { started, usage: usageOf([node.pid]) }
   }
 }
 
@@ -132,28 +120,19 @@ async function sizeOf(folder: string): Promise<number> {
 
 export function show({ objects, idle, bytesPerObject, start }: FootprintResult): string {
   const { residentMb, anonymousMb, coreEach, sentBytesPerHour } = idle
+  const times = ({ upMs, answersMs }: Started) =>
+    `${count(upMs)} ms, first answer after ${count(answersMs)} ms`
+  const takes = {
+    'memory of a node at rest': `${count(residentMb)} MB, ${count(anonymousMb)} MB of them without mapped files`,
+    'CPU of a node at rest': `${percent(coreEach)} of a core`,
+    'sent by a node at rest': `${count(figure(sentBytesPerHour / 1e6))} MB an hour`,
+    'memory of one more object': `${count(bytesPerObject.anonymous)} bytes`,
+    'disk of one more object': `${count(bytesPerObject.onDisk)} bytes`,
+    'start without objects': times(start.none),
+    'start with all objects': times(start.all)
+  }
   return [
     `The first three rows are of an idle node in a network of three. The others are of a single node with ${count(objects)} active objects.`,
-    table(
-      ['', 'takes'],
-      [
-        [
-          'memory of a node at rest',
-          `${count(residentMb)} MB, ${count(anonymousMb)} MB of them without mapped files`
-        ],
-        ['CPU of a node at rest', `${percent(coreEach)} of a core`],
-        ['sent by a node at rest', `${count(figure(sentBytesPerHour / 1e6))} MB an hour`],
-        ['memory of one more object', `${count(bytesPerObject.anonymous)} bytes`],
-        ['disk of one more object', `${count(bytesPerObject.onDisk)} bytes`],
-        [
-          'start without objects',
-          `${count(start.none.upMs)} ms, first answer after ${count(start.none.answersMs)} ms`
-        ],
-        [
-          'start with all objects',
-          `${count(start.all.upMs)} ms, first answer after ${count(start.all.answersMs)} ms`
-        ]
-      ]
-    )
+    table(['', 'takes'], Object.entries(takes))
   ].join('\n\n')
 }

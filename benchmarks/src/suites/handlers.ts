@@ -4,7 +4,8 @@
 // counts every instruction and bounds built-ins, too.
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { getQuickJS, type QuickJSWASMModule } from 'quickjs-emscripten'
-import { figure, median, table } from '../figures.ts'
+import { table } from '../figures.ts'
+import { inTurns } from '../requests.ts'
 import { HANDLERS } from './peers.ts'
 
 const CODE = { ...HANDLERS, 'endless loop': 'export default { onGet () { for (;;); } }' } as const
@@ -26,38 +27,25 @@ interface Engine {
   readonly name: string
   readonly handlers: readonly Handler[]
   /** Calls a handler `IN_FLIGHT` times. */
-  run(handler: Handler): void | Promise<void>
+  run(handler: Handler): unknown
 }
 
 export async function bench(_input?: string, isShort = false): Promise<HandlersRow[]> {
   const quickjs = await getQuickJS()
-  const [here, worker] = [await createSandbox({ workers: 0 }), await createSandbox({ workers: 1 })]
-  try {
-    const engines: readonly Engine[] = [
-      { name: PLAIN, handlers: ['null handler', 'greeting'], run: (handler) => runPlain(quickjs, handler) },
-      sandboxed("sandbox, in the caller's thread", here, 1),
-      sandboxed(`sandbox, in a worker, ${IN_FLIGHT} in flight`, worker, IN_FLIGHT)
-    ]
-    const rows = engines.flatMap((engine) =>
-      engine.handlers.map((handler) => ({ engine, handler, times: [] as number[] }))
-    )
-    // Engines alternate, so that other work on the machine disturbs all of them. The first round warms up.
-    for (let round = 0; round <= (isShort ? 1 : ROUNDS); round++)
-      for (const { engine, handler, times } of rows) {
-        const each = await microsecondsEach(engine, handler)
-        if (round > 0) times.push(each)
-      }
-    return rows.map(({ engine, handler, times }) => ({
-      engine: engine.name,
-      handler,
-      microseconds: figure(median(times))
-    }))
-  } finally {
-    await Promise.all([here.close(), worker.close()])
-  }
+  await using opened = new AsyncDisposableStack()
+  const open = async (workers: number) => opened.adopt(await createSandbox({ workers }), (one) => one.close())
+  const engines: readonly Engine[] = [
+    { name: PLAIN, handlers: ['null handler', 'greeting'], run: (handler) => runPlain(quickjs, handler) },
+    sandboxed("sandbox, in the caller's thread", await open(0), 1),
+    sandboxed(`sandbox, in a worker, ${IN_FLIGHT} in flight`, await open(1), IN_FLIGHT)
+  ]
+  const rows = engines.flatMap((engine) => engine.handlers.map((handler) => ({ engine, handler })))
+  const turns = { rounds: isShort ? 1 : ROUNDS }
+  const medians = await inTurns(turns, Object.fromEntries(rows.entries()), microsecondsEach)
+  return rows.map(({ engine, handler }, at) => ({ engine: engine.name, handler, microseconds: medians[at]! }))
 }
 
-async function microsecondsEach(engine: Engine, handler: Handler): Promise<number> {
+async function microsecondsEach({ engine, handler }: { engine: Engine; handler: Handler }): Promise<number> {
   const begun = performance.now()
   let calls = 0
   for (; performance.now() - begun < ROUND_MS; calls += IN_FLIGHT) await engine.run(handler)
@@ -69,26 +57,16 @@ const CALLER = { id: 'a peer' }
 
 function sandboxed(name: string, sandbox: Sandbox, inFlight: number): Engine {
   const event = { type: 'get', caller: CALLER, time: 1_767_323_045_000, seed: 'seed' } as const
-  return {
-    name,
-    handlers: ['null handler', 'greeting', 'endless loop'],
-    run: async (handler) => {
-      const line = async (): Promise<void> => {
-        for (let at = 0; at < IN_FLIGHT / inFlight; at++) {
-          const outcome = await sandbox.invoke({
-            code: CODE[handler],
-            event,
-            state: STATE,
-            local: { gets: 1 }
-          })
-          const code = outcome.ok ? undefined : outcome.error.code
-          if (code !== (handler === 'endless loop' ? 'INSTRUCTIONS_EXCEEDED' : undefined))
-            throw new Error(`the ${handler} ended with ${code}`)
-        }
-      }
-      await Promise.all(Array.from({ length: inFlight }, line))
+  const invokeInTurn = async (handler: Handler): Promise<void> => {
+    for (let at = 0; at < IN_FLIGHT / inFlight; at++) {
+      const outcome = await sandbox.invoke({ code: CODE[handler], event, state: STATE, local: { gets: 1 } })
+      const code = outcome.ok ? undefined : outcome.error.code
+      if (code !== (handler === 'endless loop' ? 'INSTRUCTIONS_EXCEEDED' : undefined))
+        throw new Error(`the ${handler} ended with ${code}`)
     }
   }
+  const run = (handler: Handler) => Promise.all(Array.from({ length: inFlight }, () => invokeInTurn(handler)))
+  return { name, handlers: ['null handler', 'greeting', 'endless loop'], run }
 }
 
 /** State and reply pass as JSON, as users of the library pass them. */

@@ -1,7 +1,9 @@
 // Measures classes that do real work, on one `halley start` that is asked through halley-dht/client: a long call, what it does to the calls
 // of other instances, and a Yjs document that an instance keeps in its cache.
 
+import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
+import type { Client } from '@halley/client'
 import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
 import { count, figure, median, quantile, table } from '../figures.ts'
@@ -107,11 +109,7 @@ export async function bench(_input?: string, isShort = false): Promise<HeavyResu
   )
   const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
   const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
-  const typing = await measureTyping(
-    (id) => client.object<Notebook>('notebook', id),
-    cpuMs,
-    isShort ? 300 : 3_000
-  )
+  const typing = await measureTyping(client, cpuMs, isShort ? 300 : 3_000)
   return { sortMs, alone, besideLong, besideLoops, ...typing }
 }
 
@@ -124,13 +122,8 @@ async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unkno
   }
 }
 
-async function measureTyping(
-  notebook: (id: string) => {
-    [Name in keyof Notebook]: (...args: Parameters<Notebook[Name]>) => Promise<ReturnType<Notebook[Name]>>
-  },
-  cpuMs: CpuMs,
-  keystrokes: number
-): Promise<Typing> {
+async function measureTyping(client: Client, cpuMs: CpuMs, keystrokes: number): Promise<Typing> {
+  const notebook = (id: string) => client.object<Notebook>('notebook', id)
   const editors = [new Editor(), new Editor()] as const
   for (const [id, editor] of editors.entries())
     while (editor.length < CHARACTERS) await notebook(`${id}`).store(editor.type(500, 'some words'))
@@ -141,20 +134,14 @@ async function measureTyping(
       throw new Error(`the node has ${length} of ${editors[id].length} characters`)
     builds.add(build)
   }
-  const refuse = (refused: Uint8Array) =>
-    notebook('0')
-      .edit(refused, 0)
-      .then(
-        () => Promise.reject(new Error('an edit was not refused')),
-        (error) => (error.code === 'TOO_LONG' ? undefined : Promise.reject(error))
-      )
   await press(1)
   const loadMs = await cpuMs(1, () => press(0))
   await cpuMs(keystrokes, () => press(0))
   const keystrokeMs = await cpuMs(keystrokes, () => press(0))
   const alternatingMs = await cpuMs(keystrokes, (time) => press(time % 2 === 0 ? 0 : 1))
   const refused = editors[0].type(1, 'k')
-  const refusalMs = await cpuMs(keystrokes, () => refuse(refused))
+  const refuse = () => assert.rejects(notebook('0').edit(refused, 0), { code: 'TOO_LONG' })
+  const refusalMs = await cpuMs(keystrokes, refuse)
   // The editor has this keystroke, so the node needs it too. The next one shows whether the refusals have caused a rebuild.
   await notebook('0').edit(refused, 2 * CHARACTERS)
   await press(0)

@@ -1,6 +1,7 @@
 // Benchmarks indexes: a page beside an ordered read, what an index adds to a call, and a build under load. Three processes of `halley start`
 // with default flags are called through halley-dht/client.
 
+import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
@@ -54,22 +55,16 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     classes: { plain: player(), few: player(BEST), many: player(BEST) }
   })
   const lengths = { plain: FEW, few: FEW, many: instances }
+  const playerAt = (at: number, name: string, id: number) => nodes.client(at).object<Player>(name, `p${id}`)
   // A score of 0 would change nothing, and so store no instance.
   for (const [name, length] of Object.entries(lengths))
-    await repeat(length, AT_ONCE, (at) =>
-      nodes
-        .client(at)
-        .object<Player>(name, `p${at}`)
-        .play(1 + below(SCORES))
-    )
-  const anyOf = (name: keyof typeof lengths, at: number) =>
-    nodes.client(at).object<Player>(name, `p${below(lengths[name])}`)
-  const play = (name: keyof typeof lengths) => (at: number) => anyOf(name, at).play(below(SCORES))
-  const page = (name: string) => (at: number) =>
-    nodes
-      .client(at)
-      .queries(name)
-      .below?.(SCORES / 2 + below(SCORES / 2))
+    await repeat(length, AT_ONCE, (at) => playerAt(at, name, at).play(1 + randomInt(SCORES)))
+  const anyOf = (name: keyof typeof lengths, at: number) => playerAt(at, name, randomInt(lengths[name]))
+  const play = (name: keyof typeof lengths) => (at: number) => anyOf(name, at).play(randomInt(SCORES))
+  const page = (name: string) => (at: number) => {
+    const queries = nodes.client(at).queries(name)
+    return queries.below?.(SCORES / 2 + randomInt(SCORES / 2))
+  }
 
   const reads = {
     read: (at: number): unknown => anyOf('few', at).read(),
@@ -93,11 +88,8 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   }
   const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
   const built = async (): Promise<void> => {
-    await deploy(
-      nodes.url(),
-      'many',
-      await classCode(player(`${BEST}, local: { key: ['country', 'score'] }`))
-    )
+    const source = player(`${BEST}, local: { key: ['country', 'score'] }`)
+    await deploy(nodes.url(), 'many', await classCode(source))
     const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
     while (!(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(isReady))
       await setTimeout(200)
@@ -106,24 +98,16 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   return { instances, ms, cpuMs, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
 }
 
-function below(bound: number): number {
-  return Math.floor(Math.random() * bound)
-}
-
 export function show({ instances, ms, cpuMs, build }: IndexesResult): string {
-  const beside = (name: string, value: number, base: number) => [
-    name,
-    `${count(value)} ms`,
-    figure(value / base)
-  ]
+  const row = (name: string, value: number) => [name, `${count(value)} ms`, figure(value / ms.read)]
   return [
     `Three nodes with default flags hold the players of a leaderboard, with an index of their scores. A client asks the nodes in turn, with one request in flight, and each page begins at a random score.`,
     table(
       ['', 'measured', 'as a multiple'],
       [
-        beside('a method that reads, median', ms.read, ms.read),
-        beside(`a query function with a page of ${PAGE}, among ${count(FEW)} instances`, ms.few, ms.read),
-        beside(`… among ${count(instances)}`, ms.many, ms.read)
+        row('a method that reads, median', ms.read),
+        row(`a query function with a page of ${PAGE}, among ${count(FEW)} instances`, ms.few),
+        row(`… among ${count(instances)}`, ms.many)
       ]
     ),
     `A call that moves its entry in an index takes ${figure(cpuMs.changing / cpuMs.plain)} times the CPU of one without an index, and a call that leaves the indexed fields alone ${figure(cpuMs.leaving / cpuMs.plain)} times. That is the CPU of all nodes, with ${AT_ONCE} calls in flight to ${count(FEW)} instances.`,

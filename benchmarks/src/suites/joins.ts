@@ -2,10 +2,9 @@
 //
 // The network of each system grows from one size to the next. All its nodes run in one process (joins/swarm.ts), so the CPU time is that of
 // both ends of every exchange. Visitors run in a second process.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { count, figure, mean, median, table } from '../figures.ts'
 import type { Swarm } from '../joins/swarm.ts'
+import { type Failure, startChild } from '../network/child.ts'
 import { watch } from '../network/usage.ts'
 
 const SYSTEMS = ['halley', 'hyperdht', 'kad-dht']
@@ -48,8 +47,6 @@ interface Measured {
   readonly figures: Figures
   readonly failure?: Failure
 }
-
-type Failure = 'crashed' | 'hung'
 
 export interface JoinsResult {
   readonly bareConnectionMs: number
@@ -104,6 +101,7 @@ export async function* measure(
   } catch (error) {
     const failure = (error as Error).cause
     if (failure !== 'crashed' && failure !== 'hung') throw error
+    console.error(error)
     const { started, seconds } = last
     yield { system, size: sizes.find((size) => size > last.size)!, started, seconds, figures: {}, failure }
   }
@@ -200,31 +198,17 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: 
 
 type Child = Awaited<ReturnType<typeof startSwarm>>
 
-/** If the process ends or exceeds its time, calls reject with a `Failure` as the cause. */
 async function startSwarm(system: string, { limitMs, stepMs }: Plan) {
-  const child = fork(new URL('../joins/swarm.ts', import.meta.url), [system], {
-    execArgv: [...process.execArgv, '--expose-gc'],
-    serialization: 'advanced'
-  })
-  const ended = new AbortController()
-  const end = (failure: Failure): void => {
-    ended.abort(failure)
-    child.kill('SIGKILL')
-  }
-  child.once('exit', () => end('crashed'))
-  const answer = async (ms: number) => {
-    const late = setTimeout(end, ms, 'hung')
-    const [message] = await once(child, 'message', ended).finally(() => clearTimeout(late))
-    return message
-  }
-  await answer(FULL.stepMs)
+  const execArgv = [...process.execArgv, '--expose-gc']
+  const child = startChild<Swarm>(new URL('../joins/swarm.ts', import.meta.url), [system], { execArgv })
+  // The start of the process does not count against the limit of the first step.
+  await child.call('wait', [0], FULL.stepMs)
   return {
     call<Name extends keyof Swarm>(name: Name, ...args: Parameters<Swarm[Name]>) {
-      child.send([name, ...args], (error) => error && end('crashed'))
       const growMs = name === 'grow' ? (args[2] as number) : name === 'burst' ? limitMs : 0
-      return answer(growMs + stepMs) as ReturnType<Swarm[Name]>
+      return child.call(name, args, growMs + stepMs)
     },
-    [Symbol.dispose]: () => void child.kill('SIGKILL')
+    [Symbol.dispose]: () => void child.process.kill('SIGKILL')
   }
 }
 

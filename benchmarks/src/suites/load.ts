@@ -1,8 +1,7 @@
 // Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
 import { count, failed, percent, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
-import { failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'
-import { combined } from './peers.ts'
+import { combined, failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'
 
 const NODES = 5
 const IN_FLIGHT = 32
@@ -35,7 +34,7 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
     return { prefix: `v${valueBytes}`, count: count / fewer, valueBytes }
   }
   const [smallest] = SIZES
-  for (const size of SIZES) await network.call(0, 'fill', objectsOf(size), 0, IN_FLIGHT)
+  for (const size of SIZES) await network.call(0, 'fill', objectsOf(size), IN_FLIGHT)
   if (!isShort) await settle(network)
   // Always through the same node, because its client holds the contexts.
   const ask = async (load: Omit<Load, 'seed'>): Promise<Measured> => {

@@ -2,15 +2,13 @@
 // proxies between them add network delay.
 
 import { setTimeout } from 'node:timers/promises'
-import { Cluster } from '../../../test/force/cluster.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { usageOf, watch } from '../network/usage.ts'
-import { ask } from '../nodes.ts'
-import { latenciesOf } from '../requests.ts'
+import { ask, NAMES, type Proxied, startProxied } from '../nodes.ts'
+import { latenciesOf, repeatFor } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 
-const NAMES = ['a', 'b', 'c']
 const CLIENTS = 64
 /** Round trips between nodes. With the longer one, 64 clients that wait for their answers cannot make more than 1,067 changes a second. */
 const RTT_MS = { near: 20, far: 40 }
@@ -40,45 +38,38 @@ export interface OrderedResult {
 
 export async function bench(_input?: string, isShort = false): Promise<OrderedResult> {
   const shorter = isShort ? 0.1 : 1
-  const clusters: Cluster[] = []
-  try {
-    for (const seed of ['with groups', 'without'])
-      clusters.push(await Cluster.start({ names: NAMES, placement: 'xor', seed, flags: BUDGETS }))
-    const [cluster, plain] = clusters as [Cluster, Cluster]
-    // Neither has loaded its sandbox, and both have served a write.
-    await eventually(() => put(cluster, 'a', '/v1/ordered/first', { value: 0 }))
-    await eventually(() => put(plain, 'a', '/v1/objects/first', { value: 0 }))
-    const idle = await watchIdle(cluster, plain, shorter)
-    await clusters.pop()?.close()
+  await using cluster = await startProxied('with groups', BUDGETS)
+  const idle = await watchIdle(cluster, shorter)
 
-    await put(cluster, 'a', PATH, { code: TICKETS })
-    // The cost of a change keeps falling for some 20,000 of them, while V8 optimises.
-    await change(cluster, 30 * shorter)
-    const serve = async (rttMs: number): Promise<Served> => {
-      await cluster.proxies.weather(NAMES, NAMES, { delayMs: rttMs / 2 })
-      return { ...(await change(cluster, 20 * shorter)), readMs: await timeReads(cluster) }
-    }
-    const [near, far] = [await serve(RTT_MS.near), await serve(RTT_MS.far)]
-    await cluster.proxies.weather(NAMES, NAMES, {})
-
-    const resumesMs = { paused: 0 }
-    for (const name of NAMES.slice(0, isShort ? 1 : undefined))
-      resumesMs.paused = Math.max(resumesMs.paused, await timeFailover(cluster, name))
-    return { resumesMs, near, far, idle }
-  } finally {
-    for (const cluster of clusters) await cluster.close()
+  await put(cluster, 'a', PATH, { code: TICKETS })
+  // The cost of a change keeps falling for some 20,000 of them, while V8 optimises.
+  await change(cluster, 30 * shorter)
+  const serve = async (rttMs: number): Promise<Served> => {
+    await cluster.proxies.weather(NAMES, NAMES, { delayMs: rttMs / 2 })
+    return { ...(await change(cluster, 20 * shorter)), readMs: await timeReads(cluster) }
   }
+  const [near, far] = [await serve(RTT_MS.near), await serve(RTT_MS.far)]
+  await cluster.proxies.weather(NAMES, NAMES, {})
+
+  const resumesMs = { paused: 0 }
+  for (const name of NAMES.slice(0, isShort ? 1 : undefined))
+    resumesMs.paused = Math.max(resumesMs.paused, await timeFailover(cluster, name))
+  return { resumesMs, near, far, idle }
 }
 
-async function watchIdle(cluster: Cluster, plain: Cluster, shorter: number): Promise<OrderedResult['idle']> {
+async function watchIdle(cluster: Proxied, shorter: number): Promise<OrderedResult['idle']> {
+  await using plain = await startProxied('without', BUDGETS)
+  // Neither has loaded its sandbox, and both have served a write.
+  await eventually(() => put(cluster, 'a', '/v1/ordered/first', { value: 0 }))
+  await eventually(() => put(plain, 'a', '/v1/objects/first', { value: 0 }))
   // V8 first optimises an idle node's code, and gives memory back.
   await setTimeout(60_000 * shorter)
   const [used, base] = await Promise.all([atRest(cluster, shorter), atRest(plain, shorter)])
   return { core: figure(used.core - base.core), residentMb: figure(used.residentMb - base.residentMb) }
 }
 
-async function atRest(cluster: Cluster, shorter: number): Promise<OrderedResult['idle']> {
-  const pids = pidsOf(cluster)
+async function atRest(cluster: Proxied, shorter: number): Promise<OrderedResult['idle']> {
+  const pids = cluster.pids()
   const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(60_000 * shorter))
   return {
     core: cpuSeconds / seconds / pids.length,
@@ -87,29 +78,26 @@ async function atRest(cluster: Cluster, shorter: number): Promise<OrderedResult[
 }
 
 /** Two nodes are not the leader, and take equally long. */
-async function timeReads(cluster: Cluster): Promise<number> {
-  const medians = await withClients(cluster, NAMES, (clients) =>
-    Promise.all(clients.map(async (client) => median(await latenciesOf(() => send(client, 'GET'), READS))))
-  )
-  return figure(Math.max(...medians))
+async function timeReads(cluster: Proxied): Promise<number> {
+  const readAt = async (name: string): Promise<number> => {
+    using client = await openHttp(cluster.url(name))
+    return median(await latenciesOf(() => send(client, 'GET'), READS))
+  }
+  return figure(Math.max(...(await Promise.all(NAMES.map(readAt)))))
 }
 
 /** The clients are spread over all nodes, and each has one request in flight. */
-function change(cluster: Cluster, forSeconds: number): Promise<Omit<Served, 'readMs'>> {
-  const names = Array.from({ length: CLIENTS }, (_, at) => NAMES[at % NAMES.length] as string)
-  return withClients(cluster, names, async (clients) => {
-    const end = performance.now() + 1_000 * forSeconds
-    let changes = 0
-    const work = async (client: HttpConnection): Promise<void> => {
-      for (; performance.now() < end; changes++) await send(client, 'PUT', { value: 0 })
-    }
-    const { cpuSeconds, seconds } = await watch(pidsOf(cluster), () => Promise.all(clients.map(work)))
-    return { perSecond: figure(changes / seconds), cpuMs: figure((1_000 * cpuSeconds) / changes) }
-  })
+async function change(cluster: Proxied, forSeconds: number): Promise<Omit<Served, 'readMs'>> {
+  using opened = new DisposableStack()
+  const open = async (at: number) => opened.use(await openHttp(cluster.url(NAMES[at % NAMES.length]!)))
+  const clients = await Promise.all(Array.from({ length: CLIENTS }, (_, at) => open(at)))
+  const load = () => repeatFor(1_000 * forSeconds, CLIENTS, (at) => send(clients[at]!, 'PUT', { value: 0 }))
+  const { result: changes, cpuSeconds, seconds } = await watch(cluster.pids(), load)
+  return { perSecond: figure(changes / seconds), cpuMs: figure((1_000 * cpuSeconds) / changes) }
 }
 
 /** Writes to so many keys that the node almost surely leads the group of one. */
-async function timeFailover(cluster: Cluster, name: string): Promise<number> {
+async function timeFailover(cluster: Proxied, name: string): Promise<number> {
   await cluster.healthy()
   await untilLeadersSpread(cluster)
   const other = NAMES.find((one) => one !== name) as string
@@ -121,29 +109,16 @@ async function timeFailover(cluster: Cluster, name: string): Promise<number> {
   return figure(ms)
 }
 
-async function untilLeadersSpread(cluster: Cluster): Promise<void> {
+async function untilLeadersSpread(cluster: Proxied): Promise<void> {
   const isSpread = async (): Promise<boolean> => {
-    const { groups } = await ask<{ groups: { leader?: string }[] }>(`${cluster.http('a')}/v1/groups`)
+    const { groups } = await ask<{ groups: { leader?: string }[] }>(`${cluster.url('a')}/v1/groups`)
     return new Set(groups.flatMap(({ leader }) => leader ?? [])).size === NAMES.length
   }
   await until(isSpread, 'each node to lead a group')
 }
 
-function put(cluster: Cluster, name: string, path: string, body: object): Promise<void> {
-  return ask(cluster.http(name) + path, 'PUT', body)
-}
-
-async function withClients<Result>(
-  cluster: Cluster,
-  names: readonly string[],
-  use: (clients: HttpConnection[]) => Promise<Result>
-): Promise<Result> {
-  const clients = await Promise.all(names.map((name) => openHttp(cluster.http(name) as string)))
-  try {
-    return await use(clients)
-  } finally {
-    for (const client of clients) client.close()
-  }
+function put(cluster: Proxied, name: string, path: string, body: object): Promise<void> {
+  return ask(cluster.url(name) + path, 'PUT', body)
 }
 
 async function send(client: HttpConnection, method: 'GET' | 'PUT', body?: object): Promise<void> {
@@ -151,30 +126,20 @@ async function send(client: HttpConnection, method: 'GET' | 'PUT', body?: object
   if (answer.status !== 200) throw new Error(`${method} ${PATH}: ${answer.body}`)
 }
 
-function pidsOf(cluster: Cluster): number[] {
-  return NAMES.map((name) => cluster.pid(name) as number)
-}
-
 export function show({ resumesMs, near, far, idle }: OrderedResult): string {
+  const roundTrips = (far.readMs - near.readMs) / (RTT_MS.far - RTT_MS.near)
+  const measured = {
+    'service resumes after a leader is paused, at worst': `${count(resumesMs.paused)} ms`,
+    [`changes a second of one object at a round trip of ${RTT_MS.far} ms, as a share of those at ${RTT_MS.near} ms`]:
+      percent(far.perSecond / near.perSecond),
+    [`median read through a follower, round trip ${RTT_MS.near} ms`]: `${count(near.readMs)} ms`,
+    [`… ${RTT_MS.far} ms`]: `${count(far.readMs)} ms`,
+    'round trips of a read, from the difference': figure(roundTrips),
+    'idle groups: CPU of a node': `${percent(idle.core)} of a core`,
+    'idle groups: memory of a node': `${count(idle.residentMb)} MB`
+  }
   return [
     `This table shows how soon a group recovers from the loss of its leader, and what distance between nodes costs. Three nodes are asked over HTTP, and proxies set the round trip between them. For changes, ${CLIENTS} clients use all nodes, and the budgets are raised with \`${BUDGETS.join(' ')}\`. The last two rows are what idle groups add to a node.`,
-    table(
-      ['', 'measured'],
-      [
-        ['service resumes after a leader is paused, at worst', `${count(resumesMs.paused)} ms`],
-        [
-          `changes a second of one object at a round trip of ${RTT_MS.far} ms, as a share of those at ${RTT_MS.near} ms`,
-          percent(far.perSecond / near.perSecond)
-        ],
-        [`median read through a follower, round trip ${RTT_MS.near} ms`, `${count(near.readMs)} ms`],
-        [`… ${RTT_MS.far} ms`, `${count(far.readMs)} ms`],
-        [
-          'round trips of a read, from the difference',
-          figure((far.readMs - near.readMs) / (RTT_MS.far - RTT_MS.near))
-        ],
-        ['idle groups: CPU of a node', `${percent(idle.core)} of a core`],
-        ['idle groups: memory of a node', `${count(idle.residentMb)} MB`]
-      ]
-    )
+    table(['', 'measured'], Object.entries(measured))
   ].join('\n\n')
 }

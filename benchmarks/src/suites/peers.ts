@@ -3,8 +3,9 @@
 // The systems run in alternating rounds, so that noise affects all alike. The processes of the other systems are suspended meanwhile,
 // because their idle nodes together would use most of a core.
 import { existsSync, readFileSync } from 'node:fs'
-import { count, failed, median, sum, table } from '../figures.ts'
-import { failuresOf, type Measured, measure, Network, residentMbOf, settle } from '../network/network.ts'
+import { count, failed, figure, sum, table } from '../figures.ts'
+import { combined, type Measured, measure, Network, settle } from '../network/network.ts'
+import { usageOf } from '../network/usage.ts'
 import { isInstalled } from '../systems/program.ts'
 
 export interface Peer {
@@ -94,6 +95,12 @@ export const SUMMARISED_NODES = 20
 const SIZES = [SUMMARISED_NODES, 3]
 const OBJECTS = { count: 50, valueBytes: 128 }
 const IN_FLIGHT = [1, 32] as const
+const STEPS = [
+  { step: 'get', kind: 'passive', gets: 1 },
+  { step: 'put', kind: 'passive', gets: 0 },
+  { step: 'get null handler', kind: 'null handler', gets: 1 },
+  { step: 'get greeting', kind: 'greeting', gets: 1 }
+] as const
 
 /** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven minutes of it. */
 const MAX_MS = 22 * 60_000
@@ -125,14 +132,17 @@ export interface PeersResult {
   readonly warmUpSeconds: number
   /** Of the npm packages that were measured, by system. */
   readonly versions: Readonly<Record<string, string>>
-  readonly networks: readonly {
-    readonly nodes: number
-    readonly rows: readonly Row[]
-    /** Megabytes of one node's processes, by system. */
-    readonly residentMb: Readonly<Record<string, number>>
-    /** Why a system has no rows. */
-    readonly failures?: Readonly<Record<string, string>>
-  }[]
+  readonly networks: readonly OneSize[]
+}
+
+/** The networks of all systems, with one number of nodes. */
+interface OneSize {
+  readonly nodes: number
+  readonly rows: readonly Row[]
+  /** Megabytes of one node's processes, by system. */
+  readonly residentMb: Readonly<Record<string, number>>
+  /** Why a system has no rows. */
+  readonly failures?: Readonly<Record<string, string>>
 }
 
 export async function bench(input = '', isShort = false): Promise<PeersResult> {
@@ -188,8 +198,8 @@ export class Entry implements AsyncDisposable {
       const network = await Network.start(this.peer.name, nodes, {}, undefined, CALL_MS)
       this.network = network
       if (plan !== SHORT) await settle(network)
-      this.residentMb = residentMbOf(network)
-      await fillAll(this.peer, network)
+      this.residentMb = figure(usageOf(network.pids).residentBytes / nodes / 1e6)
+      for (const kind of kindsOf(this.peer)) await network.call(0, 'fill', objectsOf(kind))
       await warmUp(network, plan)
       network.pause()
     })
@@ -224,7 +234,7 @@ export class Entry implements AsyncDisposable {
   }
 }
 
-export function resultOf(nodes: number, entries: readonly Entry[]): PeersResult['networks'][number] {
+export function resultOf(nodes: number, entries: readonly Entry[]): OneSize {
   const failures = entries.flatMap(({ peer, failure }) =>
     failure === undefined ? [] : [[peer.name, failure]]
   )
@@ -240,10 +250,7 @@ export function resultOf(nodes: number, entries: readonly Entry[]): PeersResult[
 
 /** @param input such as `20,3,halley,redis` */
 function chosen(input: string): { readonly sizes: readonly number[]; readonly peers: readonly Peer[] } {
-  const words = input
-    .split(',')
-    .map((word) => word.trim().toLowerCase())
-    .filter((word) => word !== '')
+  const words = input.split(',').flatMap((word) => word.trim().toLowerCase() || [])
   const names = words.filter((word) => PEERS.some(({ name }) => name === word))
   const sizes = words.filter((word) => !names.includes(word)).map(Number)
   if (!sizes.every((size) => Number.isInteger(size) && size > 0)) {
@@ -265,12 +272,6 @@ function isAvailable({ name, package: needed, program }: Peer): boolean {
   return false
 }
 
-async function fillAll({ hasHandlers }: Peer, network: Network): Promise<void> {
-  await network.call(0, 'fill', objectsOf('passive'))
-  if (hasHandlers)
-    for (const kind of ['null handler', 'greeting'] as const) await network.call(0, 'fill', objectsOf(kind))
-}
-
 /** Sends gets and puts through each node that a round will ask. */
 async function warmUp(network: Network, { rounds, warmUpSeconds }: Plan): Promise<void> {
   const pace = { inFlight: Math.max(...IN_FLIGHT), seconds: warmUpSeconds / rounds }
@@ -283,14 +284,14 @@ async function warmUp(network: Network, { rounds, warmUpSeconds }: Plan): Promis
 
 /** Takes a network through all steps, and adds what was measured to `found`. In each round, requests go through another node. */
 async function takeSteps(
-  { hasHandlers }: Peer,
+  peer: Peer,
   network: Network,
   round: number,
   { leadInSeconds, seconds }: Plan,
   found: Map<string, Measured[]>
 ): Promise<void> {
-  for (const { step, kind, isPut } of stepsOf(hasHandlers)) {
-    const load = { objects: objectsOf(kind), gets: isPut ? 0 : 1 }
+  for (const { step, kind, gets } of STEPS.filter(({ kind }) => kindsOf(peer).includes(kind))) {
+    const load = { objects: objectsOf(kind), gets }
     const ask = (inFlight: number, seconds: number, seed: string) => {
       const pace = { inFlight, seconds }
       return measure(network, { ...load, fresh: `${seed}-${round}`, seed, pace }, round % network.size)
@@ -309,25 +310,9 @@ function objectsOf(kind: Kind) {
   return { ...OBJECTS, prefix: kind.replace(' ', '-'), code: kind === 'passive' ? undefined : HANDLERS[kind] }
 }
 
-function stepsOf(hasHandlers = false): readonly { step: string; kind: Kind; isPut?: true }[] {
-  const passive = [
-    { step: 'get', kind: 'passive' },
-    { step: 'put', kind: 'passive', isPut: true }
-  ] as const
-  const active = (['null handler', 'greeting'] as const).map((kind) => ({ step: `get ${kind}`, kind }))
-  return hasHandlers ? [...passive, ...active] : passive
-}
-
-/** Several rounds of the same load as one: medians, and all failures. */
-export function combined(rounds: readonly Measured[]): Measured {
-  const middle = (of: keyof Omit<Measured, 'failures'>): number => median(rounds.map((round) => round[of]))
-  return {
-    perSecond: middle('perSecond'),
-    p50Ms: middle('p50Ms'),
-    p99Ms: middle('p99Ms'),
-    cpuMs: middle('cpuMs'),
-    failures: failuresOf(rounds)
-  }
+/** The kinds of object that a system can store. */
+function kindsOf({ hasHandlers }: Peer): readonly Kind[] {
+  return hasHandlers ? ['passive', 'null handler', 'greeting'] : ['passive']
 }
 
 export function show({ networks, rounds, seconds, warmUpSeconds, versions }: PeersResult): string {
@@ -346,45 +331,42 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   ].join('\n\n')
 }
 
-export function tableOf({ rows, residentMb, failures }: PeersResult['networks'][number]): string {
-  const lines = PEERS.filter(({ name }) => name in residentMb).flatMap(
-    ({ name, acknowledged, hasHandlers }) => {
-      if (failures?.[name] !== undefined)
-        return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
-      const row = (step: string) => rows.find((one) => one.peer === name && one.step === step)
-      const latency = (step: string) => {
-        const found = row(`${step}, ${IN_FLIGHT[0]} in flight`)
-        return found === undefined ? '–' : `${count(found.p50Ms)} / ${count(found.p99Ms)}`
-      }
-      const rate = (step: string) => {
-        const found = row(`${step}, ${IN_FLIGHT[1]} in flight`)
-        if (found === undefined) return '–'
-        const isFailing = sum(Object.values(found.failures)) > 0
-        return `${count(found.perSecond)}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
-      }
-      const line = [
-        name,
-        latency('get'),
-        latency('put'),
-        rate('get'),
-        rate('put'),
-        acknowledged,
-        count(residentMb[name])
-      ]
-      const active = Object.keys(HANDLERS).map((kind) => {
-        return [`${name}, ${kind}`, latency(`get ${kind}`), '–', rate(`get ${kind}`), '–', '–', '–']
-      })
-      return hasHandlers ? [line, ...active] : [line]
+export function tableOf({ rows, residentMb, failures }: OneSize): string {
+  const linesOf = ({ name, acknowledged, hasHandlers }: Peer): string[][] => {
+    if (failures?.[name] !== undefined)
+      return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
+    const latency = (step: string) => {
+      const found = rowOf(rows, name, step, IN_FLIGHT[0])
+      return found === undefined ? '–' : `${count(found.p50Ms)} / ${count(found.p99Ms)}`
     }
-  )
+    const rate = (step: string) => {
+      const found = rowOf(rows, name, step, IN_FLIGHT[1])
+      if (found === undefined) return '–'
+      const isFailing = sum(Object.values(found.failures)) > 0
+      return `${count(found.perSecond)}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
+    }
+    const cells = (get: string, put = '') => [latency(get), latency(put), rate(get), rate(put)]
+    const line = [name, ...cells('get', 'put'), acknowledged, count(residentMb[name])]
+    const active = Object.keys(HANDLERS).map((kind) => [
+      `${name}, ${kind}`,
+      ...cells(`get ${kind}`),
+      '–',
+      '–'
+    ])
+    return hasHandlers ? [line, ...active] : [line]
+  }
+  const lines = PEERS.filter(({ name }) => name in residentMb).flatMap(linesOf)
   return table(['', 'get, ms', 'put, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node'], lines)
 }
 
+function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {
+  return rows.find((row) => row.peer === peer && row.step === `${step}, ${inFlight} in flight`)
+}
+
 /** The table that begins the README's section on speed. */
-export function summaryOf({ rows, failures }: PeersResult['networks'][number]): string {
+export function summaryOf({ rows, failures }: OneSize): string {
   const lines = Object.entries(SUMMARISED).map(([name, label]) => {
-    const row = (step: string, inFlight: number) =>
-      rows.find((one) => one.peer === name && one.step === `${step}, ${inFlight} in flight`)
+    const row = (step: string, inFlight: number) => rowOf(rows, name, step, inFlight)
     const ms = (...steps: string[]): string => {
       const times = steps.flatMap((step) => row(step, IN_FLIGHT[0])?.p50Ms ?? []).sort((a, b) => a - b)
       const texts = times.map((time) => count(time < 10 ? Number(time.toPrecision(2)) : Math.round(time)))

@@ -2,9 +2,7 @@
 // measured alternately, so that noise affects both.
 import { checkOut } from '../checkout.ts'
 import { count, figure, median, table } from '../figures.ts'
-import type { Load } from '../network/load.ts'
-import { type Measured, measure, Network } from '../network/network.ts'
-import { combined } from './peers.ts'
+import { combined, type Measured, measure, Network } from '../network/network.ts'
 
 const NODES = 3
 const IN_FLIGHT = 32
@@ -77,13 +75,9 @@ export async function bench(input?: string, isShort = false): Promise<QuickResul
     for (const [at, step] of STEPS.entries()) {
       const order = round % 2 === 0 ? (['before', 'now'] as const) : (['now', 'before'] as const)
       for (const side of order) {
-        const ask = (inFlight: number, seconds: number) => {
-          const seed = `${round}-${inFlight}`
-          return askedFor(sides[side], step, { pace: { inFlight, seconds }, seed })
-        }
-        const [many, alone] = [await ask(IN_FLIGHT, plan.seconds), await ask(1, plan.secondsAlone)]
+        const taken = await takeRound(sides[side], step, plan, round)
         // The first round warms the nodes up.
-        if (round > 0) rounds[at]![side].push({ many, alone })
+        if (round > 0) rounds[at]![side].push(taken)
       }
     }
   }
@@ -125,17 +119,20 @@ interface Round {
   readonly alone: Measured
 }
 
-function askedFor(
+/** One round of a step: with many requests in flight, and then with one. */
+async function takeRound(
   { nodes, clients }: Deployment,
-  { step, code, gets = 1, way = 'library' }: Step,
-  how: Pick<Load, 'pace' | 'seed'>
-): Promise<Measured> {
-  return measure(
-    nodes,
-    { objects: objectsOf(code), gets, fresh: `${step}-${how.seed}`, ...how },
-    0,
-    clients[way]
-  )
+  step: Step,
+  plan: typeof PLAN,
+  round: number
+): Promise<Round> {
+  const { code, gets = 1, way = 'library' } = step
+  const ask = (inFlight: number, seconds: number) => {
+    const seed = `${round}-${inFlight}`
+    const load = { objects: objectsOf(code), gets, fresh: `${step.step}-${seed}`, seed }
+    return measure(nodes, { ...load, pace: { inFlight, seconds } }, 0, clients[way])
+  }
+  return { many: await ask(IN_FLIGHT, plan.seconds), alone: await ask(1, plan.secondsAlone) }
 }
 
 function sideOf(rounds: readonly Round[]): Side {
@@ -155,6 +152,7 @@ function isSlower({ times }: QuickResult['rows'][number]): boolean {
 
 export function show({ title, rows }: QuickResult): string {
   const slower = rows.filter(isSlower).map(({ step }) => step)
+  const verdict = slower.length === 0 ? 'Nothing became slower.' : `Slower: ${slower.join('; ')}.`
   const chance = median(rows.find(({ step }) => step === EMPTY)?.times ?? [1]) - 1
   return [
     `Beside ${title}. CPU time and rate are with ${IN_FLIGHT} requests in flight, and the time of all processes counts, that of the client too. The empty server contains no Halley code, so its change is noise.`,
@@ -171,10 +169,6 @@ export function show({ title, rows }: QuickResult): string {
         before.aloneMs
       ])
     ),
-    Math.abs(chance) > NOISE
-      ? 'The machine is too busy to tell whether anything became slower.'
-      : slower.length === 0
-        ? 'Nothing became slower.'
-        : `Slower: ${slower.join('; ')}.`
+    Math.abs(chance) > NOISE ? 'The machine is too busy to tell whether anything became slower.' : verdict
   ].join('\n\n')
 }

@@ -4,8 +4,8 @@ import { setTimeout } from 'node:timers/promises'
 import type { GroupView } from 'halley'
 import { count, figure } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
-import { ask } from '../nodes.ts'
-import { NAMES, startShelves } from './shelves.ts'
+import { ask, NAMES } from '../nodes.ts'
+import { startShelves } from './shelves.ts'
 
 const MB = 1_000_000
 
@@ -21,11 +21,11 @@ export async function bench(input = '1000', isShort = false): Promise<Replacemen
   const mb = isShort ? 2 : Number(input)
   if (!(mb >= 1 && mb <= 1_050)) throw new RangeError('An object holds 1 to 1050 MB of rows.')
   await using shelves = await startShelves()
-  const { cluster, pids, add, check } = shelves
+  const { cluster, add, check } = shelves
   // A tenth in many small rows, and the rest in large ones, which fill the object faster.
   for (let kb = 0; kb < 100 * mb; kb += 200) await add('large', 200, 1_000, false)
   for (let filled = mb / 10; filled < mb; filled += 0.9) await add('large', 15, 60_000, false)
-  const memory = (): number => Math.max(...pids().map((pid) => usageOf([pid]).anonymousBytes / MB))
+  const memory = (): number => Math.max(...cluster.pids().map((pid) => usageOf([pid]).anonymousBytes / MB))
   const before = figure(memory())
   const gone = await cluster.lose('c')
   await cluster.up('c')

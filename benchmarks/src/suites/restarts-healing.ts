@@ -7,28 +7,25 @@ import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
-import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
 import type { Counter } from '../../../test/support/class-code.ts'
 import { figure } from '../figures.ts'
+import { printIsolated } from '../isolated.ts'
 import { HOST, PATIENT_MS, prepare, type Row, UP_MS } from './restarts.ts'
 
 const PARTITION = `table ip partition {
   chain input { type filter hook input priority 0; ip daddr ${HOST} drop; ip saddr ${HOST} drop; }
 }`
 
-if (!isolated()) process.exit(enterNamespace())
-const processes = await Processes.create()
-try {
+await printIsolated(async () => {
+  await using opened = new AsyncDisposableStack()
+  const processes = opened.adopt(await Processes.create(), (all) => all.close())
   const start = (at: number, first?: Started): Promise<Started> =>
     processes.start(`node${at}`, first?.addresses, [], { listen: `/ip4/${HOST}/tcp/0` })
   const first = await start(0)
   const nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
   await acquainted(nodes)
-  const { putAll, callAll } = await prepare(
-    first,
-    nodes,
-    nodes.map(({ http }) => http)
-  )
+  const urls = nodes.map(({ http }) => http)
+  const { putAll, callAll } = await prepare(first, nodes, urls)
   const client = createClient({ nodes: first.http, timeoutMs: PATIENT_MS })
   const rows: Row[] = []
   for (const seconds of process.argv.slice(2).map(Number)) {
@@ -43,18 +40,9 @@ try {
       work.then(() => figure(performance.now() - healedAt))
     const [putMs, httpMs, clientMs] = await Promise.all([time(putAll()), time(callAll()), time(called)])
     const load = figure(loadavg()[0] as number)
-    rows.push({
-      placement: 'xor',
-      fault: `partition of ${seconds} s`,
-      startMs: null,
-      putMs,
-      httpMs,
-      clientMs,
-      load
-    })
+    const fault = `partition of ${seconds} s`
+    rows.push({ placement: 'xor', fault, startMs: null, putMs, httpMs, clientMs, load })
   }
   client.close()
-  process.stdout.write(`${JSON.stringify(rows)}\n`)
-} finally {
-  await processes.close()
-}
+  return rows
+})

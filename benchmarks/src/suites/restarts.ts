@@ -3,15 +3,15 @@
 
 import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { instanceKey, orderedKey } from '../../../packages/dht/model/src/index.ts'
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { type GroupView, groupOf } from '../../../packages/ordered/order/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
-import { freePort, Program } from '../../../test/support/program.ts'
+import { freePort } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, table } from '../figures.ts'
+import { runIsolated } from '../isolated.ts'
 import { ask } from '../nodes.ts'
 
 /** Outgoing sockets are not bound to this address. So a node's ports stay free while the node is down. */
@@ -23,7 +23,6 @@ export const PATIENT_MS = 240_000
 
 /** In seconds. TCP retransmits after about 13 s and then not before 26 s, so the second one is its worst case. */
 const PARTITIONS = ['5', '15', '60']
-const HEALING = fileURLToPath(new URL('./restarts-healing.ts', import.meta.url))
 
 /** Of the five nodes, the first is the bootstrap node of the others. */
 const FAULTS = {
@@ -64,16 +63,13 @@ export async function bench(_input?: string, isShort = false): Promise<RestartsR
     rows.push(await measure(placement, fault, fault === 'all return' ? DOWN_MS : once))
     process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
   }
-  const healing = new Program(process.execPath, [HEALING, ...PARTITIONS], {
-    stderr: 'inherit',
-    limitMs: 4 * PATIENT_MS
-  })
-  return [...rows, ...JSON.parse(await healing.succeeds())]
+  return [...rows, ...(await runIsolated<Row[]>('suites/restarts-healing.ts', PARTITIONS))]
 }
 
 async function measure(placement: string, fault: Fault, downMs: readonly number[]): Promise<Row> {
   const { returning, isPaused } = FAULTS[fault]
-  const processes = await Processes.create()
+  await using opened = new AsyncDisposableStack()
+  const processes = opened.adopt(await Processes.create(), (all) => all.close())
   const places: { listen: string; http: string }[] = []
   while (places.length < 5)
     places.push({
@@ -82,53 +78,49 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
     })
   const urls = returning.map((at) => `http://${places[at]?.http}`)
   const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: PATIENT_MS }))
+  for (const client of clients) opened.defer(() => client.close())
   const start = (at: number, first?: Started): Promise<Started> =>
     processes.start(`node${at}`, at === 0 ? [] : first?.addresses, ['--placement', placement], places[at])
-  try {
-    const first = await start(0)
-    let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
-    await acquainted(nodes)
-    const { ids, putAll, callAll } = await prepare(
-      first,
-      nodes.filter((_, at) => returning.includes(at)),
-      urls
-    )
-    let [startMs, putMs, httpMs, clientMs] = [0, 0, 0, 0]
-    for (const ms of downMs) {
-      await setTimeout(UP_MS)
-      if (isPaused) first.process.kill('SIGSTOP')
-      await processes.kill(...nodes.filter((node) => !isPaused || node !== first))
-      const clientsServed = Promise.all(
-        clients.map((client) => client.object<Counter>('counter', ids[0] as string).add())
-      ).then(() => performance.now())
-      const restart = async (): Promise<number> => {
-        await setTimeout(ms)
-        const launchedAt = performance.now()
-        nodes = await Promise.all(returning.map((at) => start(at, first)))
-        const startedAt = performance.now()
-        const elapsed = (): number => performance.now() - startedAt
-        const [put, call] = await Promise.all([putAll().then(elapsed), callAll().then(elapsed)])
-        startMs = Math.max(startMs, startedAt - launchedAt)
-        putMs = Math.max(putMs, put)
-        httpMs = Math.max(httpMs, call)
-        return startedAt
-      }
-      const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
-      clientMs = Math.max(clientMs, servedAt - startedAt)
+  const first = await start(0)
+  let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
+  await acquainted(nodes)
+  const { ids, putAll, callAll } = await prepare(
+    first,
+    nodes.filter((_, at) => returning.includes(at)),
+    urls
+  )
+  let [startMs, putMs, httpMs, clientMs] = [0, 0, 0, 0]
+  for (const ms of downMs) {
+    await setTimeout(UP_MS)
+    if (isPaused) first.process.kill('SIGSTOP')
+    await processes.kill(...nodes.filter((node) => !isPaused || node !== first))
+    const clientsServed = Promise.all(
+      clients.map((client) => client.object<Counter>('counter', ids[0] as string).add())
+    ).then(() => performance.now())
+    const restart = async (): Promise<number> => {
+      await setTimeout(ms)
+      const launchedAt = performance.now()
+      nodes = await Promise.all(returning.map((at) => start(at, first)))
+      const startedAt = performance.now()
+      const elapsed = (): number => performance.now() - startedAt
+      const [put, call] = await Promise.all([putAll().then(elapsed), callAll().then(elapsed)])
+      startMs = Math.max(startMs, startedAt - launchedAt)
+      putMs = Math.max(putMs, put)
+      httpMs = Math.max(httpMs, call)
+      return startedAt
     }
-    if (isPaused) await processes.kill(first)
-    return {
-      placement,
-      fault,
-      startMs: figure(startMs),
-      putMs: figure(putMs),
-      httpMs: figure(httpMs),
-      clientMs: figure(clientMs),
-      load: figure(loadavg()[0] as number)
-    }
-  } finally {
-    for (const client of clients) client.close()
-    await processes.close()
+    const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
+    clientMs = Math.max(clientMs, servedAt - startedAt)
+  }
+  if (isPaused) await processes.kill(first)
+  return {
+    placement,
+    fault,
+    startMs: figure(startMs),
+    putMs: figure(putMs),
+    httpMs: figure(httpMs),
+    clientMs: figure(clientMs),
+    load: figure(loadavg()[0] as number)
   }
 }
 
@@ -137,15 +129,12 @@ export async function prepare(first: Started, nodes: readonly Started[], urls: r
   await send('PUT', `${first.http}/v1/classes/counter`, { code: await counterCode(1) })
   const groups = await groupsWithMajority(first, nodes)
   const ids = groups.map((has) => firstNumber((id) => has(instanceKey('counter', id))))
-  const keys = groups.map(firstNumber)
-  const putAll = (): Promise<unknown> =>
-    Promise.all(
-      keys.map((key, at) => send('PUT', `${urls[at % urls.length]}/v1/ordered/${key}`, { value: 1 }))
-    )
-  const callAll = (): Promise<unknown> =>
-    Promise.all(
-      ids.map((id, at) => send('POST', `${urls[at % urls.length]}/v1/classes/counter/${id}/add`, []))
-    )
+  const sendAll = (method: string, paths: readonly string[], body: object): Promise<unknown> =>
+    Promise.all(paths.map((path, at) => send(method, urls[at % urls.length] + path, body)))
+  const puts = groups.map(firstNumber).map((key) => `/v1/ordered/${key}`)
+  const calls = ids.map((id) => `/v1/classes/counter/${id}/add`)
+  const putAll = () => sendAll('PUT', puts, { value: 1 })
+  const callAll = () => sendAll('POST', calls, [])
   await callAll()
   return { ids, putAll, callAll }
 }

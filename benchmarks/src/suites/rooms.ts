@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
-import { count, percent, table } from '../figures.ts'
+import { count, percent, table, tableOfRecords } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
 import { type Broadcast, measureBroadcast } from '../rooms/broadcast.ts'
 import { type Keystrokes, measureKeystrokes } from '../rooms/keystrokes.ts'
@@ -88,18 +88,16 @@ export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): st
 }
 
 function showBroadcast(broadcast: Broadcast): string[] {
-  const { listeners, gateways, messages, lastMs, cpuMs, joinsPerSecond } = broadcast
   return [
-    `A method broadcasts to ${count(listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
-    table(
-      [
-        'gateways besides the leader',
-        'messages of the leader',
-        'ms until the last listener has it',
-        'CPU of all nodes, ms',
-        'joins a second'
-      ],
-      [[gateways, messages, lastMs, cpuMs, joinsPerSecond]]
-    )
+    `A method broadcasts to ${count(broadcast.listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
+    tableOfRecords([
+      {
+        'gateways besides the leader': broadcast.gateways,
+        'messages of the leader': broadcast.messages,
+        'ms until the last listener has it': broadcast.lastMs,
+        'CPU of all nodes, ms': broadcast.cpuMs,
+        'joins a second': broadcast.joinsPerSecond
+      }
+    ])
   ]
 }

@@ -6,7 +6,7 @@ import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
 import { count, figure, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { repeat } from '../requests.ts'
-import { type Shelves, startShelves } from './shelves.ts'
+import { startShelves } from './shelves.ts'
 
 const LARGE_MB = 100
 /** Rows that each measurement adds, and how many of them are in flight. */
@@ -30,10 +30,24 @@ export interface RowsResult {
 export async function bench(_input?: string, isShort = false): Promise<RowsResult> {
   const comparedMb = isShort ? 2 : LARGE_MB
   await using shelves = await startShelves()
-  // Each measurement begins and ends when the log has been written to the database.
-  const settle = () => setTimeout(isShort ? 0 : LOG_WAIT_MS + 2_000)
-  const cost = (id: string, isScattered: boolean) =>
-    costOf(shelves, isShort ? 100 : ADDED, () => shelves.add(id, 1, 100, isScattered), settle)
+  const { cluster } = shelves
+  const times = isShort ? 100 : ADDED
+  const used = async () => {
+    // Each measurement begins and ends when the log has been written to the database.
+    await setTimeout(isShort ? 0 : LOG_WAIT_MS + 2_000)
+    return { nodes: usageOf(cluster.pids()), network: usageOf([cluster.proxies.pid]).writtenBytes }
+  }
+  const cost = async (id: string, isScattered: boolean): Promise<Cost> => {
+    const before = await used()
+    await repeat(times, AT_ONCE, () => shelves.add(id, 1, 100, isScattered))
+    const after = await used()
+    const network = after.network - before.network
+    return {
+      cpuMs: figure((1_000 * (after.nodes.cpuSeconds - before.nodes.cpuSeconds)) / times),
+      networkBytes: figure(network / times),
+      diskBytes: figure((after.nodes.writtenBytes - before.nodes.writtenBytes - network) / times)
+    }
+  }
   await cost('warming up', false)
   await shelves.add('small', 10, 100, false)
   const small = await cost('small', false)
@@ -41,27 +55,6 @@ export async function bench(_input?: string, isShort = false): Promise<RowsResul
   const [appended, scattered] = [await cost('large', false), await cost('large', true)]
   await shelves.check('large')
   return { comparedMb, small, appended, scattered }
-}
-
-async function costOf(
-  { cluster, pids }: Shelves,
-  times: number,
-  add: () => Promise<void>,
-  settle: () => Promise<void>
-): Promise<Cost> {
-  const used = async () => {
-    await settle()
-    return { nodes: usageOf(pids()), network: usageOf([cluster.proxies.pid]).writtenBytes }
-  }
-  const before = await used()
-  await repeat(times, AT_ONCE, add)
-  const after = await used()
-  const network = after.network - before.network
-  return {
-    cpuMs: figure((1_000 * (after.nodes.cpuSeconds - before.nodes.cpuSeconds)) / times),
-    networkBytes: figure(network / times),
-    diskBytes: figure((after.nodes.writtenBytes - before.nodes.writtenBytes - network) / times)
-  }
 }
 
 export function show({ comparedMb, small, appended, scattered }: RowsResult): string {

@@ -56,67 +56,51 @@ interface Plan {
   some<Value>(all: readonly Value[]): readonly Value[]
 }
 
-const MEASURES: Readonly<Record<Varied, (plan: Plan) => Promise<Row[]>>> = {
-  async nodes(plan) {
-    const rows = []
+const MEASURES: Readonly<Record<Varied, (plan: Plan) => AsyncIterable<Row>>> = {
+  async *nodes(plan) {
     for (const at of plan.some([5, 20, 50])) {
       await using network = await start(at, plan)
-      rows.push({ at, costs: await costsOf(network, PLAIN, plan) })
+      yield { at, costs: await costsOf(network, PLAIN, plan) }
     }
-    return rows
   },
-  async clients(plan) {
+  async *clients(plan) {
     await using network = await start(3, plan)
-    const rows = []
     for (const at of plan.some([1, 10, 100]))
-      rows.push({ at, costs: await costsOf(network, { ...PLAIN, prefix: `for-${at}` }, plan, at) })
-    return rows
+      yield { at, costs: await costsOf(network, { ...PLAIN, prefix: `for-${at}` }, plan, at) }
   },
-  async keys(plan) {
+  async *keys(plan) {
     await using network = await start(1, plan, ALONE)
-    const rows = []
     for (const at of plan.some([10_000, 100_000, 1_000_000]))
-      rows.push({ at, costs: await costsOf(network, { ...PLAIN, count: at }, plan) })
-    return rows
+      yield { at, costs: await costsOf(network, { ...PLAIN, count: at }, plan) }
   },
-  async versions(plan) {
+  async *versions(plan) {
     await using network = await start(3, plan)
     const hot = { ...PLAIN, prefix: 'hot', count: 1 }
-    const rows = []
     let written = 0
     for (const at of plan.some([10, 3_000, 10_000])) {
       // One client, so that each put replaces the version before it.
-      for (; written < at / plan.fewer; written++) await network.call(0, 'fill', hot, 0, 1)
+      for (; written < at / plan.fewer; written++) await network.call(0, 'fill', hot, 1)
       const costs = await costsOf(network, hot, plan, 1, false)
-      rows.push({ at: written, costs })
+      yield { at: written, costs }
       written += sum(costs.map(({ op, answered }) => (op === 'put' ? answered : 0)))
     }
-    return rows
   },
-  async copies(plan) {
-    const rows = []
-    for (const [n, majority] of plan.some([
-      [1, 1],
-      [3, 2],
-      [5, 3],
-      [7, 4]
-    ] as const)) {
+  async *copies(plan) {
+    for (const n of plan.some([1, 3, 5, 7])) {
+      const majority = (n + 1) / 2
       await using network = await start(NODES_FOR_COPIES, plan, { n, r: majority, w: majority })
-      rows.push({ at: n, costs: await costsOf(network, PLAIN, plan) })
+      yield { at: n, costs: await costsOf(network, PLAIN, plan) }
     }
-    return rows
   },
-  async valueBytes(plan) {
+  async *valueBytes(plan) {
     await using network = await start(3, plan)
-    const rows = []
     for (const [at, count] of plan.some([
       [100, 1_000],
       [1_000, 1_000],
       [10_000, 500],
       [100_000, 100]
     ] as const))
-      rows.push({ at, costs: await costsOf(network, { prefix: `v${at}`, count, valueBytes: at }, plan) })
-    return rows
+      yield { at, costs: await costsOf(network, { prefix: `v${at}`, count, valueBytes: at }, plan) }
   }
 }
 
@@ -131,7 +115,7 @@ export async function bench(input = Object.keys(MEASURES).join(), isShort = fals
   const unknown = names.find((name) => !Object.hasOwn(MEASURES, name))
   if (unknown !== undefined)
     throw new RangeError(`${unknown} cannot be varied. These can: ${Object.keys(MEASURES).join(', ')}`)
-  for (const name of names as Varied[]) result[name] = await MEASURES[name](plan)
+  for (const name of names as Varied[]) result[name] = await Array.fromAsync(MEASURES[name](plan))
   return result
 }
 
@@ -154,19 +138,14 @@ async function costsOf(
   isFresh = true
 ): Promise<Cost[]> {
   const objects = { ...all, count: Math.ceil(all.count / fewer) }
-  if (isFresh) await network.call(0, 'fill', objects, 0, network.size > BUCKET ? FIRST_REQUESTS : IN_FLIGHT)
+  if (isFresh) await network.call(0, 'fill', objects, network.size > BUCKET ? FIRST_REQUESTS : IN_FLIGHT)
   const idle = await watch(network.pids, () => setTimeout(1_000 * seconds))
   const costs: Cost[] = []
   for (const op of ['get', 'put'] as const) {
     const ask = (seed: string, times = 1) => {
       const fresh = isFresh ? { fresh: `${seed}-${objects.prefix}-${objects.count}-${inFlight}` } : {}
-      return network.call(0, 'load', {
-        objects,
-        gets: op === 'get' ? 1 : 0,
-        ...fresh,
-        pace: { inFlight, seconds: times * seconds },
-        seed
-      })
+      const pace = { inFlight, seconds: times * seconds }
+      return network.call(0, 'load', { objects, gets: op === 'get' ? 1 : 0, ...fresh, pace, seed })
     }
     // Each node has to have served enough requests for its code to be compiled.
     if (isFresh) await ask('warm-up', Math.ceil(network.size / 3))
@@ -190,19 +169,17 @@ async function costsOf(
 export function show(result: ScaleResult): string {
   const lines = (Object.keys(VARIED) as Varied[]).flatMap((name) => {
     const rows = result[name] ?? []
-    const of = ({ costs }: Row, op: Cost['op']) => costs.find((cost) => cost.op === op)
-    return rows.map((row) => {
-      const [get, put] = [of(row, 'get'), of(row, 'put')]
-      const times = (op: Cost['op']): string => {
-        const [here, first] = [of(row, op)?.cpuMs, of(rows[0]!, op)?.cpuMs]
-        return here === undefined || !first ? '–' : `× ${count(Number((here / first).toPrecision(2)))}`
-      }
-      return [
-        `${VARIED[name]}: ${count(row.at)}`,
-        ...[get?.cpuMs, times('get'), get?.networkBytes],
-        ...[put?.cpuMs, times('put'), put?.networkBytes, put?.diskBytes]
-      ]
-    })
+    const cellsOf = (row: Row, op: Cost['op']) => {
+      const [cost, first] = [row, rows[0]].map((one) => one?.costs.find((cost) => cost.op === op))
+      const factor =
+        cost && first?.cpuMs ? `× ${count(Number((cost.cpuMs / first.cpuMs).toPrecision(2)))}` : '–'
+      return [cost?.cpuMs, factor, cost?.networkBytes, ...(op === 'put' ? [cost?.diskBytes] : [])]
+    }
+    return rows.map((row) => [
+      `${VARIED[name]}: ${count(row.at)}`,
+      ...cellsOf(row, 'get'),
+      ...cellsOf(row, 'put')
+    ])
   })
   return [
     `This table shows what one request costs all nodes together, in milliseconds of CPU, and bytes. Factors are relative to the first row of each group. By default there are 3 nodes with 3 copies of 1,000 objects of 128 bytes; copies vary among ${NODES_FOR_COPIES} nodes, and objects on a single node. A put creates an object.`,

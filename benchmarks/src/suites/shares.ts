@@ -32,32 +32,23 @@ export async function bench(_input: string | undefined, isShort = false): Promis
     files: { '--tokens': `operate ${OPERATOR}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n` },
     classes: { seats: SEATS }
   })
-  return await measure(nodes.url(), isShort ? 0.05 : 1)
-}
-
-/** @param scale shortens the phases */
-async function measure(url: string, scale: number): Promise<SharesResult> {
-  const client = httpClient(url)
-  const heavy = new Worker(new URL('./heavy-visitor.ts', import.meta.url), { workerData: { url } })
+  const url = nodes.url()
+  using client = httpClient(url)
+  await using heavy = new Worker(new URL('./heavy-visitor.ts', import.meta.url), { workerData: { url } })
   const tell = async <T>(order: Flood | 'stop'): Promise<T> => {
     heavy.postMessage(order)
     return (await once(heavy, 'message'))[0]
   }
-  const phase = (name: keyof typeof PHASE_MS) => visit(client, scale * PHASE_MS[name])
-  try {
-    await phase('warmUp')
-    const [quiet, floods]: [number[], SharesResult['floods'][number][]] = [[], []]
-    for (const flood of Object.keys(FLOODS) as Flood[]) {
-      quiet.push(...(await phase('quiet')))
-      await tell(flood)
-      const burstMs = figure(Math.max(...(await phase('burst')).filter(Number.isFinite)))
-      floods.push({ flood, burstMs, ...latencyOf(await phase('flooded')), ...(await tell<Tally>('stop')) })
-    }
-    return { quiet: latencyOf(quiet), floods }
-  } finally {
-    await heavy.terminate()
-    client.close()
+  const phase = (name: keyof typeof PHASE_MS) => visit(client, (isShort ? 0.05 : 1) * PHASE_MS[name])
+  await phase('warmUp')
+  const [quiet, floods]: [number[], SharesResult['floods'][number][]] = [[], []]
+  for (const flood of Object.keys(FLOODS) as Flood[]) {
+    quiet.push(...(await phase('quiet')))
+    await tell(flood)
+    const burstMs = figure(Math.max(...(await phase('burst')).filter(Number.isFinite)))
+    floods.push({ flood, burstMs, ...latencyOf(await phase('flooded')), ...(await tell<Tally>('stop')) })
   }
+  return { quiet: latencyOf(quiet), floods }
 }
 
 /** Sends calls at a steady rate, whether or not earlier ones are answered. Returns their latencies; NaN for those that failed. */
@@ -86,32 +77,14 @@ function latencyOf(samples: readonly number[]): Latency {
 
 export function show({ quiet, floods }: SharesResult): string {
   const ms = (value: number): string => `${count(value)} ms`
+  const ofOthers = ['p50', 'p99', 'factor', 'failed', 'slowest at first']
+  const heads = ['the heavy visitor sends', ...ofOthers, 'its own: taken', 'BUSY']
+  const rows = floods.map(({ flood, p50, p99, failed, burstMs, taken, refused }) => {
+    const others = [ms(p50), ms(p99), figure(p99 / quiet.p99), failed, ms(burstMs)]
+    return [FLOODS[flood], ...others, taken, refused]
+  })
   return [
     `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The factor is their p99 divided by that of the first row, and a factor below 1 is noise of the machine. The first ${PHASE_MS.burst / 1_000} s of the flood are shown separately, as the slowest call at first.`,
-    table(
-      [
-        'the heavy visitor sends',
-        'p50',
-        'p99',
-        'factor',
-        'failed',
-        'slowest at first',
-        'its own: taken',
-        'BUSY'
-      ],
-      [
-        ['nothing', ms(quiet.p50), ms(quiet.p99), '', quiet.failed, '', '', ''],
-        ...floods.map(({ flood, p50, p99, failed, burstMs, taken, refused }) => [
-          FLOODS[flood],
-          ms(p50),
-          ms(p99),
-          figure(p99 / quiet.p99),
-          failed,
-          ms(burstMs),
-          taken,
-          refused
-        ])
-      ]
-    )
+    table(heads, [['nothing', ms(quiet.p50), ms(quiet.p99), '', quiet.failed, '', '', ''], ...rows])
   ].join('\n\n')
 }

@@ -1,12 +1,9 @@
 // The setup of the suites `rows` and `replacement`: three nodes behind proxies, with a class whose instances fill up with rows.
 
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
-import { Cluster } from '../../../test/force/cluster.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { deploy } from '../nodes.ts'
-
-export const NAMES = ['a', 'b', 'c']
+import { deploy, startProxied } from '../nodes.ts'
 
 const SHELF = `export default class Shelf {
   length = 0
@@ -25,19 +22,15 @@ interface Shelf {
   size(): [number, number]
 }
 
-export type Shelves = Awaited<ReturnType<typeof startShelves>>
-
 export async function startShelves() {
   await using starting = new AsyncDisposableStack()
-  const cluster = await Cluster.start({ names: NAMES, placement: 'xor', seed: 'rows' })
-  starting.defer(() => cluster.close())
-  await deploy(cluster.http('a') as string, 'shelf', await classCode(SHELF))
-  const nodes = ['a', 'b'].map((name) => cluster.http(name) as string)
+  const cluster = starting.use(await startProxied('rows'))
+  await deploy(cluster.url('a'), 'shelf', await classCode(SHELF))
+  const nodes = ['a', 'b'].map(cluster.url)
   const client = starting.adopt(createClient({ nodes, timeoutMs: 60_000 }), (one) => one.close())
   const opened = starting.move()
   return {
     cluster,
-    pids: () => NAMES.map((name) => cluster.pid(name) as number),
     add: (id: string, ...args: Parameters<Shelf['add']>) =>
       eventually(() => client.object<Shelf>('shelf', id).add(...args)),
     /** Rejects if the instance has fewer rows than it has added. */

@@ -1,6 +1,6 @@
 // Measures what the sleeping runs of a workflow take of their nodes.
 import { percent, table } from '../figures.ts'
-import { measure } from './workflows.ts'
+import { runIsolated } from '../isolated.ts'
 
 export interface SleepingResult {
   readonly rows: readonly { readonly runs: number; readonly perSecond: number; readonly megabytes: number }[]
@@ -9,7 +9,7 @@ export interface SleepingResult {
 }
 
 export function bench(_input?: string, isShort = false): Promise<SleepingResult> {
-  return measure('sleeping', isShort)
+  return runIsolated('workflows/main.ts', ['sleeping', ...(isShort ? ['--short'] : [])])
 }
 
 export function show({ rows, idleShare }: SleepingResult): string {

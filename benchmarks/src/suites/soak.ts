@@ -5,10 +5,21 @@
 //
 // The first node receives gets and puts of passive objects, and the second one gets that a handler answers. Each kind runs at a quarter of
 // its highest rate.
-import { count, failed, figure, mean, median, percent, quantile, sum, table } from '../figures.ts'
+import {
+  count,
+  failed,
+  figure,
+  type Latency,
+  latencyOf,
+  mean,
+  mediansOf,
+  percent,
+  sum,
+  table
+} from '../figures.ts'
 import type { Objects, Pace } from '../network/load.ts'
 import { failuresOf, measure, Network } from '../network/network.ts'
-import { usageOf, watch } from '../network/usage.ts'
+import { memoryOf, usageOf, watch } from '../network/usage.ts'
 import { HANDLERS } from './peers.ts'
 
 const NODES = 3
@@ -25,11 +36,9 @@ const MIN_SLICES = 6
 const PASSIVE: Objects = { prefix: 'passive', count: 1_000, valueBytes: 1_000 }
 const ACTIVE: Objects = { ...PASSIVE, prefix: 'active', code: HANDLERS.greeting }
 
-interface Slice {
+interface Slice extends Latency {
   readonly minute: number
   readonly answered: number
-  readonly p50Ms: number
-  readonly p99Ms: number
   readonly failures: Readonly<Record<string, number>>
   /** Of one node. The heap is measured after a garbage collection. */
   readonly heapMb: number
@@ -47,9 +56,7 @@ export interface SoakResult {
   readonly beside: { readonly old: Turn; readonly fresh: Turn }
 }
 
-interface Turn {
-  readonly p50Ms: number
-  readonly p99Ms: number
+interface Turn extends Latency {
   /** CPU time of all nodes for one request. */
   readonly cpuMs: number
 }
@@ -70,18 +77,15 @@ export async function bench(input = '30', isShort = false): Promise<SoakResult> 
   const slices: Slice[] = []
   for (let at = 0; at < Math.round((60 * minutes) / seconds); at++) {
     const { latencies, failures } = await ask(network, perSecond, seconds, `slice ${at}`)
-    const usage = usageOf(network.pids)
+    const held = { ...memoryOf(network.pids), openFiles: figure(usageOf(network.pids).openFiles / NODES) }
     const heaps = await Promise.all([0, 1, 2].map((node) => network.call(node, 'heapBytes')))
     slices.push({
       minute: figure(((at + 1) * seconds) / 60),
       answered: latencies.length,
-      p50Ms: figure(quantile(latencies, 0.5)),
-      p99Ms: figure(quantile(latencies, 0.99)),
+      ...latencyOf(latencies),
       failures,
       heapMb: figure(mean(heaps) / 1e6),
-      residentMb: figure(usage.residentBytes / NODES / 1e6),
-      anonymousMb: figure(usage.anonymousBytes / NODES / 1e6),
-      openFiles: figure(usage.openFiles / NODES)
+      ...held
     })
     process.stderr.write(`${JSON.stringify(slices.at(-1))}\n`)
   }
@@ -90,7 +94,7 @@ export async function bench(input = '30', isShort = false): Promise<SoakResult> 
 
 async function startFilled(): Promise<Network> {
   const network = await Network.start('halley', NODES)
-  for (const objects of [PASSIVE, ACTIVE]) await network.call(0, 'fill', objects, 0, IN_FLIGHT)
+  for (const objects of [PASSIVE, ACTIVE]) await network.call(0, 'fill', objects, IN_FLIGHT)
   return network
 }
 
@@ -116,28 +120,19 @@ async function besideNew(
   await using fresh = await startFilled()
   const [turns, seconds] = isShort ? [1, 0.5] : [TURNS, TURN_SECONDS]
   const found: { readonly old: Turn[]; readonly fresh: Turn[] } = { old: [], fresh: [] }
-  const take = async (name: 'old' | 'fresh', turn: number): Promise<void> => {
-    const network = name === 'old' ? old : fresh
+  const networks = { old, fresh }
+  const take = async (network: Network, turn: number): Promise<Turn> => {
     const { result, cpuSeconds } = await watch(network.pids, () =>
       ask(network, perSecond, seconds, `turn ${turn}`)
     )
-    const { latencies } = result
-    // Negative turns warm up the new nodes.
-    if (turn < 0) return
-    found[name].push({
-      p50Ms: quantile(latencies, 0.5),
-      p99Ms: quantile(latencies, 0.99),
-      cpuMs: (1_000 * cpuSeconds) / latencies.length
-    })
+    return { ...latencyOf(result.latencies), cpuMs: (1_000 * cpuSeconds) / result.latencies.length }
   }
-  for (let turn = -turns; turn < 0; turn++) await take('fresh', turn)
+  // Negative turns warm up the new nodes.
+  for (let turn = -turns; turn < 0; turn++) await take(fresh, turn)
   for (let turn = 0; turn < turns; turn++)
     for (const name of turn % 2 === 0 ? (['old', 'fresh'] as const) : (['fresh', 'old'] as const))
-      await take(name, turn)
-  const middle = (all: readonly Turn[]): Turn => {
-    const of = (what: keyof Turn) => figure(median(all.map((one) => one[what])))
-    return { p50Ms: of('p50Ms'), p99Ms: of('p99Ms'), cpuMs: of('cpuMs') }
-  }
+      found[name].push(await take(networks[name], turn))
+  const middle = (all: readonly Turn[]): Turn => mediansOf(all, 'p50Ms', 'p99Ms', 'cpuMs')
   return { old: middle(found.old), fresh: middle(found.fresh) }
 }
 

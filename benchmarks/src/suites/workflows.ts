@@ -1,11 +1,9 @@
 // Measures the steps of workflows beside Temporal, and whether a step gets more expensive as its run gets longer.
-import { fileURLToPath } from 'node:url'
 import { Program } from '../../../test/support/program.ts'
-import { figure, table } from '../figures.ts'
+import { figure, tableOfRecords } from '../figures.ts'
+import { runIsolated } from '../isolated.ts'
 import { isInstalled } from '../systems/program.ts'
 import { installTemporalSdk, SDK_VERSION } from '../workflows/temporal.ts'
-
-const MAIN = fileURLToPath(new URL('../workflows/main.ts', import.meta.url))
 
 /** Runs at once, and the steps of each. */
 export const LOAD = { runs: 64, steps: 10 }
@@ -23,13 +21,6 @@ export interface WorkflowsResult {
   readonly rounds: { readonly firstMs: number; readonly lastMs: number }
 }
 
-export async function measure<Result>(part: 'steps' | 'sleeping', isShort: boolean): Promise<Result> {
-  const words = [MAIN, part, ...(isShort ? ['--short'] : [])]
-  return JSON.parse(
-    await new Program(process.execPath, words, { stderr: 'inherit', limitMs: 900_000 }).succeeds()
-  )
-}
-
 export async function bench(_input?: string, isShort = false): Promise<WorkflowsResult & { server: string }> {
   if (!isInstalled('temporal'))
     throw new RangeError(
@@ -38,21 +29,20 @@ export async function bench(_input?: string, isShort = false): Promise<Workflows
   await installTemporalSdk()
   const [, server = ''] =
     /Server ([\d.]+)/.exec(await new Program('temporal', ['--version']).succeeds()) ?? []
-  return { server, ...(await measure<WorkflowsResult>('steps', isShort)) }
+  return { server, ...(await runIsolated<WorkflowsResult>('workflows/main.ts', isShort ? ['--short'] : [])) }
 }
 
 export function show({ server, rates, rounds }: WorkflowsResult & { server: string }): string {
   const peer = rates.at(-1) as Rate
   return [
     `${LOAD.runs} runs are in flight at once. Each makes ${LOAD.steps} HTTP requests to a local server, one after the other, and a client awaits its result. Halley has default flags, and syncs each step to the disk. Temporal ${server} is its development server with default flags, which keeps its data in memory, and one worker of the TypeScript SDK ${SDK_VERSION}; each request is an activity. The CPU time is that of all nodes, or of server and worker.`,
-    table(
-      ['', 'steps a second', 'times Temporal’s', 'CPU for a step, µs'],
-      rates.map(({ system, perSecond, cpuUs }) => [
-        system,
-        perSecond,
-        figure(perSecond / peer.perSecond),
-        cpuUs
-      ])
+    tableOfRecords(
+      rates.map(({ system, perSecond, cpuUs }) => ({
+        '': system,
+        'steps a second': perSecond,
+        'times Temporal’s': figure(perSecond / peer.perSecond),
+        'CPU for a step, µs': cpuUs
+      }))
     ),
     `In a run of 100 rounds of three parallel requests on three nodes, one of the first ten rounds takes ${rounds.firstMs} ms, and one of the last ten ${rounds.lastMs} ms.`
   ].join('\n\n')

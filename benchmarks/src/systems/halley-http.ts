@@ -5,9 +5,8 @@ import { httpClient } from './program.ts'
 import { withReadBeforeWrite } from './read-before-write.ts'
 import { absent, type Start } from './system.ts'
 
-export interface HalleyProgram {
+export interface HalleyProgram extends AsyncDisposable {
   readonly pid: number
-  stop(): Promise<void>
   readonly addresses: readonly string[]
   /** The gateway's URL: `http://127.0.0.1:…`. */
   readonly http: string
@@ -24,7 +23,7 @@ export async function startHalley(
   const words = [LAUNCHER, 'start', '--json', '--data', data, '--http', '127.0.0.1:0', ...joins, ...options]
   const program = new Program(process.execPath, words, { stderr: 'inherit' })
   const started = JSON.parse(await program.says('"started"'))
-  return { ...started, pid: program.child.pid, stop: async () => void (await program.stop()) }
+  return { ...started, pid: program.child.pid, [Symbol.asyncDispose]: () => program.stop() }
 }
 
 export const start: Start = async ({ bootstrap, data }) => {
@@ -56,7 +55,7 @@ export const start: Start = async ({ bootstrap, data }) => {
     putActive: (key, code) => client.put(key, JSON.stringify({ code })),
     stop: async () => {
       http.close()
-      await node.stop()
+      await node[Symbol.asyncDispose]()
     }
   }
 }

@@ -27,7 +27,7 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
       return { found: value, context }
     }
   })
-  const stops: (() => Promise<void>)[] = []
+  const servers = new AsyncDisposableStack()
   return {
     addresses: node.addresses(),
     put: (key, value) => client.put(key, { value }),
@@ -37,20 +37,17 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
     async serve() {
       const { startGateway } = await importPackage<Gateway>('@halley/gateway', checkout)
       const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
-      stops.push(() => gateway.stop())
+      servers.defer(() => gateway.stop())
       return gateway.url
     },
     async serveNothing() {
       const server = createServer((_, response) => response.end(NOTHING)).listen(0, '127.0.0.1')
       await once(server, 'listening')
-      stops.push(async () => {
-        server.close()
-        server.closeAllConnections()
-      })
+      servers.defer(() => server.close().closeAllConnections())
       return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     },
     async stop() {
-      for (const stop of stops) await stop()
+      await servers.disposeAsync()
       await node.stop()
     }
   }

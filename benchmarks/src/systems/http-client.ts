@@ -21,7 +21,7 @@ export const start: Start = async ({ bootstrap: [url = ''] }) => {
       return typeof value?.$bytes === 'string' ? Buffer.from(value.$bytes, 'base64') : value
     },
     stop: async () => {
-      for (const connection of idle) connection.close()
+      for (const connection of idle) connection[Symbol.dispose]()
     }
   }
 }

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 
-export interface HttpConnection {
+export interface HttpConnection extends Disposable {
   /** False once either side has closed it. The server may do so while it is idle. */
   readonly isOpen: boolean
   /** Takes one request at a time, with a body that is sent as JSON. */
@@ -12,7 +12,6 @@ export interface HttpConnection {
     path: string,
     body?: object
   ): Promise<{ readonly status: number; readonly body: string }>
-  close(): void
 }
 
 export async function openHttp(url: string): Promise<HttpConnection> {
@@ -43,6 +42,6 @@ export async function openHttp(url: string): Promise<HttpConnection> {
       socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${about}\r\n${json}`)
       return asked.promise
     },
-    close: () => socket.destroy()
+    [Symbol.dispose]: () => socket.destroy()
   }
 }

@@ -1,34 +1,31 @@
-// Helpers for the benchmarked systems that run as separate programs: a check whether one is installed, and an HTTP client for them.
+// Helpers for the benchmarked systems that run as separate programs: their installation, and an HTTP client for them.
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { Agent, request } from 'node:http'
+import { join } from 'node:path'
+import { Program } from '../../../test/support/program.ts'
 
 export function isInstalled(program: string): boolean {
   return spawnSync(program, ['--help'], { stdio: 'ignore', timeout: 5_000 }).error === undefined
 }
 
-export interface HttpAnswer {
-  readonly status: number
-  readonly context: string | undefined
-  readonly body: string
+/** Installs packages that are no dependencies of Halley. Needs the npm registry, unless they are in the folder already. */
+export async function installPackages(folder: string, ...packages: readonly string[]): Promise<void> {
+  if (existsSync(join(folder, 'package-lock.json'))) return
+  const words = ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...packages]
+  await new Program('npm', words, { stdin: 'ignore' }).succeeds()
 }
 
-export interface HttpClient {
-  ask(
-    method: 'GET' | 'PUT' | 'POST',
-    path: string,
-    body?: string,
-    headers?: Readonly<Record<string, string>>
-  ): Promise<HttpAnswer>
-  close(): void
-}
+export type HttpClient = ReturnType<typeof httpClient>
 
 /** A client that keeps its connections open, one for each request in flight. */
-export function httpClient(url: string): HttpClient {
+export function httpClient(url: string) {
   const agent = new Agent({ keepAlive: true, maxSockets: Number.POSITIVE_INFINITY })
   return {
     close: () => agent.destroy(),
-    async ask(method, path, body = '', headers = {}) {
+    [Symbol.dispose]: () => agent.destroy(),
+    async ask(method: 'GET' | 'PUT' | 'POST', path: string, body = '', headers: Record<string, string> = {}) {
       const length = body === '' ? {} : { 'content-length': String(Buffer.byteLength(body)) }
       const asked = request(new URL(path, url), { agent, method, headers: { ...length, ...headers } }).end(
         body
@@ -36,8 +33,8 @@ export function httpClient(url: string): HttpClient {
       const [answer] = await once(asked, 'response')
       const parts: Buffer[] = []
       for await (const part of answer) parts.push(part)
-      const context = answer.headers['halley-context']
-      return { status: answer.statusCode, context, body: Buffer.concat(parts).toString() }
+      const context: string | undefined = answer.headers['halley-context']
+      return { status: answer.statusCode as number, context, body: Buffer.concat(parts).toString() }
     }
   }
 }

@@ -29,6 +29,27 @@ interface Known {
 export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Client<What, Found> {
   const keys = new Map<string, Known>()
 
+  /** The context of all siblings, or undefined if there is no object, as after a put that failed. */
+  const current = async (key: string): Promise<string | undefined> => {
+    try {
+      return (await store.get(key)).context
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'ABSENT') throw error
+      return undefined
+    }
+  }
+
+  const putOver = async (key: string, what: What, context: string | undefined) => {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await store.put(key, what, context)
+      } catch (error) {
+        if ((error as { code?: string }).code !== 'SIBLINGS_FULL' || tries === TRIES) throw error
+        context = await current(key)
+      }
+    }
+  }
+
   const put = async (key: string, what: What): Promise<void> => {
     const isNew = !keys.has(key)
     const known = keys.get(key) ?? { context: undefined, writing: 0, begun: 0 }
@@ -36,8 +57,8 @@ export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Cli
     const mine = ++known.begun
     const beganAlone = known.writing++ === 0
     try {
-      const before = known.context ?? (isNew ? undefined : await current(store, key))
-      const after = await putOver(store, key, what, before)
+      const before = known.context ?? (isNew ? undefined : await current(key))
+      const after = await putOver(key, what, before)
       const hasOverlapped = !beganAlone || known.begun !== mine
       known.context = hasOverlapped ? undefined : after
     } catch (error) {
@@ -61,31 +82,4 @@ export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Cli
   }
 
   return { put, get }
-}
-
-async function putOver<What, Found>(
-  store: Store<What, Found>,
-  key: string,
-  what: What,
-  before: string | undefined
-): Promise<string | undefined> {
-  let context = before
-  for (let tries = 1; ; tries++) {
-    try {
-      return await store.put(key, what, context)
-    } catch (error) {
-      if ((error as { code?: string }).code !== 'SIBLINGS_FULL' || tries === TRIES) throw error
-      context = await current(store, key)
-    }
-  }
-}
-
-/** The context of all siblings, or undefined if there is no object, as after a put that failed. */
-async function current<What, Found>(store: Store<What, Found>, key: string): Promise<string | undefined> {
-  try {
-    return (await store.get(key)).context
-  } catch (error) {
-    if ((error as { code?: string }).code !== 'ABSENT') throw error
-    return undefined
-  }
 }

@@ -12,12 +12,8 @@ export interface Pair {
 export function createPairs(): (key: string) => Pair {
   const pairs = new Map<string, Pair>()
   return (key) => {
-    let pair = pairs.get(key)
-    if (pair === undefined) {
-      pair = pairOf(key)
-      pairs.set(key, pair)
-    }
-    return pair
+    if (!pairs.has(key)) pairs.set(key, pairOf(key))
+    return pairs.get(key) as Pair
   }
 }
 

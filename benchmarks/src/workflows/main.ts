@@ -1,18 +1,17 @@
 // The program behind the suites `workflows` and `sleeping`. It runs in a network namespace with loopback only, and prints its results as JSON. Its
 // arguments are `--short`, and `sleeping` for that suite.
 
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
-import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
 import { figure, median } from '../figures.ts'
-import { usageOf, watch } from '../network/usage.ts'
+import { printIsolated } from '../isolated.ts'
+import { memoryOf, usageOf, watch } from '../network/usage.ts'
+import { startNodes } from '../nodes.ts'
 import { repeat } from '../requests.ts'
 import type { SleepingResult } from '../suites/sleeping.ts'
 import { LOAD, type Rate, type WorkflowsResult } from '../suites/workflows.ts'
-import { startHalley } from './halley.ts'
 import { startTemporal } from './temporal.ts'
 
 const isShort = process.argv.includes('--short')
@@ -30,6 +29,35 @@ const service = createServer(({ url = '' }, response) => {
   arrivals.get(url)?.push(performance.now())
   response.end('1')
 })
+
+const WORKFLOWS = {
+  steps: `export const rules = '0.5'
+  export default async function steps(url: string, rounds: number, width: number) {
+    let sum = 0
+    const step = async () => Number(await (await fetch(url, { method: 'POST' })).text())
+    for (let round = 0; round < rounds; round++)
+      for (const one of await Promise.all(Array.from({ length: width }, step))) sum += one
+    return sum
+  }`,
+  sleeper: `import { comet } from 'halley-dht/object'
+  export const rules = '0.5'
+  export default async function sleeper() {
+    await comet.sleep('3d')
+  }`
+}
+
+/** Nodes with default flags. @param url of the destination */
+async function startHalley(count: number, url: string) {
+  const files = { '--webhooks': JSON.stringify({ service: { url, classes: ['steps'] } }) }
+  const nodes = await startNodes(count, { files, classes: WORKFLOWS })
+  let runs = 0
+  const next = (name: keyof typeof WORKFLOWS) => nodes.client(++runs).workflow(name, String(runs))
+  return {
+    ...nodes,
+    run: (to: string, rounds: number, width: number) => next('steps').run(to, rounds, width),
+    startSleeper: () => next('sleeper').start()
+  }
+}
 
 async function runChecked({ run }: Contender, to: string, rounds: number, width: number): Promise<void> {
   const sum = await run(to, rounds, width)
@@ -72,7 +100,7 @@ async function roundsOf(halley: Contender, url: string): Promise<WorkflowsResult
   return { firstMs: figure(median(first)), lastMs: figure(median(last)) }
 }
 
-async function measureSleepers(): Promise<SleepingResult> {
+async function measureSleepers(url: string): Promise<SleepingResult> {
   await using halley = await startHalley(3, url)
   const { pids, startSleeper } = halley
   const total = isShort ? 4_000 : 100_000
@@ -82,22 +110,15 @@ async function measureSleepers(): Promise<SleepingResult> {
     const { seconds } = await watch([], () => repeat(until - runs, 192, startSleeper))
     const perSecond = figure((until - runs) / seconds)
     runs = until
-    rows.push({ runs, perSecond, megabytes: figure(usageOf(pids).anonymousBytes / pids.length / 1e6) })
+    rows.push({ runs, perSecond, megabytes: memoryOf(pids).anonymousMb })
   }
   // The nodes first write their logs to their databases.
   await setTimeout(isShort ? 1_000 : 12_000)
-  const { cpuSeconds } = usageOf(pids)
-  await setTimeout(3_000)
-  return { rows, idleShare: figure((usageOf(pids).cpuSeconds - cpuSeconds) / 3 / pids.length) }
+  const { cpuSeconds } = await watch(pids, () => setTimeout(3_000))
+  return { rows, idleShare: figure(cpuSeconds / 3 / pids.length) }
 }
 
-if (!isolated()) process.exit(enterNamespace())
-// The namespace has process ids of its own, and CPU times are read by these.
-execFileSync('mount', ['-t', 'proc', 'proc', '/proc'])
-await once(service.listen(0, '127.0.0.1'), 'listening')
-const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
-
-async function measureSteps(): Promise<WorkflowsResult> {
+async function measureSteps(url: string): Promise<WorkflowsResult> {
   const rates: Rate[] = []
   let rounds: WorkflowsResult['rounds']
   {
@@ -113,6 +134,8 @@ async function measureSteps(): Promise<WorkflowsResult> {
   return { rates: [...rates, await rateOf('Temporal', temporal, url)], rounds }
 }
 
-const result = await (process.argv.includes('sleeping') ? measureSleepers() : measureSteps())
-process.stdout.write(`${JSON.stringify(result)}\n`)
-process.exit(0)
+await printIsolated(async () => {
+  await once(service.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
+  return process.argv.includes('sleeping') ? measureSleepers(url) : measureSteps(url)
+})

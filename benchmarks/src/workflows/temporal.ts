@@ -1,11 +1,11 @@
 // Temporal as a contender: its development server with default flags, which keeps its data in memory, and one worker of its TypeScript SDK.
 // A step is an activity that makes the request.
-import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort, Program } from '../../../test/support/program.ts'
+import { installPackages } from '../systems/program.ts'
 
 export const SDK_VERSION = '1.24.0'
 
@@ -33,27 +33,16 @@ const worker = await Worker.create({
 console.log('working')
 await worker.run()`
 
-/** Needs the npm registry, unless the SDK is installed already. */
-export async function installTemporalSdk(): Promise<void> {
-  if (existsSync(join(HOME, 'package-lock.json'))) return
-  const packages = ['client', 'worker', 'workflow'].map((name) => `@temporalio/${name}@${SDK_VERSION}`)
-  const words = ['install', '--prefix', HOME, '--ignore-scripts', '--no-audit', ...packages]
-  await new Program('npm', words, { stdin: 'ignore' }).succeeds()
-}
+const SDK = ['client', 'worker', 'workflow'].map((name) => `@temporalio/${name}@${SDK_VERSION}`)
+
+export const installTemporalSdk = () => installPackages(HOME, ...SDK)
 
 export async function startTemporal() {
-  const port = await freePort()
+  const port = String(await freePort())
   const address = `127.0.0.1:${port}`
-  const server = new Program('temporal', [
-    'server',
-    'start-dev',
-    '--headless',
-    '--ip',
-    '127.0.0.1',
-    '--port',
-    String(port)
-  ])
-  await server.prints(String(port))
+  const place = ['--ip', '127.0.0.1', '--port', port]
+  const server = new Program('temporal', ['server', 'start-dev', '--headless', ...place])
+  await server.prints(port)
   await writeFile(join(HOME, 'workflows.cjs'), WORKFLOWS)
   await writeFile(join(HOME, 'worker.mjs'), WORKER)
   const worker = new Program(process.execPath, [join(HOME, 'worker.mjs'), address], { limitMs: 120_000 })
