@@ -203,11 +203,8 @@ function drawName({ name, isUp }: Place, position: number, holds: boolean): SvgE
 
 /** Positions for the names of the nodes, near their own and apart from each other. */
 function spreadLabels(nodes: readonly Place[]): number[] {
-  const order = nodes.map((_, index) => index).sort((a, b) => positionOf(a) - positionOf(b))
   const places = nodes.map(({ position }) => position)
-  function positionOf(index: number): number {
-    return (nodes[index] as Place).position
-  }
+  const order = [...places.keys()].sort((a, b) => (places[a] as number) - (places[b] as number))
   // Each pass moves neighbours apart by half of their overlap.
   for (let pass = 0; pass < 50; pass++) {
     for (const [rank, index] of order.entries()) {

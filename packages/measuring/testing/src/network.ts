@@ -205,14 +205,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)))
   }
   const servers = serversOf(options.servers)
-  const destinations = Object.fromEntries(
-    Object.entries({ ...webhooks, ...servers }).map(([name, { classes = ['*'] }]) => [name, classes])
-  )
+  const outside = Object.entries({ ...webhooks, ...servers })
+  const destinations = Object.fromEntries(outside.map(([name, { classes = ['*'] }]) => [name, classes]))
   const destinationTimeouts = new Map(
-    Object.entries({ ...webhooks, ...servers }).map(([name, { timeout }]) => [
-      name,
-      timeout === undefined ? undefined : durationMs(timeout)
-    ])
+    outside.map(([name, { timeout }]) => [name, timeout === undefined ? undefined : durationMs(timeout)])
   )
   const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
   const eventRules = { destinations }

@@ -60,11 +60,8 @@ export async function receive(destination: TestDestination, webhook: Webhook): P
   const { id, from, method, path, body, contentType } = webhook
   const content = body && contentType ? { contentType, body: parsed(body, contentType) } : {}
   try {
-    const {
-      status = 200,
-      body: value,
-      retryAfter
-    } = (await destination.receive({ id, from, method, path, ...content })) ?? {}
+    const response = await destination.receive({ id, from, method, path, ...content })
+    const { status = 200, body: value, retryAfter } = response ?? {}
     const head = { status, retryAfterMs: retryAfter === undefined ? undefined : retryAfter * 1_000 }
     const encoded = value === undefined ? undefined : encodeValue(value, 'the body', Number.POSITIVE_INFINITY)
     return (encoded?.length ?? 0) > SEND_BYTES

@@ -28,6 +28,9 @@ export interface Replayed {
   readonly end?: { readonly state: 'completed' | 'cancelled'; readonly result?: Value }
 }
 
+/** The state of a run, as far as a replay reads it. */
+type RunState = Partial<Replayed['end']> & { began?: Step[]; isPaused?: boolean }
+
 /** @param sandbox one with the options TRIAL_SANDBOX @param key the run's key: `WORKFLOW/ID` */
 export async function* replayJournal(
   sandbox: Sandbox,
@@ -62,15 +65,8 @@ export async function* replayJournal(
     if (!outcome.ok)
       return yield { entry, logs: [...logs, ...(outcome.logs ?? [])], failed: outcome, added: [] }
     ;[stored, stamp] = [outcome.stored, outcome.cacheStamp]
-    const {
-      isPaused,
-      began = [],
-      state,
-      result
-    } = decodeValue(stored, 'the state', PLAIN_VALUE_BYTES) as Partial<Replayed['end']> & {
-      began?: Step[]
-      isPaused?: boolean
-    }
+    const run = decodeValue(stored, 'the state', PLAIN_VALUE_BYTES) as RunState
+    const { isPaused, began = [], state, result } = run
     logs.push(...outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : [])))
     // The workflow has not finished with this entry, so it gets the same one again.
     if (isPaused) continue
