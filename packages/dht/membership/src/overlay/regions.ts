@@ -180,11 +180,8 @@ export class Regions {
 
   // Records when the region became known. Returns the latest time that is known for it.
   #record(length: number, prefix: number, at: number): number {
-    let known = this.#knownAt[length]
-    if (known === undefined) {
-      known = new Map()
-      this.#knownAt[length] = known
-    }
+    this.#knownAt[length] ??= new Map()
+    const known = this.#knownAt[length]
     const before = known.get(prefix)
     if (before === undefined) this.#size++
     const last = Math.max(at, before ?? at)

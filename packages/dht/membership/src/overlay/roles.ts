@@ -25,9 +25,10 @@ export interface RoleClaim {
   readonly role?: 'visitor' | 'newcomer'
   /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
   readonly isEstablished?: true
+  /** Whether the node is new, and came after its neighbours held copies. Absent up to 0.4.0. */
   readonly isLate?: true
   readonly quorum?: QuorumSettings
-  /** In an open network: the quorum that the homes have agreed on, if any. */
+  /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */
   readonly agreed?: QuorumSettings
 }
 

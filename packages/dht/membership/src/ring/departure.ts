@@ -15,12 +15,11 @@ import type { Deadline, Failure, Millis } from '@halley/model'
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'
 
 export type DepartureEffect =
-  /** Spread the departure: another member has to learn of it. */
-  | { readonly type: 'tell' }
-  /** Count the copies that are left. Repeated until `vacated` reports none. */
+  /** This node has left the ring, and everything it holds must go to its homes. Repeated until `vacated` says that nothing is left. */
   | { readonly type: 'vacate' }
-  /** Answers the operator's request with this id. */
+  /** Answers an operator's `leave`, once: when a removal is durable, or when this node itself has handed everything over. */
   | { readonly type: 'membership.departed'; readonly id: number; readonly failure?: Failure }
+  /** This node has left the ring and holds nothing any more, so it may stop. */
   | { readonly type: 'membership.gone' }
 
 /** Milliseconds between two counts of the remaining copies. The time doubles while nothing moves, up to the second value. */
@@ -41,11 +40,9 @@ export class Departure {
     this.#emit = emit
   }
 
-  /** Begins, unless it has begun already. */
+  /** Begins, unless it has begun already. In the phase `telling`, gossip spreads the departure. */
   begin(phase: 'storing' | 'telling'): void {
-    if (this.phase !== undefined) return
-    this.phase = phase
-    if (phase === 'telling') this.#emit({ type: 'tell' })
+    this.phase ??= phase
   }
 
   /** An operator wants to know when this node is gone. */
@@ -56,9 +53,7 @@ export class Departure {
 
   /** The disk has recorded that this node is leaving. */
   stored(): void {
-    if (this.phase !== 'storing') return
-    this.phase = 'telling'
-    this.#emit({ type: 'tell' })
+    if (this.phase === 'storing') this.phase = 'telling'
   }
 
   /** A member knows that this node has left, and the disk has recorded that. */

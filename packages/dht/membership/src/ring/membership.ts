@@ -10,7 +10,6 @@ import {
   Counts,
   type Deadline,
   earliest,
-  type Failure,
   type Member,
   type Message,
   type Millis,
@@ -55,12 +54,7 @@ export type MembershipEffect =
   | { readonly type: 'peer.addresses'; readonly peer: NodeId; readonly addresses: readonly string[] }
   /** The ring has changed, so keys may have other replicas. */
   | { readonly type: 'moved' }
-  /** This node has left the ring, and everything it holds must go to its homes. Repeated until `vacated` says that nothing is left. */
-  | { readonly type: 'vacate' }
-  /** Answers `leave`, once: when a removal is durable, or when this node itself has handed everything over. */
-  | { readonly type: 'membership.departed'; readonly id: number; readonly failure?: Failure }
-  /** This node has left the ring and holds nothing any more, so it may stop. */
-  | { readonly type: 'membership.gone' }
+  | DepartureEffect
 
 /** After the disk has refused the membership, it is stored again this many milliseconds later. */
 const STORE_AGAIN_MS = 1_000
@@ -91,7 +85,7 @@ export class Membership {
     const { self, options, prng, isDown, emit } = init
     this.#init = init
     this.ring = new Ring(self, options.partitions)
-    this.#departure = new Departure((effect) => this.#onDeparture(effect))
+    this.#departure = new Departure(emit)
     this.#gossip = new Gossip({
       self,
       options,
@@ -283,11 +277,6 @@ export class Membership {
   #makeRing(): void {
     if (this.ring.make(this.#members.joined())) this.#init.emit({ type: 'moved' })
     this.#gossip.gossipSoon(this.#now)
-  }
-
-  #onDeparture(effect: DepartureEffect): void {
-    if (effect.type === 'tell') this.#gossip.gossipSoon(this.#now)
-    else this.#init.emit(effect)
   }
 
   #save(): void {

@@ -49,9 +49,10 @@ export class Ring implements Ranges {
   #zones: readonly (string | undefined)[] = []
   /** The members that the ring was made of, as text. */
   #fingerprint = '[]'
-  #lists = new Map<number, readonly NodeId[]>()
-  #ranges = new Map<number, readonly Range[]>()
-  #shares = new Map<number, ReadonlyMap<NodeId, Share>>()
+  /** Caches, which last until the members change: by partition, and by the number of copies. */
+  #lists: (readonly NodeId[])[] = []
+  #ranges: (readonly Range[])[] = []
+  #shares: ReadonlyMap<NodeId, Share>[] = []
 
   /** @param partitions Q: a power of two, the same at all nodes */
   constructor(self: NodeId, partitions: number) {
@@ -73,9 +74,9 @@ export class Ring implements Ranges {
       zone: zones.indexOf(zone),
       tokens: new Tokens(id, weight, this.#bits)
     }))
-    this.#lists = new Map()
-    this.#ranges = new Map()
-    this.#shares = new Map()
+    this.#lists = []
+    this.#ranges = []
+    this.#shares = []
     return true
   }
 
@@ -87,22 +88,14 @@ export class Ring implements Ranges {
 
   /** The preference list of a partition, from 0 to Q - 1. */
   listOf(partition: number): readonly NodeId[] {
-    let list = this.#lists.get(partition)
-    if (list === undefined) {
-      list = this.#rank(partition)
-      this.#lists.set(partition, list)
-    }
-    return list
+    this.#lists[partition] ??= this.#rank(partition)
+    return this.#lists[partition]
   }
 
   /** The ranges of keys of which this node is among the first `n`. Neighbouring partitions with the same homes are joined to one range. */
   of(n: number): readonly Range[] {
-    let ranges = this.#ranges.get(n)
-    if (ranges === undefined) {
-      ranges = this.#find(n, (homes) => homes.includes(this.#self))
-      this.#ranges.set(n, ranges)
-    }
-    return ranges
+    this.#ranges[n] ??= this.#find(n, (homes) => homes.includes(this.#self))
+    return this.#ranges[n]
   }
 
   everywhere(n: number): readonly Range[] {
@@ -111,19 +104,30 @@ export class Ring implements Ranges {
 
   #find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
-    const whole = this.#join(0, 0, n, found, isWanted)
-    if (whole !== undefined) this.#add(0, 0, whole, found)
+    const add = (prefix: number, bits: number, homes: readonly NodeId[] = []): void => {
+      if (homes.length > 0) found.push({ prefix, bits, homes })
+    }
+    // Joins the partitions below a prefix into ranges. If they all have the same homes, it returns these (an empty list if they are not wanted).
+    // Otherwise it adds the prefix's ranges to `found`, and returns undefined.
+    const join = (prefix: number, bits: number): readonly NodeId[] | undefined => {
+      if (bits === this.#bits) {
+        const homes = this.listOf(prefix).slice(0, n)
+        return isWanted(homes) ? homes.sort() : []
+      }
+      const [left, right] = [join(2 * prefix, bits + 1), join(2 * prefix + 1, bits + 1)]
+      if (left !== undefined && right !== undefined && sameNodes(left, right)) return left
+      add(2 * prefix, bits + 1, left)
+      add(2 * prefix + 1, bits + 1, right)
+      return undefined
+    }
+    add(0, 0, join(0, 0))
     return found.sort((a, b) => a.prefix * 2 ** (32 - a.bits) - b.prefix * 2 ** (32 - b.bits))
   }
 
   /** The share of each member if objects have `n` copies. */
   shares(n: number): ReadonlyMap<NodeId, Share> {
-    let shares = this.#shares.get(n)
-    if (shares === undefined) {
-      shares = this.#count(n)
-      this.#shares.set(n, shares)
-    }
-    return shares
+    this.#shares[n] ??= this.#count(n)
+    return this.#shares[n]
   }
 
   #count(n: number): Map<NodeId, Share> {
@@ -150,34 +154,6 @@ export class Ring implements Ranges {
       for (const { id } of round) list.push(id)
     }
     return list.slice(0, REPLICAS)
-  }
-
-  /**
-   * Joins the partitions below a prefix into ranges, recursively. If they all have the same homes, returns these (an empty list if they are not wanted).
-   * Otherwise adds the prefix's ranges to `found`, and returns undefined.
-   */
-  #join(
-    prefix: number,
-    bits: number,
-    n: number,
-    found: Range[],
-    isWanted: (homes: readonly NodeId[]) => boolean
-  ): readonly NodeId[] | undefined {
-    if (bits === this.#bits) {
-      const homes = this.listOf(prefix).slice(0, n)
-      return isWanted(homes) ? homes.sort() : []
-    }
-    const [left, right] = [2 * prefix, 2 * prefix + 1]
-    const ofLeft = this.#join(left, bits + 1, n, found, isWanted)
-    const ofRight = this.#join(right, bits + 1, n, found, isWanted)
-    if (ofLeft !== undefined && ofRight !== undefined && sameNodes(ofLeft, ofRight)) return ofLeft
-    if (ofLeft !== undefined) this.#add(left, bits + 1, ofLeft, found)
-    if (ofRight !== undefined) this.#add(right, bits + 1, ofRight, found)
-    return undefined
-  }
-
-  #add(prefix: number, bits: number, homes: readonly NodeId[], found: Range[]): void {
-    if (homes.length > 0) found.push({ prefix, bits, homes })
   }
 }
 
