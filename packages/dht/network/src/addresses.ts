@@ -37,6 +37,11 @@ export function peerOf(address: Multiaddr): PeerId | undefined {
   }
 }
 
+/** The address with this peer's id at its end, in place of any other. */
+export function withPeerId(address: Multiaddr, peer: PeerId): Multiaddr {
+  return address.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${peer}`)
+}
+
 // ── WebSocket ──
 
 export interface WebSocketEndpoint {

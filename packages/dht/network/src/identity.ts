@@ -3,6 +3,7 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto'
 import { link, mkdir, readFile, unlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import type { ErrorDetails } from '@halley/model'
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -28,8 +29,7 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
 export function identityFromKey(key: PrivateKey): Identity {
   // Programs without types may pass anything, such as a public key, a peer id or bytes.
   if (typeof key?.sign !== 'function' || typeof key.type !== 'string')
-    throw new NetworkError(
-      'IDENTITY_INVALID',
+    throw invalid(
       "privateKey takes a private key of libp2p, as generateKeyPair('Ed25519') and privateKeyFromProtobuf(bytes) of @libp2p/crypto/keys return it"
     )
   return identityFromBytes(privateKeyToProtobuf(key))
@@ -42,18 +42,21 @@ export function identityFromKey(key: PrivateKey): Identity {
  * @throws NetworkError IDENTITY_INVALID if the file is damaged, IDENTITY_FILE if it cannot be read or written
  */
 export async function loadOrCreateIdentity(path: string, initial?: Identity): Promise<Identity> {
-  const stored = await read(path)
-  if (stored !== undefined) return identityFromFile(path, stored)
+  const stored = await readIdentity(path)
+  if (stored !== undefined) return stored
   const fresh = initial ?? (await createIdentity())
   if (await saveIdentity(path, fresh)) return fresh
   return loadOrCreateIdentity(path)
 }
 
-function identityFromFile(path: string, stored: Uint8Array): Identity {
+/** Undefined if there is no such file. */
+async function readIdentity(path: string): Promise<Identity | undefined> {
   try {
-    return identityFromBytes(stored)
+    return identityFromBytes(await readFile(path))
   } catch (error) {
-    throw new NetworkError('IDENTITY_INVALID', `${path}: ${messageOf(error)}`, { path }, error)
+    if (error instanceof NetworkError) throw invalid(`${path}: ${error.message}`, { path }, error)
+    if (codeOf(error) === 'ENOENT') return undefined
+    throw fileError(`cannot read the identity at ${path}`, path, error)
   }
 }
 
@@ -94,21 +97,14 @@ export function parsePrivateKey(bytes: Uint8Array): PrivateKey {
   try {
     key = privateKeyFromProtobuf(bytes)
   } catch (error) {
-    throw new NetworkError('IDENTITY_INVALID', `not a libp2p private key: ${messageOf(error)}`, {}, error)
+    throw invalid(`not a libp2p private key: ${messageOf(error)}`, {}, error)
   }
-  if (key.type !== 'Ed25519') {
-    throw new NetworkError('IDENTITY_INVALID', `a node needs an Ed25519 key, this one is ${key.type}`, {
-      type: key.type
-    })
-  }
+  const { type } = key
+  if (type !== 'Ed25519') throw invalid(`a node needs an Ed25519 key, this one is ${type}`, { type })
   // libp2p does not check the stored public key. With a damaged one, no other node would accept this node's signatures.
   const derived = createPublicKey(ed25519(key.raw.subarray(0, 32))).export({ format: 'jwk' }).x
-  if (Buffer.from(key.publicKey.raw).toString('base64url') !== derived) {
-    throw new NetworkError(
-      'IDENTITY_INVALID',
-      'the two halves of the key do not belong together: the file is damaged'
-    )
-  }
+  if (Buffer.from(key.publicKey.raw).toString('base64url') !== derived)
+    throw invalid('the two halves of the key do not belong together: the file is damaged')
   return key
 }
 
@@ -122,13 +118,8 @@ function ed25519(seed: Uint8Array) {
   return createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' })
 }
 
-async function read(path: string): Promise<Uint8Array | undefined> {
-  try {
-    return await readFile(path)
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined
-    throw fileError(`cannot read the identity at ${path}`, path, error)
-  }
+function invalid(message: string, details?: ErrorDetails, cause?: unknown): NetworkError {
+  return new NetworkError('IDENTITY_INVALID', message, details, cause)
 }
 
 function fileError(what: string, path: string, cause: unknown): NetworkError {

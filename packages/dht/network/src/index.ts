@@ -1,12 +1,12 @@
 // What other packages may use of `@halley/network`. Files of this package import each other directly.
 
 export { webSocketOf } from './addresses.ts'
-export type { StoredCluster } from './cluster/greeting.ts'
 export {
   CLUSTER_NAME_CHARACTERS,
   FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
-  isYoung
+  isYoung,
+  type StoredCluster
 } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'

@@ -9,6 +9,7 @@
 
 import { steadyMs } from '@halley/clock'
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
+import { defined } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
@@ -240,10 +241,7 @@ class Libp2pNetwork implements Network {
     this.#dialBack = dialBack
     this.#reachability = reachability
     const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
-    this.#bridges = new Bridges(host, {
-      ownAddresses: () => reachability.addresses,
-      addressesOf: (peer) => this.#roster.get(peer)?.addresses
-    })
+    this.#bridges = new Bridges(host, this.#roster)
     this.#relay = new Relay(
       limits,
       () => !reachability.isClosed,
@@ -297,12 +295,8 @@ class Libp2pNetwork implements Network {
       (peer) => this.#presence.dialFailed(peer),
       (connection) => this.#gate.passed(connection)
     )
-    const directUpgrades = new DirectUpgrades(
-      host,
-      (connection) => this.#links.leave(connection),
-      (relayed) => this.#punch.through(relayed)
-    )
     this.#punch = new Punch(host, () => reachability.observers)
+    const directUpgrades = new DirectUpgrades(host, this.#links, this.#punch)
     this.#presence = new Presence(host, this.#gate, this.#roster, routingTableOf(dht), tuning, {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
@@ -315,7 +309,7 @@ class Libp2pNetwork implements Network {
       },
       hasParted: (peer) => this.#idle.hasParted(peer),
       onExpired: (peer) => this.#overlay.onEvicted(peer),
-      onNewNode: (peer) => this.#overlay.onNewNode(peer),
+      onNewNode: (peer) => this.#overlay.core.onNewNode(peer),
       onJoined: () => {
         void this.#overlay.join().then(() => this.#firstJoin?.())
         if (this.#hasMetOthers) setTimeout(() => this.#firstJoin?.(), REJOIN_MS).unref()
@@ -339,7 +333,7 @@ class Libp2pNetwork implements Network {
       rangeOf: (peer) =>
         bound?.rangeOf(host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ?? ''),
       table: routingTableOf(dht),
-      contact: this.#presence,
+      presence: this.#presence,
       ask: (peer, ...request) => {
         this.#idle.use(peer)
         return askNearestBy(dht)(peer, ...request)
@@ -368,7 +362,7 @@ class Libp2pNetwork implements Network {
   }
 
   explore(): void {
-    this.#overlay.lookAround()
+    this.#overlay.core.lookAround()
   }
 
   #roleChanged(events: NetworkEvents): void {
@@ -483,19 +477,16 @@ class Libp2pNetwork implements Network {
       if (rtt !== undefined && rtt >= 0 && rtt <= this.#tuning.dialTimeoutMs) rtts.set(id, rtt)
     }
     const view = (id: NodeId, known: readonly string[], connected: boolean): PeerView => {
-      const rttMs = rtts.get(id)
       const first = dialled.get(id)
       const addresses = [...new Set(first === undefined ? known : [first, ...known])]
       const idle = this.#presence.hasParted(id)
       const relayed = connected && !direct.has(id)
-      return {
-        id,
-        addresses,
-        connected: connected || idle,
-        ...(idle ? { idle } : {}),
-        ...(relayed ? { relayed } : {}),
-        ...(rttMs === undefined ? {} : { rttMs })
-      }
+      const optional = defined({
+        idle: idle || undefined,
+        relayed: relayed || undefined,
+        rttMs: rtts.get(id)
+      })
+      return { id, addresses, connected: connected || idle, ...optional }
     }
     const inRoster = [...this.#roster.all()].map((peer) => view(peer.id, peer.addresses, peer.connected))
     const others = this.#presence.connected().filter((id) => !this.#roster.has(id))
@@ -516,14 +507,8 @@ class Libp2pNetwork implements Network {
   }
 
   reach(): ReachView {
-    const upnp = this.#upnp?.state
-    const { cutOffFrom } = this
-    return {
-      ...this.#reachability.view,
-      relaying: this.#relay.view,
-      ...(upnp === undefined ? {} : { upnp }),
-      ...(cutOffFrom === undefined ? {} : { cutOffFrom })
-    }
+    const optional = defined({ upnp: this.#upnp?.state, cutOffFrom: this.cutOffFrom })
+    return { ...this.#reachability.view, relaying: this.#relay.view, ...optional }
   }
 
   neighbours(): ReturnType<Network['neighbours']> {
@@ -537,7 +522,7 @@ class Libp2pNetwork implements Network {
     // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
     const isStranded =
       this.#presence.awaitsBootstrap && [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
-    return isStranded ? BUCKET_SIZE : this.#overlay.unmet
+    return isStranded ? BUCKET_SIZE : this.#overlay.core.unmet
   }
 
   stop(): Promise<void> {

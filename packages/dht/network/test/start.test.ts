@@ -111,7 +111,7 @@ it('a node joins by those addresses of a peer that it can dial', async () => {
 describe('the table of options', () => {
   it('has defaults within bounds', () => {
     for (const row of Object.values(NETWORK_OPTIONS))
-      assert.ok(row.min <= row.default && row.default <= row.max)
+      assert.ok(row.range[0] <= row.default && row.default <= row.range[1])
   })
 
   it('has only options that the code uses', async () => {

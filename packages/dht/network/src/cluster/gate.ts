@@ -26,9 +26,10 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
 import { isVisitorBy, type OwnRole } from '@halley/membership'
-import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
+import { defined, type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
+import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
@@ -98,29 +99,33 @@ const REDIALLED_MS = 60_000
 type Side = 0 | 1
 
 /** The state of the handshake on one connection. */
-interface PeerState {
+class PeerState {
   /** Resolves when there is a verdict, or the connection is closed. */
-  readonly decided: Promise<void>
-  readonly decide: (isAdmitted: boolean) => void
+  readonly decided = Promise.withResolvers<void>()
   /** Resolves to whether the peer speaks the node protocol, once identify has completed. False if the connection is closed first. */
-  readonly speaksHalley: PromiseWithResolvers<boolean>
+  readonly speaksHalley = Promise.withResolvers<boolean>()
   /** Whether the peer is admitted. */
-  verdict?: boolean
+  verdict: boolean | undefined
   /** The stream of this node's introduction, until the handshake begins on it. */
-  introduced?: Introduced | undefined
+  introduced: Introduced | undefined
   /** The peer's greeting. Undefined if it has not sent one. */
-  greeting?: Greeting
+  greeting: Greeting | undefined
   /** Whether the peer has proved that it knows the secret. */
-  knowsSecret: boolean
+  knowsSecret = false
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
-  hasHandshake: boolean
+  hasHandshake = false
   /** Whether the peer has been enrolled, that is, has shown that it is a node (see the top). */
-  isParticipant: boolean
-  isVisitor: boolean
+  isParticipant = false
+  isVisitor = false
   /** Whether the peer's version of Halley cannot reclaim a founder. */
-  cannotReclaim?: boolean
+  cannotReclaim = false
   /** Whether the peer takes this node for a visiting node. */
-  seesVisitor: boolean
+  seesVisitor = false
+
+  decide(isAdmitted: boolean): void {
+    this.verdict = isAdmitted
+    this.decided.resolve()
+  }
 }
 
 export class Gate {
@@ -191,9 +196,7 @@ export class Gate {
       next(stream, connection)
     })
     const few = streamLimit(STREAMS_PER_CONNECTION)
-    const handshake = (stream: Stream, connection: Connection): Promise<void> =>
-      this.#handshake(stream, connection, 1)
-    await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, few)
+    await this.#host.handle(HANDSHAKE_PROTOCOL, (stream, from) => this.#handshake(stream, from, 1), few)
     const introduction = async (stream: Stream, connection: Connection): Promise<void> =>
       this.#handshake(stream, connection, 1, (await this.#introductions.accept(stream, connection)).exchange)
     await this.#host.handle(INTRODUCTION_PROTOCOL, introduction, few)
@@ -207,16 +210,18 @@ export class Gate {
   }
 
   #guards(protocol: string): boolean {
-    return isOwnProtocol(protocol) ? !OPEN_PROTOCOLS.has(protocol) : this.#requiresSecret
+    return isOwnProtocol(protocol) ? !OPEN_PROTOCOLS.has(protocol) : this.#secret === 'required'
   }
 
-  get #requiresSecret(): boolean {
-    return this.#keys.length > 0 && this.#options.secretOptional !== true
+  /** Whether peers have to know a secret. Undefined if this node has none. */
+  get #secret(): Greeting['secret'] {
+    if (this.#keys.length === 0) return undefined
+    return this.#options.secretOptional === true ? 'optional' : 'required'
   }
 
   /** Resolves to whether the peer may use the protocols of the program. */
   async admitsToProgram(connection: Connection): Promise<boolean> {
-    return !this.#requiresSecret || (await this.decisionOn(connection)) === true
+    return this.#secret !== 'required' || (await this.decisionOn(connection)) === true
   }
 
   /** Resolves when the peer is admitted. @throws Error if it is refused */
@@ -228,7 +233,7 @@ export class Gate {
   /** Resolves to whether the peer is admitted, or to undefined if the connection ended before that was decided. */
   async decisionOn(connection: Connection): Promise<boolean | undefined> {
     const peerState = this.#stateOf(connection)
-    await peerState.decided
+    await peerState.decided.promise
     return peerState.verdict
   }
 
@@ -249,7 +254,10 @@ export class Gate {
       // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
       const isListener = connection.direction === 'inbound'
       if (isListener)
-        await Promise.race([peerState.decided, pause(this.#tuning.dialTimeoutMs, undefined, { ref: false })])
+        await Promise.race([
+          peerState.decided.promise,
+          pause(this.#tuning.dialTimeoutMs, undefined, { ref: false })
+        ])
       if (connection.status === 'open' && (peerState.verdict ?? peerState.greeting) === undefined)
         await this.#startHandshake(connection)
     }
@@ -317,21 +325,17 @@ export class Gate {
   }
 
   view(): ClusterView {
-    const { name, secretOptional = false } = this.#options
-    const admitted = this.#connections().filter(([, { verdict }]) => verdict === true)
-    const withoutSecret = new Set(
-      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting }]) =>
-        knowsSecret || greeting === undefined ? [] : [remotePeer.toString()]
-      )
-    )
-    return {
-      ...(this.#stored.id === undefined ? {} : { id: this.#stored.id }),
-      ...(name === undefined ? {} : { name }),
-      ...(this.#keys.length === 0
-        ? {}
-        : { secret: secretOptional ? 'optional' : 'required', withoutSecret: withoutSecret.size }),
-      ...(this.#exclusionReason === undefined ? {} : { misfit: this.#exclusionReason })
-    }
+    const unproven = this.#connections()
+      .filter(([, { verdict, knowsSecret, greeting }]) => verdict === true && !knowsSecret && greeting)
+      .map(([{ remotePeer }]) => remotePeer.toString())
+    const secret = this.#secret
+    return defined({
+      id: this.#stored.id,
+      name: this.#options.name,
+      secret,
+      withoutSecret: secret && new Set(unproven).size,
+      misfit: this.#exclusionReason
+    })
   }
 
   /** Why peers were lately refused as too old, unless they have been upgraded since. */
@@ -353,8 +357,7 @@ export class Gate {
     peerState.introduced = undefined
     if (introduced !== undefined)
       return this.#handshake(introduced.stream, connection, 0, introduced.exchange)
-    const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
-    const stream = await connection.newStream(HANDSHAKE_PROTOCOL, { signal })
+    const stream = await openStream(connection, HANDSHAKE_PROTOCOL, this.#tuning.dialTimeoutMs)
     await this.#handshake(stream, connection, 0)
   }
 
@@ -435,40 +438,38 @@ export class Gate {
   }
 
   #greeting(connection: Connection): Greeting {
-    const { direction, remotePeer } = connection
-    const { name, placement, quorum, secretOptional, known, isEmpty, hasGroups } = this.#options
+    const { direction } = connection
+    const peer = connection.remotePeer.toString()
+    const { name, placement, quorum, known, isEmpty, hasGroups } = this.#options
     const { id, former, isShared, maker, isFounder, foundedAt, abandoned } = this.#stored
     const { agreed, abstains = false } = this.#vote ?? {}
-    const reclaims = this.#addressesOf(remotePeer.toString()).some((address) => this.#metAt.includes(address))
+    const reclaims = this.#addressesOf(peer).some((address) => this.#metAt.includes(address))
+    const founder = id === undefined ? this.#founder : undefined
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from Halley's first release has no id, and follows a node that it knew before.
-    const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
+    const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(peer)
     // An older peer cannot send `reclaims`. It counts as reclaiming this node if it dials soon after this node has founded its cluster.
     const isRedialled =
       direction === 'inbound' &&
-      this.#stateOf(connection).cannotReclaim === true &&
+      this.#stateOf(connection).cannotReclaim &&
       steadyMs() - this.#foundedAt < REDIALLED_MS
     return {
-      ...(id === undefined ? {} : { id }),
+      ...defined({ id }),
       former,
       isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
-      ...(isFounder ? { isReclaimable: true } : {}),
-      ...(hasGroups?.() ? { hasGroups: true } : {}),
-      ...(this.#mayYieldTo(remotePeer.toString()) ? { mayYield: true } : {}),
-      ...(foundedAt === undefined ? {} : { foundedAt }),
-      ...(abandoned === undefined ? {} : { abandoned }),
-      ...(isEmpty() ? { isEmpty: true } : {}),
-      ...(reclaims ? { reclaims } : {}),
-      ...(name === undefined ? {} : { name }),
+      ...(isFounder && { isReclaimable: true }),
+      ...(hasGroups?.() && { hasGroups: true }),
+      ...(this.#mayYieldTo(peer) && { mayYield: true }),
+      ...defined({ foundedAt, abandoned }),
+      ...(isEmpty() && { isEmpty: true }),
+      ...(reclaims && { reclaims }),
+      ...defined({ name }),
       placement,
-      ...(quorum === undefined ? {} : { quorum, abstains }),
-      ...(agreed === undefined ? {} : { agreed }),
-      ...(id === undefined ? { founder: this.#founder } : {}),
-      ...(maker === undefined ? {} : { maker }),
-      ...(this.#keys.length === 0 ? {} : { secret: secretOptional === true ? 'optional' : 'required' }),
-      ...this.#role.claimFor(remotePeer.toString()),
+      ...(quorum && { quorum, abstains }),
+      ...defined({ agreed, founder, maker, secret: this.#secret }),
+      ...this.#role.claimFor(peer),
       nonce: randomBytes(16).toString('hex')
     }
   }
@@ -479,7 +480,7 @@ export class Gate {
    */
   #mayYieldTo(peer: NodeId): boolean {
     if (!isYoung(this.#stored, wallMs())) return false
-    if (this.#requiresSecret || this.#addressesOf(peer).length > 0) return true
+    if (this.#secret === 'required' || this.#addressesOf(peer).length > 0) return true
     const others = new Set(this.#options.known)
     for (const [{ remotePeer }, { isParticipant }] of this.#connections())
       if (isParticipant) others.add(remotePeer.toString())
@@ -497,7 +498,7 @@ export class Gate {
 
   /** Decides about a peer that has no handshake, and so cannot prove a secret. */
   #decideStranger(connection: Connection): void {
-    if (this.#greeting(connection).secret === 'required') this.#disconnect(connection, 0)
+    if (this.#secret === 'required') this.#disconnect(connection, 0)
     else this.#stateOf(connection).decide(true)
   }
 
@@ -564,20 +565,18 @@ export class Gate {
     if (id === other.id && isShared && maker !== undefined) return
     const own = this.#greeting(connection)
     if (!isSameCluster(own, other)) return
-    if (hasOutdatedId(own, other)) this.#adoptId(other, this.#stateOf(connection))
-    else {
-      const learned = this.#stored.maker === undefined && own.id === other.id ? this.#makerIn(other) : {}
-      if (!this.#stored.isShared || 'maker' in learned)
-        this.#store({ ...this.#stored, ...learned, isShared: true })
-    }
+    if (hasOutdatedId(own, other)) return this.#adoptId(other, this.#stateOf(connection))
+    const learnedMaker = maker === undefined && id === other.id ? this.#makerIn(other) : undefined
+    if (!isShared || learnedMaker !== undefined)
+      this.#store({ ...this.#stored, ...defined({ maker: learnedMaker }), isShared: true })
   }
 
   /**
    * Only the maker (the node that generated the cluster id) may create the Raft groups of ordered objects. A node never learns from a peer
    * that it is the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
    */
-  #makerIn({ maker }: Greeting): Pick<StoredCluster, 'maker'> {
-    return maker === undefined || maker === this.#self ? {} : { maker }
+  #makerIn({ maker }: Greeting): NodeId | undefined {
+    return maker === this.#self ? undefined : maker
   }
 
   /** Adopts a peer's cluster id, and repeats the handshake to announce that. @param yields the old id becomes `abandoned`, and no `former` one */
@@ -599,8 +598,7 @@ export class Gate {
       former: others.slice(0, MAX_FORMER),
       isShared: true,
       foundedAt,
-      ...(abandoned !== undefined && { abandoned }),
-      ...this.#makerIn(other),
+      ...defined({ abandoned, maker: this.#makerIn(other) }),
       ...(hasWaitedWithMaker && { isFounder: true })
     })
     this.#repeatHandshakes((peer) => peer === from)
@@ -693,7 +691,7 @@ export class Gate {
   }
 
   #isTrusted(peer: NodeId): boolean {
-    return this.#options.known.has(peer) || [...this.#bootstrapPeers.values()].includes(peer)
+    return this.#options.known.has(peer) || this.#addressesOf(peer).length > 0
   }
 
   // ── connections ──
@@ -706,23 +704,10 @@ export class Gate {
   #stateOf(connection: Connection): PeerState {
     const known = this.#peerStates.get(connection)
     if (known !== undefined) return known
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const peerState: PeerState = {
-      decided: promise,
-      decide: (isAdmitted) => {
-        peerState.verdict = isAdmitted
-        resolve()
-      },
-      speaksHalley: Promise.withResolvers(),
-      knowsSecret: false,
-      hasHandshake: false,
-      isParticipant: false,
-      isVisitor: false,
-      seesVisitor: false
-    }
+    const peerState = new PeerState()
     this.#peerStates.set(connection, peerState)
     connection.addEventListener('close', () => {
-      resolve()
+      peerState.decided.resolve()
       peerState.speaksHalley.resolve(false)
       this.#checkExclusion()
     })

@@ -15,7 +15,8 @@
 // Two sets of Raft groups cannot be merged. So if the founder and the other node both have groups, the founder's cluster "yields": each of its nodes sets
 // its groups aside when it adopts the id. A peer can claim anything, so a cluster yields only in its first hour, only to an older one, and not on one stranger's word
 // (gate.ts).
-import type { QuorumSettings } from '@halley/model'
+import type { RoleClaim } from '@halley/membership'
+import type { Mutable, QuorumSettings } from '@halley/model'
 
 /** The id of a cluster that began with Halley's first release, whose nodes have none. Only a name tells such clusters apart. */
 export const FIRST_RELEASE_CLUSTER_ID = 'none'
@@ -78,8 +79,8 @@ export interface ClusterOptions {
   readonly keep: (kept: StoredCluster) => void
 }
 
-/** A node's description of its cluster, sent in the handshake. */
-export interface Greeting {
+/** A node's description of its cluster, sent in the handshake. It includes the node's role and quorum (membership/src/overlay/roles.ts). */
+export interface Greeting extends RoleClaim {
   readonly id?: string
   readonly former: readonly string[]
   /** Whether the node is willing to adopt the peer's id. */
@@ -97,14 +98,9 @@ export interface Greeting {
   readonly abandoned?: string
   /** Whether the node has no objects. Absent up to 0.4.0. */
   readonly isEmpty?: true
-  /** Whether the node is new, and came after its neighbours held copies. Absent up to 0.4.0. */
-  readonly isLate?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
-  readonly quorum?: QuorumSettings
-  /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */
-  readonly agreed?: QuorumSettings
   /**
    * Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the
    * quorum of a caller.
@@ -116,10 +112,6 @@ export interface Greeting {
   readonly founder?: string
   /** For a node with a cluster id: the node that generated it, if known. */
   readonly maker?: string
-  /** Absent: the node is a home (membership/src/overlay/roles.ts). */
-  readonly role?: 'visitor' | 'newcomer'
-  /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
-  readonly isEstablished?: true
   /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string
 }
@@ -152,18 +144,14 @@ export function compareGreetings(own: Greeting, other: Greeting): Comparison {
 /** Whether two greetings already belong to one cluster, before any id is adopted. */
 export function isSameCluster(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return false
-  return own.id === other.id || isFormer(own.id, other) || isFormer(other.id, own)
-}
-
-function isFormer(id: string, { former }: Greeting): boolean {
-  return former.includes(id)
+  return own.id === other.id || other.former.includes(own.id) || own.former.includes(other.id)
 }
 
 /** Whether the cluster has changed its id, and this node does not know it yet. If each has the other's former id, the smaller id stays. */
 export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
   const [ownId, otherId] = [own.id as string, other.id as string]
-  if (ownId === otherId || !isFormer(ownId, other)) return false
-  return !isFormer(otherId, own) || otherId < ownId
+  if (ownId === otherId || !other.former.includes(ownId)) return false
+  return !own.former.includes(otherId) || otherId < ownId
 }
 
 function shouldAdoptId(own: Greeting, other: Greeting): boolean {
@@ -295,6 +283,17 @@ export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): st
 /** The maximum number of characters of a name, which other nodes show in their logs. */
 export const CLUSTER_NAME_CHARACTERS = 100
 const MAX_FORMER = 16
+/** The optional fields of a greeting that are names, and those that are either true or absent. */
+const NAMES = ['id', 'name', 'founder', 'maker', 'abandoned'] as const
+const FLAGS = [
+  'isReclaimable',
+  'reclaims',
+  'hasGroups',
+  'mayYield',
+  'isEmpty',
+  'isLate',
+  'isEstablished'
+] as const
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
@@ -302,35 +301,21 @@ export function readGreeting(text: string): Greeting {
   const { former, quorum, agreed, abstains, secret, role, foundedAt } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
-  const id = readName(parsed.id)
-  const name = readName(parsed.name)
-  const founder = readName(parsed.founder)
-  const maker = readName(parsed.maker)
-  const abandoned = readName(parsed.abandoned)
-  return {
-    ...(id === undefined ? {} : { id }),
-    ...(name === undefined ? {} : { name }),
-    ...(founder === undefined ? {} : { founder }),
-    ...(maker === undefined ? {} : { maker }),
+  const greeting: Mutable<Greeting> = {
     former: former.map((word) => readName(word) ?? ''),
     isFree: parsed.isFree === true,
-    ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
-    ...(parsed.reclaims === true ? { reclaims: true } : {}),
-    ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
-    ...(parsed.mayYield === true ? { mayYield: true } : {}),
-    ...(Number.isSafeInteger(foundedAt) ? { foundedAt: foundedAt as number } : {}),
-    ...(abandoned === undefined ? {} : { abandoned }),
-    ...(parsed.isEmpty === true ? { isEmpty: true } : {}),
-    ...(parsed.isLate === true ? { isLate: true } : {}),
     placement: readName(parsed.placement) ?? '',
-    ...(isQuorum(quorum) ? { quorum } : {}),
-    ...(isQuorum(agreed) ? { agreed } : {}),
-    ...(typeof abstains === 'boolean' ? { abstains } : {}),
-    ...(secret === 'optional' || secret === 'required' ? { secret } : {}),
-    ...(role === 'visitor' || role === 'newcomer' ? { role } : {}),
-    ...(parsed.isEstablished === true ? { isEstablished: true } : {}),
     nonce: readName(parsed.nonce) ?? ''
   }
+  for (const field of NAMES) if (parsed[field] !== undefined) greeting[field] = readName(parsed[field])!
+  for (const field of FLAGS) if (parsed[field] === true) greeting[field] = true
+  if (Number.isSafeInteger(foundedAt)) greeting.foundedAt = foundedAt as number
+  if (isQuorum(quorum)) greeting.quorum = quorum
+  if (isQuorum(agreed)) greeting.agreed = agreed
+  if (typeof abstains === 'boolean') greeting.abstains = abstains
+  if (secret === 'optional' || secret === 'required') greeting.secret = secret
+  if (role === 'visitor' || role === 'newcomer') greeting.role = role
+  return greeting
 }
 
 function readName(parsed: unknown): string | undefined {

@@ -10,6 +10,7 @@ import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parsedAddress, withinLimit } from '../addresses.ts'
 import { isUnsupportedProtocol } from '../errors.ts'
+import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
@@ -56,8 +57,8 @@ export class Introductions {
       })
     }
     try {
-      const signal = AbortSignal.timeout(this.#timeoutMs)
-      return await this.#exchange(await connection.newStream(INTRODUCTION_PROTOCOL, { signal }), connection)
+      const stream = await openStream(connection, INTRODUCTION_PROTOCOL, this.#timeoutMs)
+      return await this.#exchange(stream, connection)
     } catch (error) {
       if (isUnsupportedProtocol(error)) return undefined
       throw error

@@ -1,6 +1,6 @@
-// Dials a peer by its id.
+// Dials a peer by its id, and opens streams to it.
 import { memoize } from '@halley/model'
-import type { AbortOptions, Connection, Libp2p, PeerId } from '@libp2p/interface'
+import type { AbortOptions, Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 
 /** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
@@ -24,4 +24,14 @@ export function dialPeer(
       .then(resolve, reject)
       .finally(() => signal?.removeEventListener('abort', giveUp))
   })
+}
+
+/** Opens a stream. Rejects if the peer has not accepted it within `ms`. */
+export function openStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
+  return connection.newStream(protocol, { signal: AbortSignal.timeout(ms) })
+}
+
+/** Whether a connection is open, and does not lead through a relay. */
+export function isOpenAndDirect({ direct, status }: Connection): boolean {
+  return direct && status === 'open'
 }

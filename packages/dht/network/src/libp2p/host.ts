@@ -5,15 +5,7 @@
 // meets there, and uses mDNS only if the operator asks for it.
 import { bootstrap } from '@libp2p/bootstrap'
 import type { Identify, IdentifyPush } from '@libp2p/identify'
-import type {
-  Address,
-  ConnectionGater,
-  Libp2p,
-  Logger,
-  PrivateKey,
-  StreamHandler,
-  Upgrader
-} from '@libp2p/interface'
+import type { Address, ConnectionGater, Libp2p, Logger, PrivateKey, StreamHandler } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
@@ -46,7 +38,7 @@ export type Host = Libp2p<{
   identify: Identify
   push: IdentifyPush
   ping: Ping
-  upgrader: Upgrader
+  upgrader: Components['upgrader']
   transportManager: Components['transportManager']
   connectionManager: Components['connectionManager']
   events: Components['events']
@@ -179,7 +171,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // Other libp2p programs ping in their heartbeats and in kad-dht. If one found the only stream in use, its node would close the connection.
       ping: withHandler(ping(few), limited),
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
-      upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
+      upgrader: ({ upgrader }: Components) => upgrader,
       // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
       connectionManager: ({ connectionManager }: Components) => withLinearList(connectionManager),
       transportManager: ({ transportManager }: Components) => transportManager,

@@ -17,15 +17,14 @@
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
+import type { NetworkTuning } from '../options.ts'
 import type { NodeId } from '../port.ts'
 import { encodeFrames, type Frame, HEADER_BYTES, readFrames } from './frames.ts'
 
 /** What a link needs of the node; `Links` implements it. */
 export interface LinkParent {
   readonly self: NodeId
-  readonly maxFrameBytes: number
-  readonly maxQueuedBytes: number
-  readonly settleTimeoutMs: number
+  readonly tuning: NetworkTuning
   /** Whether this parent's streams have low priority: other streams to the same peer are written first. */
   readonly isLowPriority: boolean
   /** @throws NetworkError PROTOCOL_VIOLATED if the frame could not be handled */
@@ -96,7 +95,7 @@ export class Link {
    * @returns false if too many bytes wait. That is not reported.
    */
   send(frame: Frame): boolean {
-    const { maxFrameBytes, maxQueuedBytes } = this.#parent
+    const { maxFrameBytes, maxQueuedBytes } = this.#parent.tuning
     if (frame.length > maxFrameBytes) {
       const details = { announced: frame.length, limit: maxFrameBytes, peer: this.peer }
       const message = `a frame of ${frame.length} bytes was sent, the limit is ${maxFrameBytes}`
@@ -186,9 +185,9 @@ export class Link {
     this.#loser = loser
     const timeout = setTimeout(
       () => loser.stream.abort(new Error('did not end in time')),
-      this.#parent.settleTimeoutMs
+      this.#parent.tuning.settleTimeoutMs
     )
-    const readLoser = newcomer === loser ? this.#read(loser) : this.#ended(loser)
+    const readLoser = newcomer === loser ? this.#read(loser) : (this.#reading.get(loser) ?? Promise.resolve())
     if (loser.ours) endWriting(loser)
     // Rule 2: this node reads the winner already, and the peer may continue there as soon as we have ended our side of the loser.
     if (newcomer === loser && this.#held?.from !== winner) {
@@ -202,10 +201,6 @@ export class Link {
       if (this.#current === winner && newcomer === winner) void this.#read(winner)
       this.#scheduleFlush()
     })
-  }
-
-  #ended(channel: Channel): Promise<void> {
-    return this.#reading.get(channel) ?? Promise.resolve()
   }
 
   #read(channel: Channel): Promise<void> {
@@ -236,7 +231,7 @@ export class Link {
     if (held?.from !== channel) return this.#parent.onFrame(this.peer, frame)
     held.frames.push(frame)
     held.bytes += frame.length + OVERHEAD_BYTES
-    if (held.bytes > this.#parent.maxQueuedBytes)
+    if (held.bytes > this.#parent.tuning.maxQueuedBytes)
       this.#loser?.stream.abort(new Error('the stream that stays cannot wait any longer'))
   }
 
@@ -246,7 +241,7 @@ export class Link {
     if (this.#parent.isLowPriority)
       stream.addEventListener('message', () => this.#parent.onProgress(this.peer))
     try {
-      await readFrames(stream, this.#parent.maxFrameBytes, (frame) => this.#onFrame(channel, frame))
+      await readFrames(stream, this.#parent.tuning.maxFrameBytes, (frame) => this.#onFrame(channel, frame))
       endWriting(channel)
     } catch (error) {
       stream.abort(error instanceof Error ? error : new Error(messageOf(error)))

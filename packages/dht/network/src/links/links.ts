@@ -43,10 +43,7 @@ interface Backoff {
 export class Links implements LinkParent {
   readonly self: NodeId
   readonly isLowPriority: boolean
-  readonly maxFrameBytes: number
-  readonly maxQueuedBytes: number
-  readonly settleTimeoutMs: number
-  readonly #tuning: NetworkTuning
+  readonly tuning: NetworkTuning
   readonly #libp2p: Libp2p
   readonly #events: LinkEvents
   readonly #onDialFailed: (peer: NodeId) => void
@@ -75,10 +72,7 @@ export class Links implements LinkParent {
     this.isLowPriority = protocol !== HALLEY_PROTOCOL
     this.#protocol = protocol
     this.self = libp2p.peerId.toString()
-    this.maxFrameBytes = tuning.maxFrameBytes
-    this.maxQueuedBytes = tuning.maxQueuedBytes
-    this.settleTimeoutMs = tuning.settleTimeoutMs
-    this.#tuning = tuning
+    this.tuning = tuning
     this.#libp2p = libp2p
     this.#events = events
     this.#onDialFailed = onDialFailed
@@ -170,9 +164,8 @@ export class Links implements LinkParent {
   }
 
   async #open(link: Link): Promise<void> {
-    const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
+    const signal = AbortSignal.timeout(this.tuning.dialTimeoutMs)
     const peer = peerIdFromString(link.peer)
-    const protocol = this.#protocol
     // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
     if (this.#libp2p.getConnections().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
       throw new Error('no address is known, and there is nobody to ask')
@@ -184,13 +177,13 @@ export class Links implements LinkParent {
     if (link.hasStream) return
     let stream: Stream
     try {
-      stream = await connection.newStream(protocol, { signal })
+      stream = await connection.newStream(this.#protocol, { signal })
     } catch (error) {
       // For a moment libp2p still offers a connection that is being closed. The peer itself may have restarted already.
       if (!CLOSING.has((error as Error).name)) throw error
       connection = await this.#libp2p.dial(peer, { signal, force: true })
       await this.#admitted(connection)
-      stream = await connection.newStream(protocol, { signal })
+      stream = await connection.newStream(this.#protocol, { signal })
     }
     if (this.#stopped) stream.abort(new Error('stopped'))
     else link.adopt(stream, true)
@@ -232,8 +225,8 @@ export class Links implements LinkParent {
   #backOff(peer: NodeId, reason: NetworkError): void {
     const last = this.#backoffs.get(peer)?.lengthMs
     const lengthMs = Math.min(
-      last === undefined ? this.#tuning.redialFirstMs : last * 2,
-      this.#tuning.redialMaxMs,
+      last === undefined ? this.tuning.redialFirstMs : last * 2,
+      this.tuning.redialMaxMs,
       BACKOFF_MS
     )
     this.#backoffs.set(peer, { untilMs: steadyMs() + lengthMs, lengthMs, reason })

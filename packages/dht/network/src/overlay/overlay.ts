@@ -2,9 +2,9 @@
 // routing table, FIND_NODE requests, and timers.
 import { steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, PATHS, type Roster } from '@halley/membership'
-import type { AbortOptions, PeerId } from '@libp2p/interface'
 import { parsedPeerId } from '../libp2p/dial.ts'
 import type { NetworkTuning } from '../options.ts'
+import type { Presence } from '../peers/presence.ts'
 import type { NodeId } from '../port.ts'
 import { peerTimeoutMs } from '../protocol.ts'
 import type { AskNearest } from './find-node.ts'
@@ -14,33 +14,26 @@ import type { RoutingTable } from './routing-table.ts'
 /** The limit on concurrent lookups. Most of a lookup's time is spent waiting for other nodes. */
 const LOOKUPS_AT_ONCE = 16
 
-interface Contact {
-  /** The connected Halley nodes. */
-  connected(): readonly NodeId[]
-  /** Resolves when the peer is connected and identified. Rejects if that fails. */
-  reach(peer: PeerId, options: AbortOptions): Promise<void>
-}
-
 interface OverlayInit {
   readonly roster: Roster
   readonly stores: boolean
   readonly rangeOf: (id: NodeId) => string | undefined
   readonly table: RoutingTable
-  readonly contact: Contact
+  readonly presence: Presence
   readonly ask: AskNearest
   readonly tuning: NetworkTuning
 }
 
 export class Overlay {
+  readonly core: Core
   readonly #init: OverlayInit
-  readonly #core: Core
   readonly #timers = new Set<NodeJS.Timeout>()
   readonly #requests = new Set<AbortController>()
 
   constructor(init: OverlayInit) {
-    const { roster, stores, table, contact, tuning } = init
+    const { roster, stores, table, presence, tuning } = init
     this.#init = init
-    this.#core = new Core({
+    this.core = new Core({
       roster,
       ownKey: parsedPeerId(roster.self).toMultihash().bytes,
       stores,
@@ -55,7 +48,7 @@ export class Overlay {
       positionOf: nodePosition,
       rangeOf: init.rangeOf,
       table: (position) => table.nearest(position, BUCKET_SIZE),
-      connected: () => contact.connected(),
+      connected: () => presence.connected(),
       ask: (id, key, done, timeoutMs) => void this.#ask(id, key, timeoutMs).then(done),
       after: (ms, run) => {
         const timer = setTimeout(() => this.#timers.delete(timer) && run(), ms).unref()
@@ -66,39 +59,27 @@ export class Overlay {
   }
 
   closest(key: string, count: number, options: ClosestOptions = {}): Promise<NodeId[]> {
-    return new Promise((resolve) => this.#core.closest(key, count, options, resolve))
-  }
-
-  get unmet(): number {
-    return this.#core.unmet
-  }
-
-  onNewNode(id: NodeId): void {
-    this.#core.onNewNode(id)
+    return new Promise((resolve) => this.core.closest(key, count, options, resolve))
   }
 
   /** The roster has dropped a node to make room. The node leaves kad-dht's table too, which has no useful limit of its own. */
   onEvicted(id: NodeId): void {
-    this.#core.onEvicted(id)
+    this.core.onEvicted(id)
     void this.#init.table.remove(parsedPeerId(id))
   }
 
   join(): Promise<void> {
-    return new Promise((resolve) => this.#core.join(resolve))
-  }
-
-  lookAround(): void {
-    this.#core.lookAround()
+    return new Promise((resolve) => this.core.join(resolve))
   }
 
   stop(): void {
-    this.#core.stop()
+    this.core.stop()
     for (const timer of this.#timers) clearTimeout(timer)
     for (const request of this.#requests) request.abort()
   }
 
   async #ask(id: NodeId, key: Uint8Array, timeoutMs: number): Promise<NodeId[] | undefined> {
-    const { ask, contact } = this.#init
+    const { ask, presence } = this.#init
     const request = new AbortController()
     const { signal } = request
     const timer = setTimeout(() => request.abort(), timeoutMs).unref()
@@ -106,7 +87,7 @@ export class Overlay {
     try {
       const [named] = await Promise.all([
         ask(id, key, signal, timeoutMs),
-        contact.reach(parsedPeerId(id), { signal })
+        presence.reach(parsedPeerId(id), { signal })
       ])
       return named
     } catch {

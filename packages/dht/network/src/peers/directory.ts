@@ -3,7 +3,8 @@
 // Addresses come from other nodes (`learn`) and from the peers themselves (libp2p's identify protocol). They do not expire, because a
 // member of a cluster with fixed membership (a ring) may be offline for days, and because libp2p measures ages by the wall clock, which may
 // jump. Instead the number of peers is limited.
-import type { IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
+import { LruMap } from '@halley/model'
+import type { IdentifyResult, Libp2p, Logger, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { parseAddress, usable } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
@@ -18,15 +19,17 @@ const PROTOCOL_CHARACTERS = 1024
 
 export class Directory {
   readonly #libp2p: Libp2p
+  readonly #log: Logger
   readonly #isNeeded: (peer: NodeId) => boolean
   /** The peers in the store, in order of eviction. Kept as text, because a `PeerId` keeps a buffer of 8 KB alive. */
   readonly #peers = new Set<NodeId>()
-  /** The peers passed to `learn`, most recent last. */
-  readonly #learned = new Set<NodeId>()
+  /** The peers that were last passed to `learn`. */
+  readonly #learned = new LruMap<NodeId, true>(MAX_LEARNED)
 
   /** @param isNeeded whether a peer must stay in the store, even if there are too many */
   constructor(libp2p: Libp2p, isNeeded: (peer: NodeId) => boolean) {
     this.#libp2p = libp2p
+    this.#log = libp2p.logger.forComponent('halley:directory')
     this.#isNeeded = isNeeded
     libp2p.addEventListener('peer:identify', ({ detail }) =>
       this.#logFailure(this.#storeOwnAddresses(detail))
@@ -36,9 +39,7 @@ export class Directory {
 
   /** Another node says that the peer can be dialled at these addresses. Addresses that are not valid are ignored. */
   learn(peer: NodeId, addresses: readonly string[]): void {
-    this.#learned.delete(peer)
-    this.#learned.add(peer)
-    if (this.#learned.size > MAX_LEARNED) this.#learned.delete(this.#learned.values().next().value!)
+    this.#learned.set(peer, true)
     this.#logFailure(this.#learn(peer, addresses))
   }
 
@@ -47,8 +48,7 @@ export class Directory {
       try {
         return [parseAddress(address)]
       } catch (error) {
-        const log = this.#libp2p.logger.forComponent('halley:directory')
-        log('ignored an address of %s: %s', peer, messageOf(error))
+        this.#log('ignored an address of %s: %s', peer, messageOf(error))
         return []
       }
     })
@@ -81,14 +81,12 @@ export class Directory {
     for (const id of this.#peers) {
       if (this.#peers.size <= MAX_PEERS) return
       this.#peers.delete(id)
-      if (this.#isNeeded(id) || this.#learned.has(id)) this.#peers.add(id)
+      if (this.#isNeeded(id) || this.#learned.peek(id)) this.#peers.add(id)
       else await this.#libp2p.peerStore.delete(peerIdFromString(id))
     }
   }
 
   #logFailure(attempt: Promise<void>): void {
-    attempt.catch((error: unknown) =>
-      this.#libp2p.logger.forComponent('halley:directory')('failed - %e', error)
-    )
+    attempt.catch((error: unknown) => this.#log('failed - %e', error))
   }
 }

@@ -8,12 +8,13 @@
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_CONTACTS, BUCKET_SIZE, compareDistance, sharedPrefixBits } from '@halley/membership'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import { openStream } from '../libp2p/dial.ts'
 import type { NetworkTuning } from '../options.ts'
 import { nodePosition } from '../overlay/nearest.ts'
 import type { NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL, LARGE_PROTOCOL, PARTING_PROTOCOL } from '../protocol.ts'
 import { JsonChannel } from '../reach/json-channel.ts'
-import { readRefusal } from '../reach/messages.ts'
+import { readSignal } from '../reach/messages.ts'
 
 /** With more than half of `maxConnections`, a connection is idle after this long. */
 const CROWDED_MS = 2_000
@@ -64,7 +65,7 @@ export class IdleConnections {
   /** Handles a peer's offer. */
   async accept(stream: Stream, connection: Connection): Promise<void> {
     const channel = new JsonChannel(stream, this.#tuning.dialTimeoutMs)
-    await channel.receive(() => undefined)
+    await channel.receive(readSignal)
     const isSpare = this.#isIdle(connection) && !this.#neighbours().has(connection.remotePeer.toString())
     if (isSpare) this.#agreedAt.set(connection.remotePeer.toString(), steadyMs())
     await channel.send(isSpare ? {} : { refusal: 'in use' })
@@ -96,12 +97,8 @@ export class IdleConnections {
 
   async #offer(connection: Connection): Promise<void> {
     const { dialTimeoutMs } = this.#tuning
-    const stream = await connection.newStream(PARTING_PROTOCOL, {
-      signal: AbortSignal.timeout(dialTimeoutMs)
-    })
-    const channel = new JsonChannel(stream, dialTimeoutMs)
-    await channel.send({})
-    const refusal = await channel.receive(readRefusal)
+    const stream = await openStream(connection, PARTING_PROTOCOL, dialTimeoutMs)
+    const refusal = await new JsonChannel(stream, dialTimeoutMs).request({})
     if (refusal !== undefined || !this.#isIdle(connection)) return stream.close()
     this.#agreedAt.set(connection.remotePeer.toString(), steadyMs())
     await connection.close()

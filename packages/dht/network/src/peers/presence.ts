@@ -27,7 +27,7 @@ import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
-import { NO_SOURCE, sourceOf } from '../shares.ts'
+import { sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
 export interface PresenceParent {
@@ -334,8 +334,7 @@ export class Presence {
     const addresses = this.#addresses.get(connection) ?? []
     const source = sourceOf(connection.remoteAddr)
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
-    const isNew = isHome && this.#roster.reached(id, addresses, steadyMs(), source)
-    if (!isNew) return false
+    if (!isHome || !this.#roster.reached(id, addresses, steadyMs(), source)) return false
     this.#roster.get(id)!.metAs = this.#gate.metAs(connection)
     this.#parent.onNewNode(id)
     return true
@@ -352,7 +351,7 @@ export class Presence {
   async #onDisconnect(id: NodeId): Promise<void> {
     if (!this.#expected.delete(id) || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
-    const source = this.#roster.get(id)?.source ?? NO_SOURCE
+    const source = this.#roster.get(id)?.source
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
     this.#redialer.redial(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
     await pause(REROUTE_MS, undefined, { ref: false })

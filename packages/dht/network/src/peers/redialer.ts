@@ -7,13 +7,10 @@
 // Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
 // that restarts is not dialled by all others at the same moment.
 import { steadyMs } from '@halley/clock'
+import type { NetworkTuning } from '../options.ts'
 import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
 
-export interface RedialTiming {
-  readonly redialFirstMs: number
-  readonly redialMaxMs: number
-  readonly abandonAfterMs: number
-}
+type RedialTiming = Pick<NetworkTuning, 'redialFirstMs' | 'redialMaxMs' | 'abandonAfterMs'>
 
 interface Target {
   readonly permanent: boolean
@@ -116,8 +113,7 @@ export class Redialer {
     let dueMs = Number.POSITIVE_INFINITY
     for (const target of this.#targets.values()) if (!target.dialling) dueMs = Math.min(dueMs, target.dueMs)
     if (dueMs === Number.POSITIVE_INFINITY) return
-    this.#timer = setTimeout(() => this.#run(), Math.max(0, dueMs - steadyMs()))
-    this.#timer.unref()
+    this.#timer = setTimeout(() => this.#run(), Math.max(0, dueMs - steadyMs())).unref()
   }
 
   #run(): void {

@@ -6,11 +6,13 @@
 // A node tries bridges only after a dial has failed, and only if the peer has an IP version in which this node has no connection. So B needs
 // neither to be a client of the relay nor to have further addresses, and a direct route is always preferred.
 import { steadyMs } from '@halley/clock'
+import type { Roster } from '@halley/membership'
 import { type Connection, isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { CODE_P2P, isMultiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { peerOf } from '../addresses.ts'
+import { isMultiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { peerOf, withPeerId } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
+import { isOpenAndDirect } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { IpFamily, NodeId } from '../port.ts'
 import { RELAY_PROTOCOL } from '../protocol.ts'
@@ -30,15 +32,9 @@ const MAX_DIALS = 64
 /** How long a dial that found no bridge is reported. */
 const CUT_OFF_MS = 600_000
 
-export interface BridgesParent {
-  ownAddresses(): readonly string[]
-  /** Undefined for a peer that is not in the roster, such as a visiting node. */
-  addressesOf(peer: NodeId): readonly string[] | undefined
-}
-
 export class Bridges {
   readonly #host: Host
-  readonly #parent: BridgesParent
+  readonly #roster: Roster
   /** libp2p's own dial, which tries no bridge. */
   readonly #dial: Dial
   /** The direct connections to peers that relay. */
@@ -48,9 +44,9 @@ export class Bridges {
   #cutOff: { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number } | undefined
 
   /** From now on every dial of the host tries bridges, also those of the overlay and of a program's services. */
-  constructor(host: Host, parent: BridgesParent) {
+  constructor(host: Host, roster: Roster) {
     this.#host = host
-    this.#parent = parent
+    this.#roster = roster
     const dialer = host.services.connectionManager
     this.#dial = dialer.openConnection.bind(dialer)
     dialer.openConnection = (target, options) => this.#dialOrBridge(target, options)
@@ -66,7 +62,7 @@ export class Bridges {
 
   /** A peer of the same cluster is connected. */
   onAdmitted(connection: Connection, { protocols }: IdentifyInfo): void {
-    if (!connection.direct || connection.status !== 'open' || !protocols.includes(RELAY_PROTOCOL)) return
+    if (!isOpenAndDirect(connection) || !protocols.includes(RELAY_PROTOCOL)) return
     this.#relays.add(connection)
     connection.addEventListener('close', () => this.#relays.delete(connection))
   }
@@ -75,10 +71,9 @@ export class Bridges {
 
   /** The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot reach that node directly. */
   async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
-    if (!mayHaveBoth(this.#parent.ownAddresses())) return undefined
+    if (!mayHaveBoth(this.#host.getMultiaddrs().map(String))) return undefined
     const peer = peerIdFromString(id)
-    const direct = (): Connection | undefined =>
-      this.#host.getConnections(peer).find(({ direct, status }) => direct && status === 'open')
+    const direct = (): Connection | undefined => this.#host.getConnections(peer).find(isOpenAndDirect)
     // The asker could dial a node with both versions itself, so that node is probably down.
     if (direct() !== undefined || familiesOf(await this.#storedAddresses(peer)).size === 2) return direct()
     const release = this.#dials.tryTake(holdersOf(asker))
@@ -135,9 +130,7 @@ export class Bridges {
     return [...shuffled(this.#bridges()), ...shuffled(hidden)]
       .filter(({ remotePeer }) => !remotePeer.equals(peer))
       .slice(0, BRIDGES)
-      .map(({ remoteAddr, remotePeer }) =>
-        remoteAddr.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${remotePeer}`)
-      )
+      .map(({ remoteAddr, remotePeer }) => withPeerId(remoteAddr, remotePeer))
       .map((bridge) => behindRelay(bridge).encapsulate(`/p2p/${peer}`))
   }
 
@@ -154,8 +147,9 @@ export class Bridges {
     return [...this.#relays].filter((relay) => mayHaveBoth(this.#addressesAt(relay) ?? []))
   }
 
+  /** Undefined for a peer that is not in the roster, such as a visiting node. */
   #addressesAt({ remotePeer }: Connection): readonly string[] | undefined {
-    return this.#parent.addressesOf(remotePeer.toString())
+    return this.#roster.get(remotePeer.toString())?.addresses
   }
 
   /** An IP version of these addresses in which this node has no connection. An address of the machine proves no route, a connection does. */

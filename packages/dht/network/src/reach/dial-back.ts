@@ -9,6 +9,7 @@
 // as soon as the other end has proved its peer id. That proof is needed because a router may forward the port to another machine.
 import type { Connection, ConnectionGater, Libp2p, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { openStream } from '../libp2p/dial.ts'
 import type { NodeId } from '../port.ts'
 import { DIAL_BACK_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
@@ -51,8 +52,7 @@ export class DialBack {
 
   /** Asks a peer to dial this node at a port. @throws Error if the peer does not answer */
   async ask(connection: Connection, { port, isWebSocket }: DialBackRequest): Promise<DialledBack> {
-    const signal = AbortSignal.timeout(2 * DIAL_MS)
-    const stream = await connection.newStream(DIAL_BACK_PROTOCOL, { signal })
+    const stream = await openStream(connection, DIAL_BACK_PROTOCOL, 2 * DIAL_MS)
     const peer = connection.remotePeer.toString()
     this.#expected.set(peer, connection)
     try {

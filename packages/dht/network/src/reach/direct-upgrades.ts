@@ -4,9 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hangUp } from '../faults.ts'
+import { isOpenAndDirect } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
+import type { Lanes } from '../links/lanes.ts'
 import { HALLEY_PROTOCOL, isOwnProtocol, LARGE_PROTOCOL } from '../protocol.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
+import type { Punch } from './punch.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { isRelayed } from './relayed-transport.ts'
 
@@ -19,20 +22,12 @@ const RETRY_MS = 60_000
 
 export class DirectUpgrades {
   readonly #host: Host
-  readonly #leave: (connection: Connection) => void
-  readonly #punch: (relayed: Connection) => Promise<boolean>
+  readonly #links: Lanes
+  readonly #punch: Punch
 
-  /**
-   * @param leave moves traffic from a connection to a better one
-   * @param punch attempts hole punching
-   */
-  constructor(
-    host: Host,
-    leave: (connection: Connection) => void,
-    punch: (relayed: Connection) => Promise<boolean>
-  ) {
+  constructor(host: Host, links: Lanes, punch: Punch) {
     this.#host = host
-    this.#leave = leave
+    this.#links = links
     this.#punch = punch
   }
 
@@ -54,7 +49,7 @@ export class DirectUpgrades {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
       if (await this.#dial(addresses)) return
-      if (this.#isLeader(relayed) && (await this.#punch(relayed))) return
+      if (this.#isLeader(relayed) && (await this.#punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || this.#hasDirect(relayed)) return
     }
@@ -72,12 +67,12 @@ export class DirectUpgrades {
   }
 
   #hasDirect({ remotePeer }: Connection): boolean {
-    return this.#host.getConnections(remotePeer).some(({ direct, status }) => direct && status === 'open')
+    return this.#host.getConnections(remotePeer).some(isOpenAndDirect)
   }
 
   #replace(relayed: Connection): void {
     if (relayed.status !== 'open' || !this.#hasDirect(relayed)) return
-    this.#leave(relayed)
+    this.#links.leave(relayed)
     setTimeout(() => {
       if (relayed.streams.some(carriesData)) this.#replace(relayed)
       else relayed.close().catch((error: Error) => hangUp(relayed, error.message))

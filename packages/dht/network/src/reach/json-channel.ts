@@ -5,7 +5,7 @@ import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 import { messageOf } from '../errors.ts'
 import { violation } from '../faults.ts'
-import type { Fields, Parser } from './messages.ts'
+import { type Fields, type Parser, readRefusal } from './messages.ts'
 
 const MESSAGE_BYTES = 4_096
 /** The maximum number of bytes that a peer may send ahead of what is read. */
@@ -36,6 +36,12 @@ export class JsonChannel {
       this.#stream.abort(error as Error)
       throw error
     }
+  }
+
+  /** Sends a request. Resolves to the reason if the peer refuses it. @throws Error as `receive` does */
+  async request(message: object): Promise<string | undefined> {
+    await this.send(message)
+    return this.receive(readRefusal)
   }
 
   /** The stream, for what follows the exchange. */

@@ -8,6 +8,7 @@ import { every, steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { hangUp } from '../faults.ts'
+import { openStream } from '../libp2p/dial.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
 import { OwnNetworks } from './own-networks.ts'
@@ -76,8 +77,7 @@ export class Moves {
   onAdmitted(connection: Connection): void {
     if (!this.#toNotify.delete(connection.remotePeer.toString())) return
     // A peer that misses the notice finds out by itself.
-    connection
-      .newStream(MOVED_PROTOCOL, { signal: AbortSignal.timeout(NOTIFY_TIMEOUT_MS) })
+    openStream(connection, MOVED_PROTOCOL, NOTIFY_TIMEOUT_MS)
       .then((stream) => stream.close())
       .catch(() => {})
   }

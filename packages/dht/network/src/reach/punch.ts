@@ -12,6 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import { PUNCH_PROTOCOL, STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
@@ -60,9 +61,7 @@ export class Punch {
   async through(relayed: Connection): Promise<boolean> {
     if (this.#socket === undefined) return false
     try {
-      const stream = await relayed.newStream(PUNCH_PROTOCOL, {
-        signal: AbortSignal.timeout(PUNCH_TIMEOUT_MS)
-      })
+      const stream = await openStream(relayed, PUNCH_PROTOCOL, PUNCH_TIMEOUT_MS)
       return await this.#punch(stream, relayed, true)
     } catch {
       // The peer is busy, or the relayed connection is gone.
@@ -90,9 +89,8 @@ export class Punch {
       await channel.send({ isFound: direct !== undefined })
       const isFound = await channel.receive(readPunchResult)
       if (endpoint === undefined || direct === undefined || !isFound) return false
-      const address = multiaddr(
-        `/ip${isIP(endpoint.host)}/${endpoint.host}/udp/${endpoint.port}/p2p/${remotePeer.toString()}`
-      )
+      const { host, port } = endpoint
+      const address = multiaddr(`/ip${isIP(host)}/${host}/udp/${port}/p2p/${remotePeer}`)
       const log = this.#host.logger.forComponent('halley:punch')
       const connection = new UdxConnection(direct, address, isInitiator ? 'outbound' : 'inbound', log)
       const signal = AbortSignal.timeout(PUNCH_TIMEOUT_MS)

@@ -9,15 +9,17 @@
 //
 // Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
 import { every, steadyMs } from '@halley/clock'
-import type { Connection } from '@libp2p/interface'
+import { defined } from '@halley/model'
+import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { webSocketOf } from '../addresses.ts'
+import { webSocketOf, withPeerId } from '../addresses.ts'
+import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
 import { JsonChannel } from './json-channel.ts'
-import { type DialBackRequest, type Endpoint, readRefusal } from './messages.ts'
+import type { DialBackRequest, Endpoint } from './messages.ts'
 import { endpointOf, ipOf, OwnNetworks } from './own-networks.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
@@ -39,13 +41,7 @@ export interface DialBackResult {
 }
 
 /** What a peer reports in identify. */
-export interface IdentifyInfo {
-  readonly protocols: readonly string[]
-  /** Where it can be dialled. */
-  readonly listenAddrs: readonly Multiaddr[]
-  /** The address at which it sees this node. */
-  readonly observedAddr?: Multiaddr | undefined
-}
+export type IdentifyInfo = Pick<IdentifyResult, 'protocols' | 'listenAddrs' | 'observedAddr'>
 
 /**
  * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
@@ -144,7 +140,7 @@ export class Reachability {
     const at = this.#eligibleResults().find((result) => result.at !== undefined)?.at
     return {
       reachable: isOpen === undefined ? 'unknown' : isOpen ? 'yes' : 'no',
-      ...(at === undefined ? {} : { at }),
+      ...defined({ at }),
       relays: [...this.#relays.keys()]
     }
   }
@@ -241,26 +237,19 @@ export class Reachability {
     const toAsk = this.#toAsk()
     if (request === undefined || (toAsk.length === 0 && this.#relays.size === 0)) return
     this.#isAsking = true
-    const before = this.#announcement()
+    const announcedBefore = this.announce([]).join()
     const epoch = this.#epoch
-    try {
-      await Promise.all(
-        toAsk.map(async (connection) => {
-          try {
-            const answer = await this.#dialBack.ask(connection, request)
-            if (epoch === this.#epoch)
-              this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
-          } catch {
-            // The peer is busy or gone. Another one is asked at the next check.
-          }
-        })
-      )
-    } finally {
-      this.#isAsking = false
+    const ask = async (connection: Connection): Promise<void> => {
+      const answer = await this.#dialBack.ask(connection, request)
+      if (epoch === this.#epoch)
+        this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
     }
+    // A peer that is busy or gone gives no result. Another one is asked at the next check.
+    await Promise.allSettled(toAsk.map(ask))
+    this.#isAsking = false
     if (epoch !== this.#epoch) return this.#askPeers()
     if (this.isOpen === true) this.#relays.clear()
-    if (this.#announcement() !== before) this.#pushAddresses()
+    if (this.announce([]).join() !== announcedBefore) this.#pushAddresses()
     if (this.isOpen === false) void this.#seekRelays()
   }
 
@@ -322,8 +311,7 @@ export class Reachability {
       if (address === undefined) continue
       const isClient = await this.#becomeClient(connection)
       if (isClient) {
-        const withId = address.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${relay}`)
-        this.#relays.set(relay, behindRelay(withId))
+        this.#relays.set(relay, behindRelay(withPeerId(address, connection.remotePeer)))
         this.#pushAddresses()
       } else if (isClient === false) this.#refusedAt.set(relay, steadyMs())
     }
@@ -332,12 +320,8 @@ export class Reachability {
   /** Undefined if the peer has not answered. If it is merely busy, it is asked again at the next check. */
   async #becomeClient(connection: Connection): Promise<boolean | undefined> {
     try {
-      const stream = await connection.newStream(RELAY_PROTOCOL, {
-        signal: AbortSignal.timeout(RELAY_ANSWER_MS)
-      })
-      const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-      await channel.send({})
-      const refusal = await channel.receive(readRefusal)
+      const stream = await openStream(connection, RELAY_PROTOCOL, RELAY_ANSWER_MS)
+      const refusal = await new JsonChannel(stream, RELAY_ANSWER_MS).request({})
       await stream.close()
       if (refusal !== undefined) return false
       return connection.status === 'open' || undefined
@@ -349,10 +333,6 @@ export class Reachability {
   #isNear(address: Multiaddr): boolean {
     const ip = ipOf(address)
     return ip !== undefined && this.#networks.isNear(ip)
-  }
-
-  #announcement(): string {
-    return this.announce([]).join()
   }
 
   /** Pushes this node's addresses to all peers. */

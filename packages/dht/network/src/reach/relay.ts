@@ -17,19 +17,17 @@ import { TokenBucket } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'
+import { openStream } from '../libp2p/dial.ts'
 import { cut, PIECE_BYTES } from '../links/link.ts'
 import type { NodeId, RelayView } from '../port.ts'
 import { RELAYED_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares, sourceOf } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
-import { readRefusal, readRelayRequest } from './messages.ts'
+import { readRelayRequest } from './messages.ts'
 import { onRoom } from './stream-connection.ts'
 
-export interface RelayLimits {
-  /** The maximum number of connections that are relayed at a time; 0: the node does not relay. */
-  readonly connections: number
-  readonly bytesPerSecond: number
-}
+/** With 0 connections the node does not relay. */
+type RelayLimits = Pick<RelayView, 'connections' | 'bytesPerSecond'>
 
 /** How long the relay and both nodes may take until a relayed connection begins, in milliseconds. */
 export const RELAY_ANSWER_MS = 5_000
@@ -195,10 +193,9 @@ export class Relay {
 async function handOver(client: Connection, from: NodeId): Promise<Stream | undefined> {
   let stream: Stream | undefined
   try {
-    stream = await client.newStream(RELAYED_PROTOCOL, { signal: AbortSignal.timeout(RELAY_ANSWER_MS) })
+    stream = await openStream(client, RELAYED_PROTOCOL, RELAY_ANSWER_MS)
     const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-    await channel.send({ from })
-    const refusal = await channel.receive(readRefusal)
+    const refusal = await channel.request({ from })
     if (refusal !== undefined) throw new Error(refusal)
     return channel.end()
   } catch (error) {

@@ -4,6 +4,7 @@ import {
   type Connection,
   type DialTransportOptions,
   type PeerId,
+  type Startable,
   type Stream,
   type Transport,
   transportSymbol,
@@ -12,9 +13,11 @@ import {
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { forwardedError } from '../faults.ts'
+import { isOpenAndDirect } from '../libp2p/dial.ts'
+import type { Components } from '../libp2p/types.ts'
 import { RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../protocol.ts'
 import { JsonChannel } from './json-channel.ts'
-import { readHandover, readRefusal } from './messages.ts'
+import { readHandover } from './messages.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { StreamConnection } from './stream-connection.ts'
 
@@ -34,111 +37,65 @@ export function behindRelay(relay: Multiaddr): Multiaddr {
   return relay.encapsulate(CIRCUIT)
 }
 
-interface Components {
-  readonly peerId: PeerId
-  readonly upgrader: Upgrader
-  readonly connectionManager: {
-    getConnections(peer: PeerId): Connection[]
-    openConnection(address: Multiaddr, options: { signal: AbortSignal }): Promise<Connection>
-  }
-  readonly registrar: {
-    handle(
-      protocol: string,
-      handler: (stream: Stream, connection: Connection) => Promise<void>,
-      options: ReturnType<typeof streamLimit>
-    ): Promise<void>
-  }
-}
-
 /** @param connections the limit on relayed connections that one connection to a relay may carry */
-export function relayedTransport(connections: number): (components: Components) => Transport {
-  return (components) => new RelayedTransport(components, connections)
+export function relayedTransport(connections: number): (components: Components) => Transport & Startable {
+  return ({ peerId, registrar, upgrader, connectionManager }) => ({
+    [transportSymbol]: true,
+    [Symbol.toStringTag]: 'halley-relayed',
+    start: () =>
+      registrar.handle(RELAYED_PROTOCOL, (...from) => accept(upgrader, ...from), streamLimit(connections)),
+    stop() {},
+    // A relay does not dial its clients through itself.
+    dialFilter: (addresses) => addresses.filter((one) => isRelayed(one) && !isViaRelay(one, peerId)),
+    dial: (address, options) => dial(connectionManager, address, options, connections),
+    listenFilter: () => [],
+    createListener() {
+      throw new Error('relays are found by reachability.ts, and are not listened on')
+    }
+  })
 }
 
-class RelayedTransport implements Transport {
-  readonly [transportSymbol] = true
-  readonly [Symbol.toStringTag] = 'halley-relayed'
-  readonly #components: Components
-  readonly #connections: number
-
-  constructor(components: Components, connections: number) {
-    this.#components = components
-    this.#connections = connections
-  }
-
-  /** Called by libp2p when the host starts. */
-  async start(): Promise<void> {
-    const accept = (stream: Stream, connection: Connection): Promise<void> => this.#accept(stream, connection)
-    await this.#components.registrar.handle(RELAYED_PROTOCOL, accept, streamLimit(this.#connections))
-  }
-
-  stop(): void {}
-
-  async dial(address: Multiaddr, options: DialTransportOptions): Promise<Connection> {
-    const [relay, peer] = address
-      .toString()
-      .split(CIRCUIT)
-      .map((part) => multiaddr(part))
-    const to = idIn(peer)
-    const connection = await this.#reach(relay as Multiaddr, options.signal)
-    const stream = await connection.newStream(RELAY_PROTOCOL, {
-      signal: options.signal,
-      // Only applies at a node that does not relay, and so has no handler for the protocol.
-      maxOutboundStreams: this.#connections
-    })
-    try {
-      const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-      await channel.send({ to })
-      const refusal = await channel.receive(readRefusal)
-      if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
-      return await options.upgrader.upgradeOutbound(
-        new StreamConnection(channel.end(), address, 'outbound'),
-        options
-      )
-    } catch (error) {
-      stream.abort(forwardedError(error))
-      throw error
-    }
-  }
-
-  /** The connection to the relay. There is one already, if the relay is near in the overlay or relays for this node, too. */
-  async #reach(relay: Multiaddr, signal: AbortSignal): Promise<Connection> {
-    const { connectionManager } = this.#components
-    const open = connectionManager.getConnections(peerIdFromString(idIn(relay)))
-    return (
-      open.find(({ direct, status }) => direct && status === 'open') ??
-      (await connectionManager.openConnection(relay, { signal }))
-    )
-  }
-
-  async #accept(stream: Stream, relay: Connection): Promise<void> {
-    if (!relay.direct) throw new Error('a relay is connected directly')
+/** @param maxOutboundStreams applies only at a node that does not relay, and so has no handler for the protocol */
+async function dial(
+  manager: Components['connectionManager'],
+  address: Multiaddr,
+  options: DialTransportOptions,
+  maxOutboundStreams: number
+): Promise<Connection> {
+  const { signal, upgrader } = options
+  const parts = address.toString().split(CIRCUIT)
+  const [relay, peer] = parts.map((part) => multiaddr(part))
+  const to = idIn(peer)
+  // The relay is connected already if it is near in the overlay, or relays for this node too.
+  const connection =
+    manager.getConnections(peerIdFromString(idIn(relay))).find(isOpenAndDirect) ??
+    (await manager.openConnection(relay as Multiaddr, { signal }))
+  const stream = await connection.newStream(RELAY_PROTOCOL, { signal, maxOutboundStreams })
+  try {
     const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-    const from = await channel.receive(readHandover)
-    await channel.send({})
-    // This deliberately differs from the address at which this node would dial the peer. If both dialled at once, libp2p would treat the
-    // two connections as duplicates, and close the first while the peer is using it. The address begins with the relay's IP address, which
-    // is charged for the connection (shares.ts).
-    const source = relay.remoteAddr.toString().split('/').slice(0, 3).join('/')
-    const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
-    const signal = AbortSignal.timeout(RELAY_ANSWER_MS)
-    const { upgrader } = this.#components
-    const connection = new StreamConnection(channel.end(), address, 'inbound')
-    await upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
+    const refusal = await channel.request({ to })
+    if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
+    return await upgrader.upgradeOutbound(new StreamConnection(channel.end(), address, 'outbound'), options)
+  } catch (error) {
+    stream.abort(forwardedError(error))
+    throw error
   }
+}
 
-  createListener(): never {
-    throw new Error('relays are found by reachability.ts, and are not listened on')
-  }
-
-  listenFilter(): Multiaddr[] {
-    return []
-  }
-
-  /** A relay does not dial its clients through itself. */
-  dialFilter(addresses: Multiaddr[]): Multiaddr[] {
-    return addresses.filter((address) => isRelayed(address) && !isViaRelay(address, this.#components.peerId))
-  }
+/** Takes a connection that a relay hands over. */
+async function accept(upgrader: Upgrader, stream: Stream, relay: Connection): Promise<void> {
+  if (!relay.direct) throw new Error('a relay is connected directly')
+  const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+  const from = await channel.receive(readHandover)
+  await channel.send({})
+  // This deliberately differs from the address at which this node would dial the peer. If both dialled at once, libp2p would treat the
+  // two connections as duplicates, and close the first while the peer is using it. The address begins with the relay's IP address, which
+  // is charged for the connection (shares.ts).
+  const source = relay.remoteAddr.toString().split('/').slice(0, 3).join('/')
+  const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
+  const signal = AbortSignal.timeout(RELAY_ANSWER_MS)
+  const connection = new StreamConnection(channel.end(), address, 'inbound')
+  await upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
 }
 
 /** @throws Error if the address names no peer */
