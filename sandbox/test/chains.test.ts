@@ -600,7 +600,7 @@ test('a handler whose first call cannot be decoded leaves the room for others', 
     assert.equal((await sandbox.invoke({ code: cyclic, event: event('get') })).ok, false)
   const code = object('async onGet ()', 'await comet.get("k")')
   const outcome = await sandbox.invoke({ code, event: event('get') })
-  assert.ok(outcome.ok && 'chain' in outcome, JSON.stringify(outcome))
+  assert.ok(outcome.ok && outcome.chain !== undefined, JSON.stringify(outcome))
   sandbox.drop(outcome.chain)
 })
 
