@@ -33,16 +33,16 @@ export {
   sendError
 } from './outbox/format.ts'
 export { answerTo } from './outbox/inbox.ts'
+export { answered } from './outbox/saved.ts'
 export type {
   ClassResult,
   HttpRequest,
+  OutboxInput,
   QueryLetter,
   ResponseEvent,
   Webhook,
   WebhookResult
-} from './outbox/parts.ts'
-export { answered } from './outbox/saved.ts'
-export type { OutboxInput } from './outbox/transport.ts'
+} from './outbox/transport.ts'
 export type {
   AnswerTo,
   Listed,

@@ -20,7 +20,6 @@
 import {
   type Caller,
   type ClientRequest,
-  type ClusterClocks,
   Counts,
   createPrng,
   type Deadline,
@@ -46,14 +45,13 @@ import { epochAfter } from './groups/epoch.ts'
 import type { Group } from './groups/group.ts'
 import { groupOf } from './groups/group-of.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
-import type { Placement } from './groups/reconfiguration.ts'
 import { Witnesses } from './groups/witnesses.ts'
 import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
 import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
 import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/run.ts'
-import { ORDER_COUNTS, type OrderOptions } from './options.ts'
+import { ORDER_COUNTS } from './options.ts'
 import { ClientRequests } from './origin/client-requests.ts'
 import { failureOf, Router } from './origin/router.ts'
 import { type GroupView, StatusPoll } from './origin/status-poll.ts'
@@ -64,6 +62,7 @@ import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { type AnswerTo, declarationOf, failed, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
+import type { NodeParts } from './shared-parts.ts'
 import { Unsent } from './unsent.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
@@ -76,27 +75,15 @@ export type OrderEffect =
   | { readonly type: 'order.damaged'; readonly group: number; readonly unreadable: string | undefined }
   | { readonly type: 'order.foreign'; readonly peer: NodeId }
 
-export interface OrderInit {
-  readonly self: NodeId
-  /** Where ids begin, and a source of randomness that no other node knows. Both are drawn at each start. */
-  readonly boot: number
-  readonly secret: string
-  readonly options: OrderOptions
+export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
   readonly disk: Disk
-  readonly placement: Placement
   readonly electorate: () => Electorate
-  readonly now: () => Millis
-  /** The wall clock that most nodes agree on. */
-  readonly wall: () => Millis
-  readonly clocks: ClusterClocks
-  /** An assertion has failed. */
-  readonly broken: (message: string) => void
   /** Checks the caller's signature (its proof) on a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
   /** This node's limits. Default: it compares none. */
   readonly allowances?: Allowances
-  /** Whether a node may list the objects and rows of groups in which it has no member, and is believed about them. Default: all. */
-  readonly mayExport?: (node: NodeId) => boolean
+  /** Default: all nodes may. */
+  readonly mayExport?: NodeParts['mayExport']
   /** The indexes that classes have, by this node's copy of the catalog. Default: it knows of none. */
   readonly indexes?: (() => IndexCatalog | undefined) | undefined
   /** Has the objects core run an event. */
@@ -119,7 +106,7 @@ export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
   readonly transport: NodeTransport
-  readonly #init: OrderInit
+  readonly #init: OrderInit & NodeParts
   readonly #router: Router
   readonly #requests: ClientRequests
   readonly #statusPoll: StatusPoll
@@ -146,7 +133,8 @@ export class Order {
   #drawn = 0
   #tickedAt: Millis = Number.NEGATIVE_INFINITY
 
-  constructor(init: OrderInit) {
+  constructor({ mayExport = () => true, ...given }: OrderInit) {
+    const init = { ...given, mayExport, counts: this.counts }
     const groupSet = (): GroupSet | undefined => this.#groupSet
     const creationFacts = (): CreationFacts => this.#creationFacts
     this.#init = init
@@ -157,15 +145,9 @@ export class Order {
       missing: () => this.#creation.missing,
       send: this.#send
     })
-    this.#requests = new ClientRequests({
-      ...init,
-      router: this.#router,
-      counts: this.counts,
-      groups: () => this.groups
-    })
+    this.#requests = new ClientRequests({ ...init, router: this.#router, groups: () => this.groups })
     this.#creation = new Creation({
       ...init,
-      n: init.options.quorum.n,
       prng: createPrng(`${init.secret} creation`),
       creationFacts,
       journal: () => this.#members?.journal,
@@ -515,7 +497,7 @@ export class Order {
   }
 
   #believes(node: NodeId, group: number): boolean {
-    const { self, mayExport = () => true } = this.#init
+    const { self, mayExport } = this.#init
     return node === self || mayExport(node) || this.#witnesses.believes(group, node)
   }
 
@@ -530,7 +512,7 @@ export class Order {
 
   /** Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead. */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
-    const { self, prove, mayExport = () => true } = this.#init
+    const { self, prove, mayExport } = this.#init
     const { group: index, epoch, origin, id, query } = message
     const reply = (result: Result): void => this.#reply(from, message, result)
     const group = this.#members?.groupAt(index, epoch)
@@ -574,7 +556,7 @@ export class Order {
 
   /** Whether a query may bypass the handlers. Members and exporters may. If a member passes the query on, its origin has to be one of these. */
   #mayList(from: NodeId, origin: NodeId, group: number): boolean {
-    const { self, mayExport = () => true } = this.#init
+    const { self, mayExport } = this.#init
     if (from === self || (from === origin && mayExport(from))) return true
     const isMember = (node: NodeId): boolean =>
       this.#members?.groupOf(group)?.reconfiguration?.isMember(node) === true
@@ -582,7 +564,7 @@ export class Order {
   }
 
   #mayDeliver(node: NodeId, { group, letters }: Delivery): boolean {
-    const { self, mayExport = () => true } = this.#init
+    const { self, mayExport } = this.#init
     if (mayExport(node)) return true
     const groups = this.groups as number
     if (group >= groups || letters.some(({ from }) => groupOf(orderedKey(from), groups) !== group))
@@ -622,7 +604,6 @@ export class Order {
     const { secret, placement, emit } = this.#init
     this.#members = new LocalGroups({
       ...this.#init,
-      counts: this.counts,
       transport: this.transport,
       indexing: {
         catalog: () => this.#init.indexes?.() ?? NO_CATALOG,

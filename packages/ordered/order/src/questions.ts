@@ -8,22 +8,22 @@
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
-import type { Failure, Key } from '@halley/model'
-import { FORMS, KEY_BYTES } from '@halley/model'
+import { type Failure, FORMS, KEY_BYTES, type Key } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
-import type { IndexAnswer, IndexQuestion } from './indexes/format.ts'
-import { INDEX_REQUEST, INDEX_RESULT } from './indexes/format.ts'
-import { PAGE_SENDS, SEND_ID, SERIAL } from './outbox/format.ts'
-import { TRAFFIC } from './outbox/traffic.ts'
+import { INDEX_REQUEST, INDEX_RESULT, type IndexAnswer, type IndexQuestion } from './indexes/format.ts'
 import {
   DEAD_LETTER,
   DEAD_LETTERS_PAGE,
   DELIVERED,
   DELIVERY,
+  PAGE_SENDS,
   RECORDED,
   SAVED_SEND,
-  SENDS_PAGE
-} from './outbox/wire.ts'
+  SEND_ID,
+  SENDS_PAGE,
+  SERIAL
+} from './outbox/format.ts'
+import { TRAFFIC } from './outbox/traffic.ts'
 import { ANNOUNCEMENT, CURSOR, LISTED_CONNECTION, LISTED_CONNECTIONS, ROOM_PAGE } from './rooms/messages.ts'
 import {
   BOOLEAN,
@@ -76,6 +76,9 @@ export const CUT_DIGITS = 16
 export const CUT = hex(CUT_DIGITS)
 
 export const CUT_STEPS = ['importing', 'paused', 'marked', 'kept'] as const
+
+/** A watch is answered after this time, even if nothing has changed. */
+export const POLL_MS = 5_000
 
 /** A day. */
 const LONGEST_LEASE_MS = 86_400_000

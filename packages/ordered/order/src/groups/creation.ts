@@ -21,8 +21,8 @@ import {
   unlessDamaged
 } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
+import type { NodeParts } from '../shared-parts.ts'
 import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
-import type { Placement } from './reconfiguration.ts'
 
 /** What the network knows about how the cluster began. */
 export interface CreationFacts {
@@ -32,14 +32,8 @@ export interface CreationFacts {
   readonly isAlone: boolean
 }
 
-export interface CreationInit {
-  readonly self: NodeId
-  /** Where the numbers of rounds begin. It differs from start to start. */
-  readonly boot: number
-  readonly n: number
-  readonly placement: Placement
+export interface CreationInit extends NodeParts {
   readonly prng: Prng
-  readonly now: () => Millis
   readonly creationFacts: () => CreationFacts
   readonly electorate: () => Electorate
   /** Undefined while the disk refuses writes. */
@@ -105,7 +99,7 @@ export class Creation {
     if (now() < this.#beginsAt) return
     const round = this.#round ?? this.#begin()
     this.#round = round
-    const known = new Set([self, ...this.#electorate.nodes])
+    const known = new Set([self, ...this.#init.electorate().nodes])
     this.#canvass(round, [...known])
     placement.list(0, (list) => {
       round.isListed = true
@@ -127,7 +121,7 @@ export class Creation {
     if (message.type === 'release') return isSame ? this.#store(journal, undefined) : undefined
     const pledge = earlier ?? { candidate: from, round: message.round }
     if (earlier === undefined) this.#store(journal, pledge)
-    const { nodes, mayHaveForgotten } = this.#electorate
+    const { nodes, mayHaveForgotten } = this.#init.electorate()
     const answer = {
       type: 'pledge',
       ...pledge,
@@ -178,7 +172,7 @@ export class Creation {
     } else {
       // The pledge is for an earlier round of this node. It is released only if the node is sure that it has not won that round.
       const isRemembered =
-        !this.#electorate.mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
+        !this.#init.electorate().mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
       if (!this.#hasWon && isRemembered) send(from, { type: 'release', round: number })
     }
   }
@@ -189,9 +183,10 @@ export class Creation {
    * remembers has then answered.
    */
   #decide({ voters, pledges, isListed }: Round): void {
-    const { self, n, creationFacts, create } = this.#init
+    const { self, options, creationFacts, create } = this.#init
     const { creator } = creationFacts()
-    if (this.#hasWon || !isListed || !pledges.has(self) || pledges.size < Math.min(2, n)) return
+    if (this.#hasWon || !isListed || !pledges.has(self) || pledges.size < Math.min(2, options.quorum.n))
+      return
     const sure = [...pledges].flatMap(([node, mayHaveForgotten]) => (mayHaveForgotten ? [] : node))
     const lead = 2 * sure.length - voters.size + Number(creator === self && sure.includes(self))
     if (pledges.size < voters.size && lead <= 0) return
@@ -207,10 +202,6 @@ export class Creation {
   get #hasRecord(): boolean {
     const disk = this.#init.journal()?.disk
     return (disk?.read(GROUP_SET_KEY) ?? disk?.read(ABANDONED_KEY)) !== undefined
-  }
-
-  get #electorate(): Electorate {
-    return this.#init.electorate()
   }
 
   #pledgeIn(journal: Journal): Pledge | 'damaged' | undefined {

@@ -1,70 +1,42 @@
 // This node's member of one Raft group. While the node is the leader, the member also runs the group's service, which serves
 // objects, and its reconfiguration, which changes the members. After a start, the messages of elections pass through a check for a
 // rolled-back disk (probation.ts).
-import type { ClusterClocks, Millis, NodeId, Prng, StorageShares } from '@halley/model'
-import type { Journal, Pair } from '../disk/journal.ts'
-import { type GroupSet, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
+import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Pair } from '../disk/journal.ts'
+import { groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupStatus, Send } from '../group-messages.ts'
 import type { IndexParts } from '../indexes/group-indexes.ts'
 import { measureWith } from '../objects/group-clock.ts'
 import type { OrderedEvent } from '../objects/run.ts'
 import { Service } from '../objects/service.ts'
-import type { UsageBounds } from '../objects/usage-bounds.ts'
-import type { OrderCounts, OrderOptions } from '../options.ts'
-import type { OutboxTransport } from '../outbox/parts.ts'
+import type { NodeTransport } from '../outbox/transport.ts'
 import type { Leader, RaftTimes } from '../raft/leader.ts'
-import type { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, nodeOf } from '../raft/members.ts'
 import type { MessageOf, RaftMessage } from '../raft/messages.ts'
 import { isBehind, Raft } from '../raft/raft.ts'
+import type { GroupParts, NodeParts } from '../shared-parts.ts'
 import type { PeerAllowances } from './allowances.ts'
 import type { Assignment } from './assignment.ts'
 import { Probation } from './probation.ts'
-import { type Placement, Reconfiguration } from './reconfiguration.ts'
+import { Reconfiguration } from './reconfiguration.ts'
 import { electionMsOf } from './round-trips.ts'
 
 /** What all groups of a node share. */
-export interface SharedParts {
-  readonly self: NodeId
-  readonly options: OrderOptions
-  readonly placement: Placement
+export interface SharedParts extends NodeParts {
   readonly allowances: PeerAllowances
   readonly inform: (node: NodeId) => void
-  readonly counts: OrderCounts
   readonly prng: Prng
-  /** Random, and drawn at each start of the node. */
-  readonly secret: string
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  readonly clocks: ClusterClocks
-  /** An assertion has failed. */
-  readonly broken: (message: string) => void
-  readonly mayExport?: (node: NodeId) => boolean
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
-  readonly transport: OutboxTransport
+  readonly transport: NodeTransport
   readonly indexing: IndexParts
   /** Called when this node learns who leads one of its groups. */
   readonly led: (group: number, epoch: number, term: number, leader: NodeId) => void
 }
 
-export interface GroupInit extends SharedParts {
-  /** The id and the number of all groups, fixed when the cluster created them. */
-  readonly groupSet: GroupSet
-  readonly group: number
-  /** Rises with each forced recovery of the group. */
-  readonly epoch: number
+export interface GroupInit extends SharedParts, GroupParts {
   readonly member: MemberId
   readonly assignment: Assignment
-  readonly log: Log
-  readonly journal: Journal
-  /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
-  readonly elsewhere: (key: string) => readonly Uint8Array[]
-  readonly usage: UsageBounds
-  /** What visitors have added to all groups that this node leads. */
-  readonly visitors: StorageShares
-  /** Requests a call of `flush`. */
-  readonly touched: () => void
 }
 
 const BALLOT_CHECK_MS = 50
@@ -207,7 +179,6 @@ export class Group {
   }
 
   #lead(leader: Leader) {
-    const { groupSet } = this.#init
     const reconfiguration = new Reconfiguration({
       ...this.#init,
       leader,
@@ -219,8 +190,6 @@ export class Group {
     const service = new Service({
       ...this.#init,
       leader,
-      actor: groupSet.id,
-      groups: groupSet.groups,
       damaged: tryRetire,
       refused: (code) => reconfiguration.yieldFor(code)
     })

@@ -414,9 +414,11 @@ export class LocalGroups {
   }
 
   #build(index: number, epoch: number, member: MemberId, log: Log): Group {
+    const { id: actor, groups } = this.#groupSet as GroupSet
     return new Group({
       ...this.#init,
-      groupSet: this.#groupSet as GroupSet,
+      actor,
+      groups,
       assignment: this.#assignment as Assignment,
       group: index,
       epoch,

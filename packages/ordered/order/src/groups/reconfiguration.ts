@@ -9,48 +9,24 @@
 // a member with higher limits.
 //
 // No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
-import { type ClusterClocks, type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
+import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
-import type { OrderCounts, OrderOptions } from '../options.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
+import type { GroupParts } from '../shared-parts.ts'
 import type { PeerAllowances } from './allowances.ts'
-import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts'
+import { type Assignment, mayHaveOutsider } from './assignment.ts'
 import { isSlow } from './round-trips.ts'
 
-/** What the node knows about the others. */
-export interface Placement extends Topology {
-  readonly versions: {
-    /** The highest protocol level that all members read (packages/dht/membership/src/peers/versions.ts). */
-    readByAll(): number
-    reads(node: NodeId, form: number): boolean
-  }
-  /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
-  hasLeft(node: NodeId): boolean
-  /** Whether the node is likely to stay. */
-  hasProved(node: NodeId): boolean
-  /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */
-  machineOf?(node: NodeId): string
-  /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
-  isMisfit(): boolean
-}
-
-export interface ReconfigurationInit {
-  readonly group: number
-  readonly epoch: number
+export interface ReconfigurationInit extends GroupParts {
   readonly member: MemberId
   readonly leader: Leader
   /** The member that has handed the leadership to this one, if any. */
   readonly predecessor: MemberId | undefined
-  readonly placement: Placement
   readonly allowances: PeerAllowances
   /** Tells the node this one's allowances, unless it knows them. It responds if its own differ. */
   readonly inform: (node: NodeId) => void
-  readonly clocks: ClusterClocks
   readonly assignment: Assignment
-  readonly options: OrderOptions
-  readonly counts: OrderCounts
-  readonly now: () => Millis
   /** Whether HTTP requests of workflows are in flight. A new leader would repeat them, or break off their streams. */
   readonly hasRequests: () => boolean
   readonly send: (to: NodeId, message: GroupMessageBody) => void

@@ -10,16 +10,11 @@
 // If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
-import type { OrderOptions } from '../options.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'
-import type { Placement } from './reconfiguration.ts'
+import type { NodeParts } from '../shared-parts.ts'
 
-export interface WitnessesInit {
-  readonly self: NodeId
-  readonly options: OrderOptions
-  readonly placement: Placement
-  readonly now: () => Millis
+export interface WitnessesInit extends NodeParts {
   /** This node's member of the group, if it has one. */
   readonly memberOf: (group: number) => Raft | undefined
   /** Whether the node may have created the groups, and so be their only member, however far it is from them. */

@@ -10,7 +10,7 @@
 // Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
 // Nothing is stored: a claim ends with its term, and so does its event. docs/internals/indexes.md has the whole argument.
 import { type Cancel, Deadlines, type Failure, type Millis } from '@halley/model'
-import type { OrderOptions } from '../options.ts'
+import type { GroupParts } from '../shared-parts.ts'
 import type { IndexAnswer, RivalsQuestion } from './format.ts'
 
 /** The keys that an event adds to one unique index. */
@@ -22,12 +22,7 @@ export interface NewKeys {
   readonly keys: readonly string[]
 }
 
-export interface ClaimsInit {
-  readonly group: number
-  readonly options: OrderOptions
-  readonly now: () => Millis
-  /** The deadline may have moved closer. */
-  readonly touched: () => void
+export interface ClaimsInit extends GroupParts {
   readonly askAllGroups: (question: RivalsQuestion, done: (answer: IndexAnswer | Failure) => void) => void
 }
 

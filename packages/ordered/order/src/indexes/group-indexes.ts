@@ -39,8 +39,8 @@ import { KEYS, readVersion } from '../objects/format.ts'
 import { Codes } from '../objects/sources.ts'
 import type { Draft, Store } from '../objects/store.ts'
 import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
-import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
+import type { LeaderParts } from '../shared-parts.ts'
 import type { Background } from './background.ts'
 import { Census, kindOf } from './census.ts'
 import { Claims, type ClaimsInit, type NewKeys } from './claims.ts'
@@ -66,11 +66,8 @@ export interface IndexParts extends Pick<ClaimsInit, 'askAllGroups'> {
   readonly changed: (id: string) => void
 }
 
-export interface GroupIndexesInit extends Omit<ClaimsInit, 'askAllGroups'> {
+export interface GroupIndexesInit extends LeaderParts {
   readonly store: Store
-  readonly leader: Leader
-  readonly log: Log
-  readonly epoch: number
   readonly indexing: IndexParts
   /** Whether the group takes further entries. */
   readonly hasRoom: () => boolean

@@ -9,22 +9,17 @@
 import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
-import { POLL_MS, type Service } from '../objects/service.ts'
-import type { OrderOptions } from '../options.ts'
-import { failed, type Result } from '../questions.ts'
+import type { Service } from '../objects/service.ts'
+import { failed, POLL_MS, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
 import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
+import type { NodeParts } from '../shared-parts.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
 import { answerFrom, type Source } from './reads.ts'
 import { rivalsIn } from './rivals.ts'
 
-export interface IndexServerInit {
-  readonly self: NodeId
-  /** Where the numbers of rounds begin. It differs from start to start. */
-  readonly boot: number
-  readonly options: OrderOptions
+export interface IndexServerInit extends NodeParts {
   readonly groups: () => LocalGroups | undefined
-  readonly now: () => Millis
   readonly send: Send
 }
 

@@ -15,18 +15,9 @@
 //
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
-import type { Leader } from '../raft/leader.ts'
 import { allVoters, type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
 import type { RaftMessage } from '../raft/messages.ts'
-
-export interface GroupClockInit {
-  readonly self: NodeId
-  readonly leader: Pick<Leader, 'members' | 'unquiesce'>
-  readonly clocks: ClusterClocks
-  readonly now: () => Millis
-  /** The wall clock that most nodes of the cluster agree on. A group with one voter follows it. */
-  readonly wall: () => Millis
-}
+import type { LeaderParts } from '../shared-parts.ts'
 
 /** Clocks within this distance agree. A larger correction is a leap. */
 const LEAP_MS = 1_000
@@ -62,7 +53,7 @@ export function measureWith(clocks: ClusterClocks, to: NodeId, { type }: RaftMes
 }
 
 export class GroupClock {
-  readonly #init: GroupClockInit
+  readonly #init: LeaderParts
   /** The group's time minus the monotonic clock. Undefined until the first doubt has ended. */
   #offset: Millis | undefined
   /** The leader's wall clock minus the monotonic clock, when they were last read. */
@@ -80,7 +71,7 @@ export class GroupClock {
   #updatedAt: Millis | undefined
 
   /** @param stored what the last entry has recorded */
-  constructor(init: GroupClockInit, stored: { readonly time: Millis; readonly age: Millis }) {
+  constructor(init: LeaderParts, stored: { readonly time: Millis; readonly age: Millis }) {
     this.#init = init
     this.#time = stored.time
     this.#age = stored.age
@@ -111,6 +102,7 @@ export class GroupClock {
     if (now === this.#updatedAt && this.#doubt === undefined && leader.members === this.#correctedFor) return
     this.#updatedAt = now
     const { voters, outgoing, isForming } = leader.members
+    // A group with one voter follows the wall clock that most nodes of the cluster agree on.
     const own = voters.length === 1 && outgoing === undefined ? wall() : clocks.own()
     // The samples are renewed only once a second.
     const isSteady = Math.abs(own - now - this.#ownOffset) <= 1 && this.#doubt === undefined

@@ -4,7 +4,7 @@ import { type Failure, NO_TOTALS, type NodeId } from '@halley/model'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import type { Outbox } from '../outbox/outbox.ts'
-import { type GroupName, pageOfSends } from '../outbox/saved.ts'
+import { pageOfSends } from '../outbox/saved.ts'
 import { trafficIn } from '../outbox/traffic.ts'
 import {
   type FieldsOf,
@@ -16,14 +16,14 @@ import {
   type RoomQuery,
   type RowsPage
 } from '../questions.ts'
+import type { GroupParts } from '../shared-parts.ts'
 import { type ConsistentSnapshots, viewAt } from './consistent-snapshots.ts'
 import { stage } from './imports.ts'
 import type { RowPages } from './row-pages.ts'
 import type { Store } from './store.ts'
 import type { Readable } from './view.ts'
 
-export interface OperatorParts extends GroupName {
-  readonly groups: number
+export interface OperatorParts extends GroupParts {
   readonly store: Store
   readonly cuts: ConsistentSnapshots
   readonly outbox: Outbox

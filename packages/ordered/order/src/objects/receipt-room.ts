@@ -8,6 +8,7 @@
 import { type Source, sourceOf } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
+import type { GroupParts } from '../shared-parts.ts'
 import { KEYS, RECEIPT_BYTES } from './format.ts'
 
 /** About 10,000 receipts of small answers. */
@@ -22,14 +23,6 @@ const STORED_EVERY_BYTES = 16 * 1024
 /** What the database needs for a pair, besides its key and value. */
 export const OVERHEAD_BYTES = 32
 
-export interface RoomInit {
-  /** The stored count of this group. */
-  readonly stored: Uint8Array | undefined
-  readonly elsewhere: (key: string) => readonly Uint8Array[]
-  readonly allowed: number
-  readonly groups: number
-}
-
 /** The bytes of one generation's receipts (receipts.ts), and of each client address. A new leader knows only the sum. */
 interface Tally {
   bytes: number
@@ -37,15 +30,16 @@ interface Tally {
 }
 
 export class ReceiptRoom {
-  readonly #init: RoomInit
+  readonly #parts: GroupParts
   #generation: number
   #current: Tally
   #previous: Tally
   #storedBytes: number
 
-  constructor(init: RoomInit) {
-    const { generation, current, previous } = countOf(init.stored)
-    this.#init = init
+  /** @param stored the stored count of this group */
+  constructor(parts: GroupParts, stored: Uint8Array | undefined) {
+    const { generation, current, previous } = countOf(stored)
+    this.#parts = parts
     this.#generation = generation
     this.#current = tally(current)
     this.#previous = tally(previous)
@@ -68,7 +62,7 @@ export class ReceiptRoom {
 
   /** Whether a receipt of this size leaves most of the group's part free. */
   isPlenty(bytes: number): boolean {
-    return this.bytes + bytes <= this.#part / 4
+    return this.bytes + bytes <= this.#guaranteed / 4
   }
 
   /** Counts a receipt, unless it has no room. @param isForced it is counted in any case */
@@ -90,7 +84,7 @@ export class ReceiptRoom {
     const held = address === undefined ? 0 : heldBefore + bytes
     const needed = answerBytes > SMALL_RECEIPT_BYTES ? held : held / 4
     // While no group has more than its part, the node as a whole is within the limit.
-    return here + needed <= this.#part || here + needed <= this.#allowedHere
+    return here + needed <= this.#guaranteed || here + needed <= this.#allowedHere
   }
 
   charge(source: Source, bytes: number): void {
@@ -123,12 +117,13 @@ export class ReceiptRoom {
     return [[KEYS.receiptBytes, isEmptied ? null : RECEIPT_BYTES.encode(count)]]
   }
 
-  get #part(): number {
-    return Math.max(RESERVED_BYTES, this.#init.allowed / this.#init.groups)
+  get #guaranteed(): number {
+    return Math.max(RESERVED_BYTES, this.#parts.options.storageBytes / this.#parts.groups)
   }
 
   get #allowedHere(): number {
-    const { elsewhere, allowed } = this.#init
+    const { elsewhere, options } = this.#parts
+    const allowed = options.storageBytes
     return elsewhere(KEYS.receiptBytes).reduce((left, stored) => left - receiptBytesOf(stored), allowed)
   }
 }

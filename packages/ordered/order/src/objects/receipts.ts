@@ -33,11 +33,11 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
+import type { LeaderParts } from '../shared-parts.ts'
 import { ANSWER, type Answer, hashedName, KEYS, RECEIPT } from './format.ts'
 import { RESERVED_BYTES, ReceiptRoom, SMALL_RECEIPT_BYTES } from './receipt-room.ts'
 import { Sessions } from './sessions.ts'
-import type { Store, StoreInit } from './store.ts'
+import type { Store } from './store.ts'
 
 /** A request with an id. */
 export interface IdentifiedRequest {
@@ -100,11 +100,6 @@ const lastName = memoize(4_096, (_session: string) => ({ scope: '', user: '', na
 
 const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
 
-interface ReceiptsInit extends Pick<StoreInit, 'options' | 'groups' | 'elsewhere'> {
-  /** This member's state is damaged. Returns whether another member will take over. */
-  readonly damaged: () => boolean
-}
-
 export class Receipts {
   readonly #store: Store
   readonly #keptMs: Millis
@@ -118,17 +113,12 @@ export class Receipts {
   /** The oldest generation that may have receipts. */
   #oldest: number | undefined
 
-  constructor(store: Store, { options, groups, elsewhere, damaged }: ReceiptsInit) {
-    this.#retire = damaged
+  constructor(store: Store, parts: LeaderParts) {
+    this.#retire = parts.damaged
     this.#store = store
-    this.#keptMs = options.receiptMs
-    this.#room = new ReceiptRoom({
-      stored: unlessDamaged(() => store.view.read(KEYS.receiptBytes)),
-      allowed: options.storageBytes,
-      groups,
-      elsewhere
-    })
-    this.#sessions = new Sessions(store.view, groups, this.#generation)
+    this.#keptMs = parts.options.receiptMs
+    this.#room = new ReceiptRoom(parts, store.view.read(KEYS.receiptBytes))
+    this.#sessions = new Sessions(store.view, parts.groups, this.#generation)
     this.#enterGeneration()
     this.#oldest = this.#findOldest()
   }

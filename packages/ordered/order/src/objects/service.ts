@@ -31,7 +31,7 @@ import {
   type Sibling,
   TransitMap
 } from '@halley/model'
-import type { Change, Journal } from '../disk/journal.ts'
+import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import { covers, type NewKeys } from '../indexes/claims.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
@@ -40,10 +40,12 @@ import type { Backlog } from '../outbox/format.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxParts } from '../outbox/parts.ts'
-import { failed, isRoomQuery, type Query, type Result } from '../questions.ts'
+import type { NodeTransport } from '../outbox/transport.ts'
+import { failed, isRoomQuery, POLL_MS, type Query, type Result } from '../questions.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
 import { Rooms } from '../rooms/rooms.ts'
+import type { LeaderParts } from '../shared-parts.ts'
 import { ConsistentSnapshots } from './consistent-snapshots.ts'
 import { EventAttachments } from './event-attachments.ts'
 import { ANSWER } from './format.ts'
@@ -60,28 +62,16 @@ import {
   type RunSteps,
   type Written
 } from './run.ts'
-import { type Draft, Store, type StoreInit } from './store.ts'
+import { type Draft, Store } from './store.ts'
 import { Timers } from './timers.ts'
 
-export interface ServiceInit
-  extends Omit<
-      StoreInit,
-      'recorded' | 'changing' | 'changed' | 'preserve' | 'diskFailure' | 'index' | 'replaced'
-    >,
-    Pick<OutboxParts, 'group' | 'transport' | 'secret'> {
-  readonly self: NodeId
-  /** Whether a node is trusted like a member. Default: all are. */
-  readonly mayExport?: (node: NodeId) => boolean
-  readonly journal: Journal
+export interface ServiceInit extends LeaderParts {
+  readonly transport: NodeTransport
   readonly indexing: IndexParts
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
-  /** The state is damaged. Returns whether another member will take over. */
-  readonly damaged: () => boolean
   /** An event has failed with this code. Returns whether a member with higher limits will take over. */
   readonly refused: (code: string) => boolean
-  /** The deadline may have moved closer. */
-  readonly touched: () => void
 }
 
 interface Voters extends Pick<ReadObject, 'quorum' | 'list'> {
@@ -93,9 +83,6 @@ const NO_COPIES: ReadObject['answers'] = new Map()
 /** Responses and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
 const HELD_ANSWERS = 2_000
 const UNCOMMITTED_BYTES = 16 * 1024 * 1024
-
-/** A watch is answered after this time, even if nothing has changed. */
-export const POLL_MS = 5_000
 
 /** Watches that wait. Further ones get no response, so that their nodes read the object every few seconds. */
 const POLLS = 20_000
@@ -563,7 +550,7 @@ export class Service {
 
   /** The node, unless it is a voter or is trusted like one. */
   #asStranger(node: NodeId): NodeId | undefined {
-    return this.#init.mayExport?.(node) === false && !this.#voters.list.includes(node) ? node : undefined
+    return this.#init.mayExport(node) || this.#voters.list.includes(node) ? undefined : node
   }
 
   #roomFailure(draft: Draft, visitor: Commit['visitor'], indexBytes: number): Failure | undefined {

@@ -26,7 +26,6 @@ import {
   orderedKey,
   revisionAt,
   type Sibling,
-  type StorageShares,
   siblingBytes,
   textKey,
   under,
@@ -35,11 +34,9 @@ import {
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
-import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Listed, Listing, Page, ResultFields } from '../questions.ts'
 import { type EntrySize, sizeOf } from '../raft/entry-size.ts'
-import type { Leader } from '../raft/leader.ts'
-import type { Log } from '../raft/log.ts'
+import type { LeaderParts } from '../shared-parts.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
 import { viewAt } from './consistent-snapshots.ts'
 import { DecodedObjects } from './decoded-objects.ts'
@@ -55,26 +52,13 @@ import {
   readVersion,
   roomKey
 } from './format.ts'
-import { GroupClock, type GroupClockInit } from './group-clock.ts'
+import { GroupClock } from './group-clock.ts'
 import { OpenEntry } from './open-entry.ts'
 import { Positions } from './revisions.ts'
 import { Codes, versionIn } from './sources.ts'
-import type { UsageBounds } from './usage-bounds.ts'
 import { type Readable, View } from './view.ts'
 
-export interface StoreInit extends GroupClockInit {
-  readonly leader: Leader
-  readonly log: Log
-  /** The actor of all versions: the id of the group set. */
-  readonly actor: Actor
-  readonly epoch: number
-  readonly groups: number
-  readonly options: OrderOptions
-  readonly counts: OrderCounts
-  /** The values that the node's other groups have under a key of the state. */
-  readonly elsewhere: (key: string) => readonly Uint8Array[]
-  readonly usage: UsageBounds
-  readonly visitors: StorageShares
+export interface StoreInit extends LeaderParts {
   /** Why the members' disks cannot take these changes, if so. */
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
   /** The changes that store the receipts (receipts.ts) of the requests since the last entry. */

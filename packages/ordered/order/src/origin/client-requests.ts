@@ -7,24 +7,16 @@ import {
   type ClientRequest,
   type ClientResponse,
   type Key,
-  type Millis,
-  type NodeId,
   Numbering,
   sha256
 } from '@halley/model'
 import { groupOf } from '../groups/group-of.ts'
-import type { OrderCounts } from '../options.ts'
+import type { NodeParts } from '../shared-parts.ts'
 import { failureOf, type Router } from './router.ts'
 
-export interface ClientRequestsInit {
-  readonly self: NodeId
-  /** `boot` and `secret` differ from start to start. */
-  readonly boot: number
-  readonly secret: string
+export interface ClientRequestsInit extends NodeParts {
   readonly router: Router
-  readonly counts: OrderCounts
   readonly groups: () => number | undefined
-  readonly wall: () => Millis
 }
 
 export class ClientRequests {

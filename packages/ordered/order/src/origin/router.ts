@@ -22,10 +22,7 @@ import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
 import { groupOf } from '../groups/group-of.ts'
-import type { Placement } from '../groups/reconfiguration.ts'
-import { POLL_MS } from '../objects/service.ts'
-import type { OrderOptions } from '../options.ts'
-import { declarationOf, type Query, type Result } from '../questions.ts'
+import { declarationOf, POLL_MS, type Query, type Result } from '../questions.ts'
 import {
   allVoters,
   isMajority,
@@ -36,18 +33,13 @@ import {
   nodeOf
 } from '../raft/members.ts'
 import { LISTEN_MS } from '../rooms/messages.ts'
+import type { NodeParts } from '../shared-parts.ts'
 
-export interface RouterInit {
-  readonly self: NodeId
-  /** Where the ids of queries begin. It differs from start to start. */
-  readonly boot: number
-  readonly options: OrderOptions
-  readonly placement: Placement
+export interface RouterInit extends NodeParts {
   readonly groupSet: () => GroupSet | undefined
   readonly creationFacts: () => CreationFacts
   /** The nodes that have not agreed to the creation of the groups. */
   readonly missing: () => readonly NodeId[]
-  readonly now: () => Millis
   readonly send: Send
 }
 

@@ -15,7 +15,7 @@ import {
   STREAM_BYTES
 } from '@halley/model'
 import { sendError } from './format.ts'
-import type { HttpRequest, OutboxTransport, ResponseEvent } from './parts.ts'
+import type { HttpRequest, NodeTransport, ResponseEvent } from './transport.ts'
 
 /** A stream's chunks are collected this long for its first part, and 1 ms longer for each further part. Ten minutes make 1,000 parts. */
 const GATHER_MS = 100
@@ -29,7 +29,7 @@ const JSON_TYPE = /^application\/([\w.-]+\+)?json\s*(;|$)/i
 export interface ExchangeInit {
   readonly request: HttpRequest
   readonly timeoutMs: Millis
-  readonly transport: Pick<OutboxTransport, 'request'>
+  readonly transport: NodeTransport
   readonly later: (ms: Millis, task: () => void) => () => void
   /** The next deadline may have moved closer. */
   readonly touched: () => void

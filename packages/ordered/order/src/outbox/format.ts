@@ -1,6 +1,6 @@
-// The records of a Raft group's outbox and inbox, and their bytes. They are part of the group's replicated state (objects/format.ts). A send
-// is a message to another object, or a webhook. Its envelope is its metadata, and its serial number orders it among the group's sends. Each
-// key begins with a letter:
+// The records of a Raft group's outbox and inbox, as they are stored (objects/format.ts), and as they travel to and from a leader (../questions.ts).
+// A send is a message to another object, or a webhook. Its envelope is its metadata, and its serial number orders it among the group's sends.
+// Each key of the replicated state begins with a letter:
 //
 //   q serial          a send that waits: its envelope
 //   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
@@ -16,11 +16,12 @@ import {
   type Extensible,
   fromLegacyAnswer,
   fromLegacySendId,
-  type Key,
   METHOD_CHARACTERS,
   type Millis,
   type MissingBody,
+  type OutboxSummary,
   SEND_ALLOWANCE,
+  SEND_BYTES,
   SEND_KINDS,
   type Send,
   type SendError,
@@ -29,7 +30,7 @@ import {
   toLegacySendId,
   WireError
 } from '@halley/model'
-import { stored } from '../disk/layout.ts'
+import { GROUP, stored } from '../disk/layout.ts'
 import {
   BOOLEAN,
   bytes,
@@ -37,13 +38,16 @@ import {
   hex,
   KEY,
   list,
+  mapped,
   merged,
+  ORDERED_KEY,
   oneOf,
   optional,
   orUndefined,
   PRESENCE,
   pair,
   struct,
+  type TypeOf,
   text,
   whole
 } from '../wire/codec.ts'
@@ -103,12 +107,6 @@ export function isAnswerKey(key: string): boolean {
   return key === answerKey(key.slice(1, 1 + SERIAL_DIGITS))
 }
 
-/** A message on its way to the receiver's group. */
-export interface Letter extends Pick<Envelope, 'from' | 'isInstance' | 'method' | 'allowance'> {
-  readonly serial: Serial
-  readonly args: EncodedValue
-}
-
 export interface Answer extends Extensible {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined
@@ -121,22 +119,6 @@ export interface Answer extends Extensible {
   readonly hasSent?: boolean
 }
 
-/** The oldest messages that wait in one group for one object. */
-export interface Delivery {
-  readonly key: Key
-  /** The group of the senders, and its floor: the serial number below which it has recorded all answers. */
-  readonly group: number
-  readonly floor: Serial
-  readonly letters: readonly Letter[]
-}
-
-export interface Delivered {
-  /** The answers to the letters, in order. There may be fewer answers than letters. */
-  readonly answers: readonly Answer[]
-  /** Why the next letter has to wait. */
-  readonly obstacle?: SendError | undefined
-}
-
 /** What stays with a send when it is resent, exported or kept as a dead letter. */
 export interface SendName extends Extensible {
   readonly id: string
@@ -144,58 +126,11 @@ export interface SendName extends Extensible {
   readonly wasTold?: true | undefined
 }
 
-/** A send with all that it needs to continue in another cluster. */
-export interface SavedSend extends SendName {
-  /** The envelope's `born` has no meaning in another cluster. If the sender is gone, `wantsAnswer` is false. */
-  readonly envelope: Envelope
-  readonly content: EncodedValue
-  readonly context?: EncodedValue | undefined
-  readonly answer?: Answer | undefined
-}
-
-/** A send that has failed for good, and can be resent. With an answer, it is the sender's onAnswer that has failed. */
-export interface DeadLetter extends SavedSend {
-  readonly failedAt: Millis
-}
-
-export interface DeadLettersPage {
-  /** In the order in which they were sent. */
-  readonly letters: readonly (DeadLetter & { readonly serial: Serial })[]
-  /** Present if more follow: the serial number of the last one. */
-  readonly next?: Serial | undefined
-}
-
-export interface SendsPage {
-  /** In the order in which they were sent. */
-  readonly sends: readonly (SavedSend & { readonly serial: Serial })[]
-  /** How many were left out, because they are damaged. */
-  readonly damaged: number
-  /** Whether objects of the group have received messages. */
-  readonly hasReceived: boolean
-  /** Present if more follow: the serial number of the last one. */
-  readonly next?: Serial | undefined
-}
-
 /** The most sends on a page, and in an import. Their position in an entry is one byte of their serial number. */
 export const PAGE_SENDS = 256
 
 /** A page ends when its sends have this many bytes. */
 export const PAGE_BYTES = 512 * 1024
-
-/** What a group remembers of the messages from one group to one of its objects. */
-export interface Recorded {
-  readonly received: Received
-  /** The senders' floor. */
-  readonly floor: Serial
-}
-
-/** The sends that wait in a group. */
-export interface Backlog {
-  readonly sends: number
-  /** The key of the object whose send has waited longest, and for how long. */
-  readonly oldest: string
-  readonly oldestMs: Millis
-}
 
 /** Sends that a summary shows of each list. */
 export const SHOWN = 20
@@ -211,16 +146,16 @@ export function sendError(code: string, message: string): SendError {
   return { code: code.slice(0, CODE_CHARACTERS), message: message.slice(0, ERROR_CHARACTERS).toWellFormed() }
 }
 
-export const ERROR: Codec<SendError> = struct({
+const ERROR: Codec<SendError> = struct({
   code: text(CODE_CHARACTERS),
   message: text(ERROR_CHARACTERS)
 })
 
 export const SERIAL = stored(hex(SERIAL_DIGITS))
 
-export const METHOD = text(METHOD_CHARACTERS)
+const METHOD = text(METHOD_CHARACTERS)
 
-export const ADDRESS = struct({ kind: oneOf(SEND_KINDS), to: KEY, method: METHOD })
+const ADDRESS = struct({ kind: oneOf(SEND_KINDS), to: KEY, method: METHOD })
 
 const BODY = bytes(EXCHANGE_BYTES)
 
@@ -326,3 +261,96 @@ export const DEAD_BODY = stored(struct({ ...CONTENT.fields, answer: optional(ANS
 export type Received = readonly (readonly [Serial, Answer])[]
 
 export const RECEIVED = stored(list(pair(SERIAL, ANSWER), LETTERS))
+
+// ── parts of questions and their results ──
+
+/** A message on its way to the receiver's group. */
+const LETTER = struct({
+  serial: SERIAL,
+  from: KEY,
+  isInstance: BOOLEAN,
+  method: METHOD,
+  allowance: whole(0, SEND_ALLOWANCE),
+  args: bytes(2 * SEND_BYTES)
+})
+
+/** The oldest messages that wait in one group for one object. */
+export const DELIVERY = struct({
+  key: ORDERED_KEY,
+  /** The group of the senders, and its floor: the serial number below which it has recorded all answers. */
+  group: GROUP,
+  floor: SERIAL,
+  letters: list(LETTER, LETTERS)
+})
+
+export const DELIVERED = struct({
+  /** The answers to the letters, in order. There may be fewer answers than letters. */
+  answers: list(ANSWER, LETTERS),
+  /** Why the next letter has to wait. */
+  obstacle: optional(ERROR)
+})
+
+/** A send with all that it needs to continue in another cluster. The envelope's `born` means nothing there. If the sender is gone, `wantsAnswer` is false. */
+export const SAVED_SEND = merged(NAME, struct({ envelope: ENVELOPE, ...DEAD_BODY.fields }))
+
+/** A send that has failed for good, and can be resent. With an answer, it is the sender's onAnswer that has failed. */
+export const DEAD_LETTER = merged(DEAD_HEAD, DEAD_BODY)
+
+export const SENDS_PAGE = struct({
+  /** In the order in which they were sent. */
+  sends: list(merged(struct({ serial: SERIAL }), SAVED_SEND), PAGE_SENDS),
+  /** How many were left out, because they are damaged. */
+  damaged: whole(),
+  /** Whether objects of the group have received messages. */
+  hasReceived: BOOLEAN,
+  /** Present if more follow: the serial number of the last one. */
+  next: optional(SERIAL)
+})
+
+/** Its order and `next` are as in SENDS_PAGE. */
+export const DEAD_LETTERS_PAGE = struct({
+  letters: list(merged(struct({ serial: SERIAL }), DEAD_LETTER), PAGE_SENDS),
+  next: optional(SERIAL)
+})
+
+/** What a group remembers of the messages from one group to one of its objects. */
+export const RECORDED = struct({
+  received: RECEIVED,
+  /** The senders' floor. Empty if none is stored. */
+  floor: mapped(
+    orUndefined(SERIAL),
+    (floor: Serial) => floor || undefined,
+    (floor) => floor ?? ''
+  )
+})
+
+/** The sends that wait in a group. `oldest` is the key of the object whose send has waited longest, and `oldestMs` says how long. */
+export const BACKLOG = struct({ sends: whole(), oldest: KEY, oldestMs: whole() })
+
+const SUMMARIES = list(
+  struct({
+    id: SEND_ID,
+    ...ADDRESS.fields,
+    sentAt: whole(),
+    attempts: whole(),
+    isAnswered: BOOLEAN,
+    error: optional(ERROR)
+  }),
+  SHOWN
+)
+
+export const OUTBOX_SUMMARY: Codec<OutboxSummary> = struct({
+  size: whole(),
+  waiting: SUMMARIES,
+  failed: SUMMARIES
+})
+
+export type Letter = TypeOf<typeof LETTER>
+export type Delivery = TypeOf<typeof DELIVERY>
+export type Delivered = TypeOf<typeof DELIVERED>
+export type SavedSend = TypeOf<typeof SAVED_SEND>
+export type DeadLetter = TypeOf<typeof DEAD_LETTER>
+export type SendsPage = TypeOf<typeof SENDS_PAGE>
+export type DeadLettersPage = TypeOf<typeof DEAD_LETTERS_PAGE>
+export type Recorded = TypeOf<typeof RECORDED>
+export type Backlog = TypeOf<typeof BACKLOG>

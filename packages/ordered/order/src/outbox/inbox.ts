@@ -43,8 +43,9 @@ import {
   type Serial,
   sendError
 } from './format.ts'
-import { type ClassResult, errorOf, isPassing, type OutboxParts } from './parts.ts'
+import { errorOf, isPassing, type OutboxParts } from './parts.ts'
 import { counted } from './traffic.ts'
+import type { ClassResult } from './transport.ts'
 
 /** @throws Damaged */
 export function recordedIn(view: Readable, key: Key, senders: number, groups: number): Recorded {

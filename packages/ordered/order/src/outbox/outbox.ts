@@ -64,9 +64,10 @@ import {
   serialOf
 } from './format.ts'
 import { Lanes, type Serve } from './lanes.ts'
-import { errorOf, isPassing, type OutboxParts, type WebhookResult } from './parts.ts'
+import { errorOf, isPassing, type OutboxParts } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
 import { attemptsAt, BACKOFF, backoffMs, judge } from './retries.ts'
+import type { WebhookResult } from './transport.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
 

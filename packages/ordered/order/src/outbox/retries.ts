@@ -1,7 +1,7 @@
 // The outbox's retry policy: the backoff between attempts, and which responses to a webhook count as success, or as worth a retry.
 import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
 import { type Answer, sendError } from './format.ts'
-import type { WebhookResult } from './parts.ts'
+import type { WebhookResult } from './transport.ts'
 
 /** `short` is for messages, which wait for a node or a budget. `long` is for webhooks and a failing onAnswer, which may need a person. */
 export const BACKOFF = {

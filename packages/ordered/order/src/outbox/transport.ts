@@ -1,17 +1,61 @@
 // Connects the outboxes and inboxes of this node's groups with the world: other groups through the router, and everything else through
 // effects, whose answers come back as inputs.
-import { type Failure, type Key, TransitMap } from '@halley/model'
+import {
+  type ClassVersion,
+  type EncodedValue,
+  type Failure,
+  type Key,
+  type Millis,
+  type MissingBody,
+  type RequestContent,
+  type ResponseHead,
+  TransitMap,
+  type WebhookContent
+} from '@halley/model'
 import type { Router } from '../origin/router.ts'
-import type { Delivered, Delivery } from './format.ts'
-import type {
-  ClassResult,
-  HttpRequest,
-  OutboxTransport,
-  QueryLetter,
-  ResponseEvent,
-  Webhook,
-  WebhookResult
-} from './parts.ts'
+import type { Answer, Delivered, Delivery, Letter } from './format.ts'
+
+/** One attempt at a webhook. */
+export interface Webhook extends WebhookContent {
+  /** The webhook's id, which is the same for all attempts. */
+  readonly id: string
+  /** The key of the sender. */
+  readonly from: string
+  /** The sender's class, if it is an instance or a run. */
+  readonly sender?: string | undefined
+  readonly destination: string
+  readonly method: string
+  readonly timeoutMs: Millis
+}
+
+export type WebhookResult =
+  | {
+      readonly status: number
+      /** Absent if it is empty or missing. */
+      readonly body?: EncodedValue | undefined
+      readonly missingBody?: MissingBody
+      readonly retryAfterMs?: Millis | undefined
+    }
+  /** Why there is no response. `isFinal`: another attempt would have the same problem. */
+  | { readonly problem: string; readonly isFinal?: boolean }
+
+/** One attempt at the request of a workflow. */
+export interface HttpRequest
+  extends Pick<Webhook, 'id' | 'from' | 'sender' | 'destination' | 'method' | 'path'>,
+    RequestContent {}
+
+/** A head, any number of chunks and the end arrive in this order. A problem may take the place of each, and nothing follows it. */
+export type ResponseEvent =
+  | { readonly head: ResponseHead }
+  | { readonly chunk: Uint8Array }
+  | { readonly isEnd: true }
+  | Extract<WebhookResult, { readonly problem: string }>
+
+/** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a transient failure. */
+export type ClassResult = ClassVersion | Failure | { readonly answer: Answer }
+
+/** A workflow's call of a query function. The class answers it without an instance, so the result is an `answer`, or a transient failure. */
+export type QueryLetter = Pick<Letter, 'from' | 'method' | 'args'>
 
 export type OutboxEffect =
   /** One attempt at a webhook. Answered by `order.posted`, at the latest when its time is up. */
@@ -29,7 +73,8 @@ export type OutboxInput =
   | { readonly type: 'order.response'; readonly id: number; readonly event: ResponseEvent }
   | { readonly type: 'order.class'; readonly id: number; readonly result: ClassResult }
 
-export class NodeTransport implements OutboxTransport {
+/** The ways out of a group. Each calls `done` at most once, and never before it has returned. */
+export class NodeTransport {
   readonly #router: Router
   readonly #emit: (effect: OutboxEffect) => void
   readonly #posts = new TransitMap<number, (result: WebhookResult) => void>()
@@ -42,6 +87,7 @@ export class NodeTransport implements OutboxTransport {
     this.#emit = emit
   }
 
+  /** Takes messages to the leader of their receiver's group. */
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void {
     this.#router.ask({ kind: 'deliver', ...delivery }, delivery.key, (outcome) => {
       if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
@@ -50,6 +96,7 @@ export class NodeTransport implements OutboxTransport {
     })
   }
 
+  /** Makes an HTTP request. Returns a function after which `done` is not called. */
   post(webhook: Webhook, done: (result: WebhookResult) => void): () => void {
     const id = this.#nextId++
     this.#posts.set(id, done)
@@ -57,6 +104,7 @@ export class NodeTransport implements OutboxTransport {
     return () => this.#posts.delete(id)
   }
 
+  /** Makes an HTTP request for a workflow, and calls `take` for each event. The returned function closes the connection. */
   request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void {
     const id = this.#nextId++
     this.#requests.set(id, take)
@@ -74,6 +122,7 @@ export class NodeTransport implements OutboxTransport {
     this.#emit({ type: 'order.findClass', id, key, ...(query && { query }) })
   }
 
+  /** For the log of the sender. */
   report(key: Key, failure: Failure): void {
     this.#emit({ type: 'order.undelivered', key, failure })
   }

@@ -30,16 +30,21 @@ export interface RaftTimes {
   readonly restMs: number
 }
 
-export interface LeaderInit {
+/** What a member needs in all its roles. */
+export interface MemberParts {
   readonly member: MemberId
-  readonly term: number
-  readonly commit: number
   readonly log: Log
   readonly journal: Journal
   readonly times: RaftTimes
   readonly now: () => Millis
-  readonly send: (to: MemberId, message: RaftMessage) => void
+  /** Something may be ready to send, or the deadline has moved closer. */
   readonly touched: () => void
+}
+
+export interface LeaderInit extends MemberParts {
+  readonly term: number
+  readonly commit: number
+  readonly send: (to: MemberId, message: RaftMessage) => void
   /** Whether this term's leadership still lasts. */
   readonly isCurrent: () => boolean
   readonly committed: (index: number) => void

@@ -12,10 +12,10 @@
 // the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
 // counted before it gets that far, so a failed assertion always means a bug in this node.
 import type { Millis, Prng } from '@halley/model'
-import type { Change, Journal, Pair, Ticket } from '../disk/journal.ts'
+import type { Change, Pair, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
 import type { OrderCounts } from '../options.ts'
-import { Leader, type RaftTimes } from './leader.ts'
+import { Leader, type MemberParts } from './leader.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type MemberId } from './members.ts'
 import {
@@ -27,18 +27,11 @@ import {
   type RaftMessage
 } from './messages.ts'
 
-export interface RaftInit {
-  readonly member: MemberId
-  readonly log: Log
-  readonly journal: Journal
+export interface RaftInit extends MemberParts {
   readonly keys: GroupKeys
-  readonly times: RaftTimes
   readonly prng: Prng
-  readonly now: () => Millis
   /** @param mayWait the message may wait for other traffic to that node, up to the next heartbeat */
   readonly send: (to: MemberId, message: RaftMessage, mayWait?: boolean) => void
-  /** Something may be ready to send, or the deadline has moved closer. */
-  readonly touched: () => void
   /** The group has another leader, or none. */
   readonly leaderChanged: () => void
   /** A checkpoint is durable. */

@@ -45,17 +45,15 @@ import {
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, roomKey } from '../objects/format.ts'
-import { isPassing, type OutboxParts } from '../outbox/parts.ts'
+import type { Store } from '../objects/store.ts'
+import { isPassing } from '../outbox/parts.ts'
 import type { RoomQuery, RoomResult } from '../questions.ts'
+import type { LeaderParts } from '../shared-parts.ts'
 import { type Announcement, type Cursor, LEASE_MS, LISTED_CONNECTIONS } from './messages.ts'
 import { Stream } from './stream.ts'
 
-export interface RoomsInit
-  extends Pick<
-    OutboxParts,
-    'self' | 'secret' | 'store' | 'leader' | 'counts' | 'options' | 'now' | 'touched'
-  > {
-  readonly epoch: number
+export interface RoomsInit extends LeaderParts {
+  readonly store: Store
   /** Whether the group can take another event. */
   readonly hasRoom: () => boolean
   /** Runs an event. `ended` gets no response if the event was discarded. */

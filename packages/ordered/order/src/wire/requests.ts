@@ -10,7 +10,7 @@ import {
   writeRequest,
   writeResponse
 } from '@halley/model'
-import { OUTBOX_SUMMARY } from '../outbox/wire.ts'
+import { OUTBOX_SUMMARY } from '../outbox/format.ts'
 import { type Codec, orUndefined } from './codec.ts'
 
 /** request, whose key lacks the mark of ordered ones · caller */

@@ -1,0 +1,70 @@
+// What the parts of this core get from their surroundings, at three levels: the node, one of its groups, and one term as that group's leader.
+// Each part extends one of these by what it alone needs.
+import type { Actor, ClusterClocks, Millis, NodeId, StorageShares } from '@halley/model'
+import type { Journal } from './disk/journal.ts'
+import type { Topology } from './groups/assignment.ts'
+import type { UsageBounds } from './objects/usage-bounds.ts'
+import type { OrderCounts, OrderOptions } from './options.ts'
+import type { Leader } from './raft/leader.ts'
+import type { Log } from './raft/log.ts'
+
+/** What the node knows about the others. */
+export interface Placement extends Topology {
+  readonly versions: {
+    /** The highest protocol level that all members read (packages/dht/membership/src/peers/versions.ts). */
+    readByAll(): number
+    reads(node: NodeId, form: number): boolean
+  }
+  /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
+  hasLeft(node: NodeId): boolean
+  /** Whether the node is likely to stay. */
+  hasProved(node: NodeId): boolean
+  /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */
+  machineOf?(node: NodeId): string
+  /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
+  isMisfit(): boolean
+}
+
+export interface NodeParts {
+  readonly self: NodeId
+  /** Where ids and the numbers of rounds begin. It is drawn at each start. */
+  readonly boot: number
+  /** A source of randomness that no other node knows. It is drawn at each start. */
+  readonly secret: string
+  readonly options: OrderOptions
+  readonly placement: Placement
+  readonly counts: OrderCounts
+  readonly now: () => Millis
+  /** The wall clock that most nodes of the cluster agree on. */
+  readonly wall: () => Millis
+  readonly clocks: ClusterClocks
+  /** An assertion has failed. */
+  readonly broken: (message: string) => void
+  /** Whether a node is trusted like a member: it may list the objects and rows of any group, and is believed about it. */
+  readonly mayExport: (node: NodeId) => boolean
+}
+
+export interface GroupParts extends NodeParts {
+  readonly group: number
+  /** The number of all groups, fixed when the cluster created them. */
+  readonly groups: number
+  /** The id of the group set, which is the actor of all versions. */
+  readonly actor: Actor
+  /** Rises with each forced recovery of the group. */
+  readonly epoch: number
+  readonly log: Log
+  readonly journal: Journal
+  /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
+  readonly elsewhere: (key: string) => readonly Uint8Array[]
+  readonly usage: UsageBounds
+  /** What visitors have added to all groups that this node leads. */
+  readonly visitors: StorageShares
+  /** Requests a flush of the group: something may be ready to send, or its deadline may have moved closer. */
+  readonly touched: () => void
+}
+
+export interface LeaderParts extends GroupParts {
+  readonly leader: Leader
+  /** Reports that this member's state is damaged. Returns whether another member will take over. */
+  readonly damaged: () => boolean
+}
