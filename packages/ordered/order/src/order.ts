@@ -36,7 +36,7 @@ import {
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
-import { ABANDONED_KEY, GROUP_SET, type GroupSet, unlessDamaged } from './disk/layout.ts'
+import { ABANDONED_KEY, GROUP_SET, type GroupSet } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { type Allowances, PeerAllowances } from './groups/allowances.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
@@ -59,7 +59,7 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog, Delivery } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
-import { type AnswerTo, declarationOf, failed, type Question, type Result } from './questions.ts'
+import { type AnswerTo, declarationOf, failed, NOT_HERE, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
 import type { NodeParts } from './shared-parts.ts'
@@ -106,6 +106,8 @@ export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
   readonly transport: NodeTransport
+  /** The node sets this when it learns more. */
+  creationFacts: CreationFacts = { isAlone: false }
   readonly #init: OrderInit & NodeParts
   readonly #router: Router
   readonly #requests: ClientRequests
@@ -125,7 +127,6 @@ export class Order {
   #learnedAt: Millis = Number.NEGATIVE_INFINITY
   /** The id of the group set that this node has given up. Packets of that set may still arrive. */
   #abandoned: string | undefined
-  #creationFacts: CreationFacts = { isAlone: false }
   readonly #unsent = new Unsent()
   #ownMessages: GroupMessage[] = []
   readonly #queries = new RecentQueries()
@@ -136,7 +137,7 @@ export class Order {
   constructor({ mayExport = () => true, ...given }: OrderInit) {
     const init = { ...given, mayExport, counts: this.counts }
     const groupSet = (): GroupSet | undefined => this.#groupSet
-    const creationFacts = (): CreationFacts => this.#creationFacts
+    const creationFacts = (): CreationFacts => this.creationFacts
     this.#init = init
     this.#router = new Router({
       ...init,
@@ -160,13 +161,8 @@ export class Order {
     this.#witnesses = this.#newWitnesses()
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
-    this.watches = new Watches({
-      ask: (key, query, done) => this.#router.ask(query, key, done),
-      actor: () => this.#groupSet?.id,
-      onChange: init.onChange
-    })
-    const abandoned = init.disk.read(ABANDONED_KEY)
-    this.#abandoned = abandoned && unlessDamaged(() => GROUP_SET.decode(abandoned).id)
+    this.watches = new Watches({ router: this.#router, groupSet, onChange: init.onChange })
+    this.#abandoned = GROUP_SET.tryDecode(init.disk.read(ABANDONED_KEY))?.id
     this.#open()
   }
 
@@ -175,7 +171,7 @@ export class Order {
       ...this.#init,
       memberOf: (group) => this.#members?.groupOf(group)?.raft,
       mayBeCreator: (node) =>
-        node === this.#creationFacts.creator || this.#init.now() < this.#learnedAt + FORMING_MS,
+        node === this.creationFacts.creator || this.#init.now() < this.#learnedAt + FORMING_MS,
       ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
     })
   }
@@ -196,9 +192,9 @@ export class Order {
 
   /** The messages and webhooks that wait in the groups which this node leads, and the failed ones that these keep. */
   get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
-    const services = this.#localGroups.flatMap(({ service }) => service ?? [])
-    const all = services.flatMap(({ backlog }) => backlog ?? [])
-    const kept = (kind: DeadKind): number => services.reduce((sum, one) => sum + one.deadLetters[kind], 0)
+    const outboxes = this.#localGroups.flatMap(({ service }) => service?.outbox ?? [])
+    const all = outboxes.flatMap(({ pending }) => pending.backlog ?? [])
+    const kept = (kind: DeadKind): number => outboxes.reduce((sum, { dead }) => sum + dead.counts[kind], 0)
     return {
       failed: { webhook: kept('webhook'), message: kept('message'), answer: kept('answer') },
       sends: all.reduce((sum, { sends }) => sum + sends, 0),
@@ -212,18 +208,12 @@ export class Order {
 
   /** As in `condition`, but cheap enough to ask every second. */
   get storageUsed(): number {
-    return (
-      this.#localGroups.reduce((sum, group) => sum + storedBytesOf(group), 0) /
-      this.#init.options.storageBytes
-    )
+    const storedBytes = this.#localGroups.reduce((sum, group) => sum + storedBytesOf(group), 0)
+    return storedBytes / this.#init.options.storageBytes
   }
 
   get #localGroups(): Group[] {
     return Array.from({ length: this.groups ?? 0 }, (_, group) => this.#members?.groupOf(group) ?? []).flat()
-  }
-
-  set creationFacts(creationFacts: CreationFacts) {
-    this.#creationFacts = creationFacts
   }
 
   // ── clients and operators ──
@@ -286,16 +276,15 @@ export class Order {
     const packet = decodePacket(body)
     if (packet === undefined) return this.counts.add('malformedNotes')
     const { groupSet, messages } = packet
-    if (groupSet !== undefined && groupSet.id === this.#abandoned) return
-    if (groupSet !== undefined && this.#groupSet === undefined) this.#learnedAt = this.#init.now()
-    if (groupSet !== undefined) this.#members?.adopt(groupSet)
-    this.#noticeGroupSet()
-    if (groupSet !== undefined && this.#groupSet !== undefined && groupSet.id !== this.#groupSet.id)
-      this.#foreign(from)
-    else {
-      const isCommon = groupSet !== undefined && this.#groupSet !== undefined
-      for (const message of messages) if (isCommon || needsNoGroupSet(message)) this.#take(from, message)
+    if (groupSet !== undefined) {
+      if (groupSet.id === this.#abandoned) return
+      if (this.#groupSet === undefined) this.#learnedAt = this.#init.now()
+      this.#members?.adopt(groupSet)
     }
+    this.#noticeGroupSet()
+    const bothHaveGroups = groupSet !== undefined && this.#groupSet !== undefined
+    if (bothHaveGroups && groupSet.id !== this.#groupSet?.id) return this.#foreign(from)
+    for (const message of messages) if (bothHaveGroups || needsNoGroupSet(message)) this.#take(from, message)
   }
 
   /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
@@ -473,22 +462,20 @@ export class Order {
   /** Whether the message could change this node's member, or where it sends the queries of its clients. */
   #speaksForGroup(message: GroupMessage): boolean {
     const { group, epoch } = message
+    const raft = this.#members?.groupOf(group)?.raft
     // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after ABANDONED_MS.
     if (message.type === 'recover') {
-      const waitMs =
-        this.#members?.groupOf(group) === undefined ? this.#init.options.electionMs : ABANDONED_MS
+      const waitMs = raft === undefined ? this.#init.options.electionMs : ABANDONED_MS
       return (this.#members?.leaderlessMs(group) ?? 0) < waitMs
     }
     if (epoch > (this.#members?.epochOf(group) ?? epoch)) return true
     switch (message.type) {
       case 'raft':
-        return message.to === this.#members?.groupOf(group)?.raft.id
+        return message.to === raft?.id
       case 'dismiss':
-        return message.member === this.#members?.groupOf(group)?.raft.id
+        return message.member === raft?.id
       case 'find':
-        return (
-          (message.stray?.term ?? 0) > (this.#members?.groupOf(group)?.raft.term ?? Number.POSITIVE_INFINITY)
-        )
+        return (message.stray?.term ?? 0) > (raft?.term ?? Number.POSITIVE_INFINITY)
       case 'found':
         return message.status !== undefined
       default:
@@ -514,12 +501,13 @@ export class Order {
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove, mayExport } = this.#init
     const { group: index, epoch, origin, id, query } = message
-    const reply = (result: Result): void => this.#reply(from, message, result)
+    const reply = (result: Result): void =>
+      this.#send(from, { type: 'answer', group: index, epoch, origin, id, result })
     const group = this.#members?.groupAt(index, epoch)
     group?.raft.unquiesce()
     const leader = group?.raft.leaderId
     if (group?.service === undefined) {
-      if (leader === undefined || from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
+      if (leader === undefined || from !== origin) reply(NOT_HERE)
       else this.#send(nodeOf(leader), message)
       return
     }
@@ -534,7 +522,7 @@ export class Order {
       'gateway' in query
         ? query.gateway === sender
         : query.kind !== 'deliver' || this.#mayDeliver(sender, query)
-    if (!maySpeak) return reply({ kind: 'elsewhere', mayHaveRun: false })
+    if (!maySpeak) return reply(NOT_HERE)
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply, sender)
     if (!this.#queries.add(origin, id)) return
     // Only the reads of a private cluster name a calling object. Messages name theirs in a delivery, which is checked above.
@@ -545,13 +533,9 @@ export class Order {
       query.caller.connection?.event !== 'leave' &&
       (query.caller.object === undefined || mayExport(origin))
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
-    if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
+    if (caller === UNPROVEN && from !== origin) reply(NOT_HERE)
     else if ('code' in caller) reply(failed(caller))
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)
-  }
-
-  #reply(to: NodeId, { group, epoch, origin, id }: GroupMessageOf<'ask'>, result: Result): void {
-    this.#send(to, { type: 'answer', group, epoch, origin, id, result })
   }
 
   /** Whether a query may bypass the handlers. Members and exporters may. If a member passes the query on, its origin has to be one of these. */

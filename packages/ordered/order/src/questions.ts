@@ -279,6 +279,9 @@ export type Query<Kind extends QuestionKind = QuestionKind> = {
 
 export type Result = CaseOf<'kind', typeof RESULTS>
 
+/** The result of a question that this node does not serve, and has not begun. Its origin looks for the leader. */
+export const NOT_HERE: Result = { kind: 'elsewhere', mayHaveRun: false }
+
 /** The result of a question that has failed, and has left no receipt. */
 export function failed(failure: Failure): Result {
   return { kind: 'response', response: { ok: false, failure }, isRecorded: false }

@@ -19,10 +19,10 @@ import { CUT_DIGITS } from '../questions.ts'
 import type { Entry } from '../raft/entries.ts'
 import type { RaftMessage } from '../raft/messages.ts'
 import type { Change } from './journal.ts'
-import { ENTRY, type Format, unlessDamaged } from './layout.ts'
+import { ENTRY, type StoredFormat } from './layout.ts'
 
 /** The formats that can have tagged fields, by the first letter of their keys. */
-const FORMATS: Readonly<Record<string, Format<unknown>>> = {
+const FORMATS: Readonly<Record<string, StoredFormat<unknown>>> = {
   [KEYS.object]: OBJECT,
   [KEYS.code]: CODE,
   [OUTBOX_KEYS.envelope]: ENVELOPE,
@@ -53,7 +53,7 @@ export function toLegacyRaftMessage(rpc: RaftMessage): RaftMessage {
 }
 
 function legacyEntryBytes(bytes: Uint8Array): Uint8Array {
-  const entry = unlessDamaged(() => ENTRY.decode(bytes))
+  const entry = ENTRY.tryDecode(bytes)
   if (entry === undefined) return bytes
   const converted = legacyEntry(entry)
   return converted === entry ? bytes : ENTRY.encode(converted)
@@ -70,7 +70,7 @@ function legacyEntry(entry: Entry): Entry {
 function legacyValue(key: string, bytes: Uint8Array): Uint8Array {
   if (key.startsWith(KEYS.saved)) return legacySavedValue(key.slice(KEYS.saved.length + CUT_DIGITS), bytes)
   const format = isAnswerKey(key) ? ANSWER : FORMATS[key.charAt(0)]
-  const value = format && unlessDamaged(() => format.decode(bytes))
+  const value = format?.tryDecode(bytes)
   if (format === undefined || value === undefined) return bytes
   const legacy = format.encode(value, true)
   if (Buffer.compare(legacy, bytes) === 0) return bytes

@@ -54,6 +54,19 @@ export function changeBytes(change: Change): number {
   return change[0].length + (change[1]?.length ?? 0)
 }
 
+/** Keys that one sweep removes by default, and the bytes of values that finding them may read. */
+const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
+
+/** Adds the removals of the first pairs to `changes`. Returns whether it has stopped at a limit, so that more may be left. */
+export function addRemovals(changes: Change[], pairs: Iterable<Pair>, limit = SWEEP): boolean {
+  let bytes = 0
+  for (const pair of pairs) {
+    bytes += changeBytes(pair)
+    if (changes.push([pair[0], null]) === limit.keys || bytes >= limit.bytes) return true
+  }
+  return false
+}
+
 function valueBytes(changes: Iterable<Change>): number {
   let bytes = 0
   for (const change of changes) bytes += change[1]?.length ?? 0

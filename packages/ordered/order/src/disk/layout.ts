@@ -75,31 +75,34 @@ export interface Format<T> {
 
 const writer = new Writer()
 
+export interface StoredFormat<T> extends Format<T> {
+  /** Undefined if the value is missing or damaged. */
+  tryDecode(bytes: Uint8Array | undefined): T | undefined
+}
+
 /** The format of a value that is stored by itself. It is still a codec, so that it can also be a part of a message. */
 export function stored<Declared extends Codec<unknown>>(
   codec: Declared
-): Declared & Format<TypeOf<Declared>> {
+): Declared & StoredFormat<TypeOf<Declared>> {
+  function decode(bytes: Uint8Array | undefined): TypeOf<Declared> {
+    try {
+      if (bytes === undefined) throw new WireError('it is missing')
+      const from = new Reader(bytes)
+      const value = codec.read(from, 'the value') as TypeOf<Declared>
+      from.end()
+      return value
+    } catch (error) {
+      throw new Damaged(`a stored value is damaged: ${(error as Error).message}`, isLocalDamage(bytes), error)
+    }
+  }
   return {
     ...codec,
     encode(value, isLegacy) {
       codec.write(writer.begin(isLegacy), value)
       return writer.transient()
     },
-    decode(bytes) {
-      try {
-        if (bytes === undefined) throw new WireError('it is missing')
-        const from = new Reader(bytes)
-        const value = codec.read(from, 'the value') as TypeOf<Declared>
-        from.end()
-        return value
-      } catch (error) {
-        throw new Damaged(
-          `a stored value is damaged: ${(error as Error).message}`,
-          isLocalDamage(bytes),
-          error
-        )
-      }
-    }
+    decode,
+    tryDecode: (bytes) => bytes && unlessDamaged(() => decode(bytes))
   }
 }
 

@@ -12,14 +12,7 @@
 // The node that generated the cluster's id, its maker, is asked first.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
-import {
-  ABANDONED_KEY,
-  GROUP_SET_KEY,
-  PLEDGE,
-  PLEDGE_KEY,
-  type Pledge,
-  unlessDamaged
-} from '../disk/layout.ts'
+import { ABANDONED_KEY, GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
@@ -207,7 +200,7 @@ export class Creation {
   #pledgeIn(journal: Journal): Pledge | 'damaged' | undefined {
     if (this.#pledges.has(journal)) return this.#pledges.get(journal)
     const stored = journal.disk.read(PLEDGE_KEY)
-    return stored && (unlessDamaged(() => PLEDGE.decode(stored)) ?? 'damaged')
+    return stored && (PLEDGE.tryDecode(stored) ?? 'damaged')
   }
 
   #store(journal: Journal, pledge: Pledge | undefined): void {

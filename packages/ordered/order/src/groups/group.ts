@@ -99,7 +99,7 @@ export class Group {
     const leading = reign && {
       isServing: reign.service.isServing,
       isFresh: reign.leader.isFresh,
-      backlog: reign.service.backlog,
+      backlog: reign.service.outbox.pending.backlog,
       states: allVoters(members).map((voter) => reign.reconfiguration.stateOf(voter))
     }
     return { member, term, last: log.last, members, leader: leaderId && nodeOf(leaderId), leading }
@@ -118,7 +118,7 @@ export class Group {
     // The other voters may be waiting for this member's longer log.
     if (message.type === 'vote' && isBehind(message.last, raft.log.last)) raft.leaderLost()
     if (this.#ballots.size < BALLOTS) this.#ballots.set(`${message.type} ${from}`, [from, message])
-    this.#askForLogs()
+    for (const node of this.#probation?.others ?? []) this.#send(node, { type: 'find', creates: false })
     this.#judgeBallots()
   }
 
@@ -129,10 +129,6 @@ export class Group {
     if (isMember && this.#probation.others.includes(node)) this.raft.observe(status.term)
     this.#probation.heard(node, isMember ? status.last : undefined, this.#init.now())
     this.#judgeBallots()
-  }
-
-  #askForLogs(): void {
-    for (const node of this.#probation?.others ?? []) this.#send(node, { type: 'find', creates: false })
   }
 
   #judgeBallots(): void {
@@ -183,7 +179,7 @@ export class Group {
       ...this.#init,
       leader,
       predecessor: this.#handover?.term === leader.term - 1 ? this.#handover.from : undefined,
-      hasRequests: (): boolean => service.hasRequests,
+      hasRequests: (): boolean => service.outbox.pending.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
     const tryRetire = (): boolean => reconfiguration.retire()

@@ -25,12 +25,13 @@ import {
   unlessDamaged,
   VOTE
 } from '../disk/layout.ts'
-import type { GroupMessage, GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
+import type { GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
 import { UsageBounds } from '../objects/usage-bounds.ts'
 import { ENTRY_LIMITS } from '../raft/entry-size.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, NO_MEMBERS, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { type Checkpoint, HIGHEST_ADOPTED } from '../raft/messages.ts'
+import type { Raft } from '../raft/raft.ts'
 import { Assignment } from './assignment.ts'
 import { Campaigns } from './campaigns.ts'
 import { Group, type SharedParts } from './group.ts'
@@ -52,6 +53,11 @@ type Place =
   | { readonly is: 'remains'; readonly epoch: number; readonly log: Log | undefined; leaderlessBeats: number }
   /** The writes that create or remove the member are not durable yet. */
   | { readonly is: 'changing'; readonly epoch: number }
+
+/** The messages that concern this node's member of a group. */
+type MemberMessage = GroupMessageOf<
+  'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover'
+>
 
 /** Keys that one write removes. */
 const PURGE_BATCH = 2_000
@@ -95,9 +101,8 @@ export class LocalGroups {
     this.#init = init
     this.#campaigns = new Campaigns(init.options.electionMs)
     this.journal = new Journal(disk)
-    const stored = disk.read(GROUP_SET_KEY)
     // If the stored record is damaged, it is learned again from other nodes.
-    const groupSet = stored && unlessDamaged(() => GROUP_SET.decode(stored))
+    const groupSet = GROUP_SET.tryDecode(disk.read(GROUP_SET_KEY))
     if (groupSet !== undefined) this.#open(groupSet)
   }
 
@@ -198,7 +203,7 @@ export class LocalGroups {
       if (isQueued) this.#queued.add(index)
       else this.#queued.delete(index)
       group?.tick(!isQueued)
-      if (isQuiescent(place) ? isQuiescentBeat : isBeat) group?.beat()
+      if (group?.raft.isQuiescent ? isQuiescentBeat : isBeat) group?.beat()
       if (isBeat && place.is !== 'changing') this.#seekIfLeaderless(index, place)
       this.#touched.add(index)
     }
@@ -236,10 +241,8 @@ export class LocalGroups {
   /** The connection to a node broke. */
   lost(node: NodeId): void {
     this.wake(node)
-    for (const index of this.#places.keys()) {
-      const raft = this.groupOf(index)?.raft
-      if (raft?.leaderId !== undefined && nodeOf(raft.leaderId) === node) raft.leaderLost()
-    }
+    for (const raft of this.#rafts())
+      if (raft.leaderId !== undefined && nodeOf(raft.leaderId) === node) raft.leaderLost()
   }
 
   /** Unquiesces the groups in which the node votes. */
@@ -247,27 +250,20 @@ export class LocalGroups {
     for (const raft of this.#withVoterAt(node)) raft.unquiesce()
   }
 
-  *#withVoterAt(node: NodeId): Iterable<Group['raft']> {
-    for (const index of this.#places.keys()) {
-      const raft = this.groupOf(index)?.raft
-      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) yield raft
-    }
+  *#rafts(): Generator<Raft> {
+    for (const place of this.#places.values()) if (place.is === 'member') yield place.group.raft
+  }
+
+  #withVoterAt(node: NodeId): Iterable<Raft> {
+    return this.#rafts().filter(({ log }) => allVoters(log.configuration.members).map(nodeOf).includes(node))
   }
 
   /** Ends all leaderships, as a crash would. */
   close(): void {
-    for (const index of this.#places.keys()) this.groupOf(index)?.raft.stepDown()
+    for (const raft of this.#rafts()) raft.stepDown()
   }
 
-  receive(
-    from: NodeId,
-    message: Exclude<
-      GroupMessage,
-      {
-        readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' | 'allows'
-      }
-    >
-  ): void {
+  receive(from: NodeId, message: MemberMessage): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)
     // `joined` is this node's member, if it has one. `group` is the same, but only if the message is of its epoch.
@@ -376,7 +372,7 @@ export class LocalGroups {
     this.#places.delete(index)
     // A purge removes the member first, and may not have finished.
     if (stored === undefined) return this.#purgeRest(index, 0)
-    const found = unlessDamaged(() => MEMBER.decode(stored))
+    const found = MEMBER.tryDecode(stored)
     const log = this.#readLog(index)
     const epoch = found?.epoch ?? 0
     const member = found && (found.member ?? this.#reinstate(index, epoch, log))
@@ -522,10 +518,6 @@ export class LocalGroups {
   }
 }
 
-function isQuiescent(place: Place): boolean {
-  return place.is === 'member' && place.group.raft.isQuiescent
-}
-
 function statusOf(place: Place | undefined): GroupStatus | undefined {
   if (place?.is !== 'remains') return place?.is === 'member' ? place.group.status : undefined
   const last = place.log?.last ?? { index: 0, term: 0 }
@@ -536,8 +528,7 @@ function statusOf(place: Place | undefined): GroupStatus | undefined {
 export function withoutGroupSet(disk: Disk): Change[] {
   const groupSet = disk.read(GROUP_SET_KEY)
   if (groupSet === undefined) return []
-  const members = Array.from({ length: MAX_GROUPS }, (_, index) => groupKeys(index).member)
-  const removed = [GROUP_SET_KEY, PLEDGE_KEY, ...members.filter((key) => disk.read(key) !== undefined)]
+  const removed = [GROUP_SET_KEY, PLEDGE_KEY, ...memberKeys().filter((key) => disk.read(key) !== undefined)]
   return [[ABANDONED_KEY, groupSet], ...removed.map((key): Change => [key, null])]
 }
 
@@ -551,11 +542,12 @@ export function membersOn(disk: Disk): number {
  * must not act as the member that it was.
  */
 export function withoutMembers(disk: Disk): Change[] {
-  return Array.from({ length: MAX_GROUPS }, (_, index) => groupKeys(index).member).flatMap(
-    (key): Change[] => {
-      const stored = disk.read(key)
-      const { epoch, member } = (stored && unlessDamaged(() => MEMBER.decode(stored))) ?? { epoch: 0 }
-      return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]
-    }
-  )
+  return memberKeys().flatMap((key): Change[] => {
+    const { epoch, member } = MEMBER.tryDecode(disk.read(key)) ?? { epoch: 0 }
+    return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]
+  })
+}
+
+function memberKeys(): string[] {
+  return Array.from({ length: MAX_GROUPS }, (_, index) => groupKeys(index).member)
 }

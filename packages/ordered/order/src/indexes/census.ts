@@ -7,7 +7,6 @@
 import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
 import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
 import type { View } from '../objects/view.ts'
 import { CENSUS, CENSUS_COUNT, CENSUS_HEAD, type CensusHead, COUNTS, INDEX_KEYS } from './format.ts'
 
@@ -77,10 +76,10 @@ export class Census {
    * @param lastTerm the term of the last leader that has kept the index
    */
   resume(view: View, lastTerm: number): Change[] {
-    const head = unlessDamaged(() => CENSUS_HEAD.decode(view.read(this.#start + CENSUS)))
+    const head = CENSUS_HEAD.tryDecode(view.read(this.#start + CENSUS))
     const prefix = this.#start + COUNTS
     const stored = Array.from(view.scan(under(prefix)), ([key, bytes]) => {
-      return { key, count: unlessDamaged(() => CENSUS_COUNT.decode(bytes)) }
+      return { key, count: CENSUS_COUNT.tryDecode(bytes) }
     })
     if (head?.term !== lastTerm || stored.some(({ count }) => count === undefined))
       return [...stored.map(({ key }): Change => [key, null]), this.advance('')]

@@ -10,8 +10,7 @@ import {
   type IndexResult,
   type PartialAnswer
 } from './format.ts'
-import { distinctVersions, merged, NAMED_FAILURES } from './reads.ts'
-import { lowestRival } from './rivals.ts'
+import { distinctVersions, lowestRival, merged, NAMED_FAILURES } from './reads.ts'
 import type { IndexServer } from './server.ts'
 
 export function askAllGroups(

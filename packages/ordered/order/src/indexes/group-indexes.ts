@@ -33,7 +33,7 @@ import {
   textKey,
   under
 } from '@halley/model'
-import { type Change, changeBytes, numberKey, type Pair } from '../disk/journal.ts'
+import { addRemovals, type Change, numberKey, type Pair } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import { KEYS, readVersion } from '../objects/format.ts'
 import { Codes } from '../objects/sources.ts'
@@ -132,7 +132,7 @@ export class GroupIndexes {
     const changes: Change[] = []
     for (const [key, bytes] of store.view.scan(under(INDEX_KEYS.head))) {
       const name = key.slice(INDEX_KEYS.head.length)
-      const head = unlessDamaged(() => HEAD.decode(bytes))
+      const head = HEAD.tryDecode(bytes)
       const totals = this.#totalsOf(name)
       if (head === undefined || head.state === 'dropped') this.#dropped.add(name)
       else {
@@ -389,7 +389,7 @@ export class GroupIndexes {
   /** Undefined if they are damaged. */
   #totalsOf(name: string): IndexTotals | undefined {
     const bytes = this.#init.store.view.read(INDEX_KEYS.content + name + TOTALS)
-    return bytes === undefined ? NO_INDEX_TOTALS : unlessDamaged(() => INDEX_TOTALS.decode(bytes))
+    return bytes === undefined ? NO_INDEX_TOTALS : INDEX_TOTALS.tryDecode(bytes)
   }
 
   // ── in the background ──
@@ -454,11 +454,8 @@ export class GroupIndexes {
     const { store } = this.#init
     const start = INDEX_KEYS.content + name
     const changes: Change[] = []
-    let bytes = 0
-    for (const pair of store.view.scan({ after: start, before: start + TOTALS })) {
-      bytes += changeBytes(pair)
-      if (changes.push([pair[0], null]) === STEP.keys || bytes >= STEP.bytes) return store.append(changes)
-    }
+    const hasMore = addRemovals(changes, store.view.scan({ after: start, before: start + TOTALS }), STEP)
+    if (hasMore) return store.append(changes)
     this.#dropped.delete(name)
     store.count(-(this.#totalsOf(name)?.bytes ?? 0))
     store.append([...changes, [start + TOTALS, null], [INDEX_KEYS.head + name, null]])
@@ -484,10 +481,6 @@ function instancesAfter(className: string, id: string): Span {
   return { after: start + id, before: under(start).before }
 }
 
-function isInstance(version: Sibling | undefined): version is Sibling {
-  return version !== undefined && parseStub(version.code?.source) !== undefined
-}
-
 /** A quick test, which may miss versions with the same entries. */
 function isSame({ indexer }: Slot, a: Sibling | undefined, b: Sibling | undefined): boolean {
   if (a === undefined || b === undefined || a.expiresAt !== b.expiresAt) return false
@@ -495,7 +488,7 @@ function isSame({ indexer }: Slot, a: Sibling | undefined, b: Sibling | undefine
 }
 
 function indexedIn({ indexer, recent }: Slot, id: string, version: Sibling | undefined): Indexed {
-  if (!isInstance(version)) return NOT_INDEXED
+  if (version === undefined || parseStub(version.code?.source) === undefined) return NOT_INDEXED
   for (const [known, indexed] of recent) if (known === version) return indexed
   const indexed = indexer.of(id, version.state, version.expiresAt)
   if (recent.push([version, indexed]) > 2) recent.shift()

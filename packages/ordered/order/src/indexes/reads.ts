@@ -10,7 +10,8 @@ import {
   type IndexRequest,
   type IndexResult,
   NAMED_VERSIONS,
-  type PartialAnswer
+  type PartialAnswer,
+  type RivalsQuestion
 } from './format.ts'
 import type { GroupIndexes, Slot } from './group-indexes.ts'
 
@@ -41,7 +42,9 @@ export function answerFrom(
   const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
   const sum = (of: (slot: Slot) => number): number =>
     sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
-  const versions = types && versionsIn(sources)
+  const versions =
+    types &&
+    distinctVersions(sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined)))
   const answer = {
     ...EMPTY_ANSWER,
     ready: built.length,
@@ -76,11 +79,27 @@ export function answerFrom(
   return damaged.size > 0 ? EMPTY_ANSWER : { ...answer, ...found }
 }
 
-/** Undefined unless all groups have counted their instances. */
-function versionsIn(sources: readonly Source[]): ClassVersion[] | undefined {
-  return distinctVersions(
-    sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined))
-  )
+/**
+ * Answers the check for a unique key (claims.ts): whether an instance has the key, or another group claims it.
+ * A group counts as ready only if it enforces the index itself. Otherwise it could take the key right after its answer.
+ */
+export function rivalsIn(
+  sources: readonly Source[],
+  { id, keys, group: claimant }: RivalsQuestion
+): PartialAnswer {
+  let [ready, count] = [0, 0]
+  const rivals: number[] = []
+  for (const { group, indexes, slot } of sources) {
+    if (slot?.head.state !== 'ready' || !slot.head.definition.unique) continue
+    ready++
+    if (count === 0 && keys.some((key) => indexes.isTaken(slot, key))) count++
+    if (group !== claimant && keys.some((key) => indexes.claims.isAnnounced(id, key))) rivals.push(group)
+  }
+  return { ...EMPTY_ANSWER, ready, count, ...lowestRival(rivals) }
+}
+
+export function lowestRival(groups: readonly number[]): Pick<PartialAnswer, 'rival'> {
+  return groups.length === 0 ? {} : { rival: Math.min(...groups) }
 }
 
 /** The versions in all these lists, each once. Undefined if a list is missing, or if an answer cannot hold them. */

@@ -10,13 +10,12 @@ import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import type { Service } from '../objects/service.ts'
-import { failed, POLL_MS, type Result } from '../questions.ts'
+import { failed, NOT_HERE, POLL_MS, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
 import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
-import { answerFrom, type Source } from './reads.ts'
-import { rivalsIn } from './rivals.ts'
+import { answerFrom, rivalsIn, type Source } from './reads.ts'
 
 export interface IndexServerInit extends NodeParts {
   readonly groups: () => LocalGroups | undefined
@@ -52,8 +51,6 @@ interface Round {
 /** Requests that may wait for a round or a commit, and watches. */
 const ASKERS = 2_000
 const WATCHES = 20_000
-
-const ELSEWHERE: Result = { kind: 'elsewhere', mayHaveRun: false }
 
 const BUSY: Failure = {
   code: 'BUSY',
@@ -149,7 +146,7 @@ export class IndexServer {
     for (const reply of this.#paused.splice(0)) reply()
     for (const [number, round] of this.#rounds) if (round.until <= now) this.#endRound(number, round)
     for (const asker of this.#uncommitted)
-      if (asker.until <= now && this.#uncommitted.delete(asker)) asker.reply(ELSEWHERE)
+      if (asker.until <= now && this.#uncommitted.delete(asker)) asker.reply(NOT_HERE)
     for (const asker of this.#watches) {
       if (asker.until > now) break
       this.#endWatch(asker)
@@ -214,7 +211,7 @@ export class IndexServer {
   #serve(asker: Asker): void {
     const { options, now } = this.#init
     const { request, reply, led } = asker
-    if (led[0]?.group !== request.groups[0]) return reply(ELSEWHERE)
+    if (led[0]?.group !== request.groups[0]) return reply(NOT_HERE)
     for (const { service } of led) service.indexes.follow()
     asker.until = now() + (request.question.op === 'watch' ? POLL_MS : options.electionMs)
     if (request.question.op === 'watch') this.#watch(asker)
@@ -225,10 +222,10 @@ export class IndexServer {
 
   #read(asker: Asker): void {
     const { request, led } = asker
-    const sources = led.map(({ group, service: { indexes } }): Source => {
-      return { group, indexes, slot: indexes.slotOf(request.question.id) }
-    })
     const { question } = request
+    const sources = led.map(({ group, service: { indexes } }): Source => {
+      return { group, indexes, slot: indexes.slotOf(question.id) }
+    })
     const result: Result = {
       kind: 'indexed',
       missed: missedBy(asker),
@@ -269,7 +266,7 @@ export class IndexServer {
     this.#watchesById.get(id)?.delete(asker)
     if (this.#watchesById.get(id)?.size === 0) this.#watchesById.delete(id)
     asker.led = asker.led.filter(({ service }) => service.servesIndex(id))
-    if (asker.led[0]?.group !== asker.request.groups[0]) return asker.reply(ELSEWHERE)
+    if (asker.led[0]?.group !== asker.request.groups[0]) return asker.reply(NOT_HERE)
     asker.reply({
       kind: 'indexed',
       ...EMPTY_ANSWER,
@@ -281,9 +278,10 @@ export class IndexServer {
 }
 
 function agree({ open }: Round, group: number, member: MemberId): void {
-  const { leader, agreed } = open.get(group) ?? {}
-  agreed?.push(member)
-  if (leader && isMajority(leader.members, (voter) => agreed?.includes(voter) === true)) open.delete(group)
+  const tally = open.get(group)
+  if (tally === undefined) return
+  tally.agreed.push(member)
+  if (isMajority(tally.leader.members, (voter) => tally.agreed.includes(voter))) open.delete(group)
 }
 
 const VOTERS = new WeakMap<Members, readonly { member: MemberId; node: NodeId; nonce: string }[]>()

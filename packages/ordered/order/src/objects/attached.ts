@@ -9,8 +9,7 @@ import {
   type Totals,
   under
 } from '@halley/model'
-import { type Change, changeBytes } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
+import { addRemovals, type Change } from '../disk/journal.ts'
 import { ATTACHMENT, KEYS, MARK, TOTALS } from './format.ts'
 import type { Readable, View } from './view.ts'
 
@@ -19,9 +18,6 @@ const TOTALS_OF = '\0'
 
 /** What the format of an attachment adds to its value. */
 const TAG_BYTES = 1
-
-/** Keys that one entry of the garbage collection removes, and the bytes of values that finding them may read. */
-const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
 function lifeKey(born: string): string {
   return Buffer.from(born, 'hex').toString('latin1')
@@ -50,7 +46,7 @@ export function attachmentsIn(view: Readable, born: string): Attachments {
 export function attachedBytes(view: View, born: string): number | undefined {
   let sum: number | undefined
   for (const [, bytes] of view.scan(under(KEYS.attached + lifeKey(born) + TOTALS_OF)))
-    sum = (sum ?? 0) + (unlessDamaged(() => TOTALS.decode(bytes))?.bytes ?? 0)
+    sum = (sum ?? 0) + (TOTALS.tryDecode(bytes)?.bytes ?? 0)
   return sum
 }
 
@@ -94,12 +90,8 @@ export function nextSweep(view: View): Change[] | undefined {
   for (const [mark] of view.scan(under(KEYS.garbage))) {
     const start = KEYS.attached + mark.slice(KEYS.garbage.length)
     const changes: Change[] = []
-    let bytes = 0
-    for (const pair of view.scan({ after: start, before: `${start}\xff` })) {
-      bytes += changeBytes(pair)
-      if (changes.push([pair[0], null]) === SWEEP.keys || bytes >= SWEEP.bytes) return changes
-    }
-    return [...changes, [mark, null]]
+    const hasMore = addRemovals(changes, view.scan({ after: start, before: `${start}\xff` }))
+    return hasMore ? changes : [...changes, [mark, null]]
   }
   return undefined
 }

@@ -10,8 +10,8 @@
 // Before that, an import raises the group's revisions. It asks for that with the step `paused`, no lease, and the revision in hex as the id.
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
 import { type Millis, type Span, under } from '@halley/model'
-import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
-import { isLocalDamage, LOST, stored, unlessDamaged } from '../disk/layout.ts'
+import { addRemovals, type Change, type Pair } from '../disk/journal.ts'
+import { isLocalDamage, LOST, stored } from '../disk/layout.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'
 import { CUT_DIGITS, CUT_STEPS, type FieldsOf } from '../questions.ts'
 import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
@@ -38,9 +38,6 @@ const [PRESENT, ABSENT] = [0, 1]
 /** With more snapshots, the one whose lease ends first is given up. */
 const CUTS = 4
 
-/** Saved values that one entry removes, and the bytes that finding them may read. */
-const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
-
 /** The highest revision that an import may ask for. It leaves room below the highest counter that a context can hold. */
 const HIGHEST_RAISE = 2 ** 48 - 2 ** 44
 
@@ -65,7 +62,7 @@ export class ConsistentSnapshots {
     this.#store = store
     this.#afterCommit = afterCommit
     for (const [key, bytes] of store.view.scan(under(KEYS.cut))) {
-      const lease = unlessDamaged(() => LEASE.decode(bytes)) ?? { step: 'paused', until: 0 }
+      const lease = LEASE.tryDecode(bytes) ?? { step: 'paused', until: 0 }
       this.#leases.set(key.slice(KEYS.cut.length), lease)
     }
   }
@@ -146,11 +143,7 @@ export class ConsistentSnapshots {
       span = { ...span, after: own.before }
       if (this.#leases.has(cut)) continue
       const changes: Change[] = [[first[0], null]]
-      let bytes = 0
-      for (const pair of view.scan({ ...own, after: first[0] })) {
-        bytes += changeBytes(pair)
-        if (changes.push([pair[0], null]) === SWEEP.keys || bytes >= SWEEP.bytes) break
-      }
+      addRemovals(changes, view.scan({ ...own, after: first[0] }))
       this.#store.append(changes)
       return true
     }
@@ -171,7 +164,7 @@ export class ConsistentSnapshots {
 
 /** The state as of the snapshot. Undefined if the group does not have that snapshot. It can only be scanned forwards. */
 export function viewAt(view: Readable, cut: string | undefined): Readable | undefined {
-  const lease = cut && unlessDamaged(() => LEASE.decode(view.read(KEYS.cut + cut)))
+  const lease = cut && LEASE.tryDecode(view.read(KEYS.cut + cut))
   if (!lease || !isMarked(lease.step)) return undefined
   const prefix = KEYS.saved + cut
   return {

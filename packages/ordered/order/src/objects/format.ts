@@ -35,7 +35,7 @@ import {
   writeResponse,
   writeSoleVersion
 } from '@halley/model'
-import { Damaged, type Format, isLocalDamage, stored, unlessDamaged } from '../disk/layout.ts'
+import { Damaged, type Format, isLocalDamage, stored } from '../disk/layout.ts'
 import {
   type Codec,
   list,
@@ -112,7 +112,7 @@ export const BYTES = stored(SUM)
 
 /** A counter of BYTES. A damaged one starts again from 0, which only makes a limit more generous. */
 export function countOf(bytes: Uint8Array | undefined): number {
-  return bytes === undefined ? 0 : (unlessDamaged(() => BYTES.decode(bytes)) ?? 0)
+  return BYTES.tryDecode(bytes) ?? 0
 }
 
 export const TOTALS = stored(struct({ count: SUM, bytes: SUM }))

@@ -104,16 +104,14 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
     }
     const { epoch, log } = best
     const view = new View(log)
-    const members = disks.map(
-      (disk) => unlessDamaged(() => MEMBER.decode(disk.read(groupKeys(group).member)))?.member
-    )
+    const members = disks.map((disk) => MEMBER.tryDecode(disk.read(groupKeys(group).member))?.member)
     const hasMajority =
       !log.isCutShort && isMajority(log.configuration.members, (member) => members.includes(member))
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
     const position = new Positions(view, epoch, log.last.index).of(log.last.index)
     found.isRaised ||= position > log.last.index
     found.revision = Math.max(found.revision, revisionAt(position, false))
-    found.at = Math.max(found.at, unlessDamaged(() => CLOCKS.decode(view.read(KEYS.clocks)))?.time ?? 0)
+    found.at = Math.max(found.at, CLOCKS.tryDecode(view.read(KEYS.clocks))?.time ?? 0)
   }
   return { ...found, cluster: actor, groups: views.length }
 }
@@ -125,9 +123,7 @@ const EMPTY: Readable = { read: () => undefined, scan: () => [] }
 
 /** The state of each group that the disks have: as of the consistent snapshot if all groups have that, and otherwise the latest. */
 function groupsOn(disks: readonly Disk[], cut: string | undefined) {
-  const [groupSet] = disks.flatMap(
-    (disk) => unlessDamaged(() => GROUP_SET.decode(disk.read(GROUP_SET_KEY))) ?? []
-  )
+  const [groupSet] = disks.flatMap((disk) => GROUP_SET.tryDecode(disk.read(GROUP_SET_KEY)) ?? [])
   const latest = Array.from({ length: groupSet?.groups ?? MAX_GROUPS }, (_, group) =>
     latestView(disks, group)
   )

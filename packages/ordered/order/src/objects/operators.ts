@@ -28,8 +28,6 @@ export interface OperatorParts extends GroupParts {
   readonly cuts: ConsistentSnapshots
   readonly outbox: Outbox
   readonly rowPages: RowPages
-  /** The index that the next entry of the log will have. */
-  readonly nextIndex: () => number
   /** Why the disks of the group take no more, if so. */
   readonly diskFailure: () => Failure | undefined
 }
@@ -56,8 +54,7 @@ const SERVERS: Servers = {
   sends: ({ cut, afterSerial }, parts) => pageOfSends(stateAt(parts.store, cut), parts, afterSerial),
   received: ({ cut, key, senders }, { store, groups }) =>
     recordedIn(stateAt(store, cut), key, senders, groups),
-  resend: ({ sends }, { outbox, nextIndex, diskFailure }) =>
-    diskFailure() ?? outbox.restore(sends, nextIndex) ?? { count: 0 },
+  resend: ({ sends }, { outbox, diskFailure }) => diskFailure() ?? outbox.restore(sends) ?? { count: 0 },
   cancel(query, { outbox }) {
     const entries = outbox.cancellable(query)
     outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
@@ -65,13 +62,13 @@ const SERVERS: Servers = {
   },
   dead: ({ cut, withContent, afterSerial }, { store }) =>
     pageOfDeadLetters(stateAt(store, cut), withContent, afterSerial),
-  keep({ letters }, { outbox, nextIndex, diskFailure }) {
+  keep({ letters }, { outbox, diskFailure }) {
     const failure = diskFailure()
-    if (failure === undefined) outbox.restoreDead(letters, nextIndex)
+    if (failure === undefined) outbox.restoreDead(letters)
     return failure ?? { count: 0 }
   },
-  revive(query, { outbox, nextIndex, diskFailure }) {
-    const count = diskFailure() ?? outbox.revive(query, nextIndex)
+  revive(query, { outbox, diskFailure }) {
+    const count = diskFailure() ?? outbox.revive(query)
     return typeof count === 'number' ? { count } : count
   },
   discard: ({ serials }, { outbox }) => ({ count: outbox.discard(serials) }),

@@ -7,7 +7,6 @@
 // So other addresses still find room, and so do small answers at the same address.
 import { type Source, sourceOf } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
 import type { GroupParts } from '../shared-parts.ts'
 import { KEYS, RECEIPT_BYTES } from './format.ts'
 
@@ -140,6 +139,5 @@ function tally(bytes: number): Tally {
 
 /** A damaged count starts again from 0. That only makes the limit more generous. */
 function countOf(stored: Uint8Array | undefined): ReturnType<typeof RECEIPT_BYTES.decode> {
-  const count = stored && unlessDamaged(() => RECEIPT_BYTES.decode(stored))
-  return count ?? { generation: 0, current: 0, previous: 0 }
+  return RECEIPT_BYTES.tryDecode(stored) ?? { generation: 0, current: 0, previous: 0 }
 }

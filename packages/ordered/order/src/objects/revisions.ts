@@ -1,7 +1,7 @@
 // Maps the index of a log entry to its position, from which revisions are derived. The position is the index plus an offset.
 // The offset is 0 until an import raises the revisions above those of its source. The index itself cannot jump while the group has several members.
 import type { Change } from '../disk/journal.ts'
-import { stored, unlessDamaged } from '../disk/layout.ts'
+import { stored } from '../disk/layout.ts'
 import { recoveriesOf } from '../groups/epoch.ts'
 import { struct, type TypeOf, whole } from '../wire/codec.ts'
 import { HIGHEST_SUM, KEYS } from './format.ts'
@@ -27,7 +27,7 @@ export class Positions {
 
   /** @param last the index of the last entry */
   constructor(view: Readable, epoch: number, last: number) {
-    const anchor = unlessDamaged(() => ANCHOR.decode(view.read(KEYS.anchor)))
+    const anchor = ANCHOR.tryDecode(view.read(KEYS.anchor))
     this.#epoch = epoch
     if (anchor?.epoch === epoch) this.raise(anchor.index, anchor.position)
     // A recovery has moved the index up to the wall clock. Keeping the offset would count that distance twice.

@@ -35,13 +35,11 @@ import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import { covers, type NewKeys } from '../indexes/claims.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
-import type { DeadKind } from '../outbox/dead-letters.ts'
-import type { Backlog } from '../outbox/format.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxParts } from '../outbox/parts.ts'
 import type { NodeTransport } from '../outbox/transport.ts'
-import { failed, isRoomQuery, POLL_MS, type Query, type Result } from '../questions.ts'
+import { failed, isRoomQuery, NOT_HERE, POLL_MS, type Query, type Result } from '../questions.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
 import { Rooms } from '../rooms/rooms.ts'
@@ -89,6 +87,7 @@ const POLLS = 20_000
 
 export class Service {
   readonly indexes: GroupIndexes
+  readonly outbox: Outbox
   readonly rooms: Rooms
   readonly #init: ServiceInit
   readonly #store: Store
@@ -97,7 +96,6 @@ export class Service {
   readonly #operatorParts: OperatorParts
   readonly #cuts: ConsistentSnapshots
   readonly #timers: Timers
-  readonly #outbox: Outbox
   readonly #inbox: Inbox
   readonly #askers = new TransitMap<number, Requester>()
   readonly #byName = new TransitMap<string, Run>()
@@ -128,7 +126,10 @@ export class Service {
       replaced: (key, before, after) => this.rooms.replaced(key, before, after),
       preserve: (changes) => this.#cuts.preserve(changes),
       index: (changes, change) => this.indexes.update(changes, change),
-      changed: (key, dueAt) => this.#changed(key, dueAt)
+      changed: (key, dueAt) => {
+        if (dueAt !== undefined) this.#timers.expect(dueAt)
+        if (this.#polls.size > 0) this.#notify(key)
+      }
     })
     this.#cuts = new ConsistentSnapshots(this.#store, (task) =>
       init.leader.afterCommit(() => {
@@ -154,15 +155,14 @@ export class Service {
         this.#begin(run)
       }
     }
-    this.#outbox = new Outbox(parts)
+    this.outbox = new Outbox(parts)
     this.#inbox = new Inbox(parts)
     this.#operatorParts = {
       ...init,
       store: this.#store,
       cuts: this.#cuts,
-      outbox: this.#outbox,
+      outbox: this.outbox,
       rowPages: this.#rowPages,
-      nextIndex: () => init.log.last.index + 1,
       diskFailure: () => this.#diskFailure([], false)
     }
     this.rooms = new Rooms({
@@ -195,19 +195,7 @@ export class Service {
   get deadline(): Millis {
     const { deadline } = this.indexes.claims
     if (!this.#hasRoom || this.#cuts.isPaused) return deadline
-    return Math.min(deadline, this.#init.now() + Math.max(0, this.#timers.dueIn), this.#outbox.deadline)
-  }
-
-  get backlog(): Backlog | undefined {
-    return this.#outbox.pending.backlog
-  }
-
-  get hasRequests(): boolean {
-    return this.#outbox.pending.entries.values().some(({ attempt }) => attempt !== undefined)
-  }
-
-  get deadLetters(): Readonly<Record<DeadKind, number>> {
-    return this.#outbox.dead.counts
+    return Math.min(deadline, this.#init.now() + Math.max(0, this.#timers.dueIn), this.outbox.deadline)
   }
 
   /**
@@ -216,7 +204,7 @@ export class Service {
    */
   get mayQuiesce(): boolean {
     return (
-      this.#askers.size + this.#outbox.pending.entries.size + this.#cuts.size === 0 &&
+      this.#askers.size + this.outbox.pending.entries.size + this.#cuts.size === 0 &&
       this.#store.clock.isKnown &&
       !this.#receipts.areMany &&
       this.rooms.isIdle &&
@@ -230,7 +218,7 @@ export class Service {
   }
 
   ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void, sender: NodeId): void {
-    if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
+    if (!this.isServing) return reply(NOT_HERE)
     const requester = { id: this.#asked++ % 2 ** 30, reply, isLogged: false }
     this.#askers.set(requester.id, requester)
     if (query.kind !== 'request') return this.#askOther(requester, query, sender)
@@ -259,7 +247,7 @@ export class Service {
     // Timers wait too. What they send would overtake the imported messages of their objects.
     if (this.#cuts.isPaused) return
     if (this.#hasRoom) this.#timers.run()
-    if (this.#hasRoom) this.#outbox.tick()
+    if (this.#hasRoom) this.outbox.tick()
   }
 
   beat(): void {
@@ -268,15 +256,19 @@ export class Service {
       if (until > this.#init.now()) break
       this.#notify(key)
     }
-    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#receipts.sweep(); ) left--
-    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.sweep(); ) left--
+    this.#sweep(() => this.#receipts.sweep())
+    this.#sweep(() => this.#cuts.sweep())
     // Garbage is not removed during a consistent snapshot, which would have to save all of it.
-    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.size === 0 && this.#store.sweep(); )
-      left--
-    if (this.#hasRoom && this.#cuts.size === 0) this.#outbox.dead.sweep()
+    this.#sweep(() => this.#cuts.size === 0 && this.#store.sweep())
+    if (this.#hasRoom && this.#cuts.size === 0) this.outbox.dead.sweep()
     if (this.#hasRoom) this.indexes.follow()
     this.#rowPages.sweep()
     this.rooms.beat()
+  }
+
+  /** @param step appends one entry of removals, and returns whether more may be left */
+  #sweep(step: () => boolean): void {
+    for (let left = SWEEPS; left > 0 && this.#hasRoom; left--) if (!step()) return
   }
 
   /** A checkpoint is durable. */
@@ -288,7 +280,7 @@ export class Service {
   close(): void {
     this.#isOver = true
     this.indexes.close()
-    this.#outbox.close()
+    this.outbox.close()
     for (const requester of [...this.#askers.values()]) this.#redirect(requester)
   }
 
@@ -446,7 +438,7 @@ export class Service {
 
   /** A failure if the event has read attachments that were damaged, or that may have been swept because the object expired meanwhile. */
   #misread({ readLife, damage }: Run, key: Key): Failure | undefined {
-    if (damage !== undefined) return this.#retire(damage)
+    if (damage !== undefined) return this.#retireFor(damage)
     return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
@@ -468,7 +460,7 @@ export class Service {
     const { key, base } = commit
     const bornBefore = base.siblings[0]?.born ?? ''
     const failure =
-      this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
+      this.outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
     // A tick has no client to receive the failure, so the failure is reported here.
     const refused = (why: Failure): Failure => {
@@ -491,7 +483,7 @@ export class Service {
   #discardIfTooLarge(run: Run, answerBytes: number): Failure | undefined {
     if (run.sent === undefined) return undefined
     const { key, born, sending } = run.sent
-    const { changes, bytes } = this.#outbox.sizeOf(key, born, sending)
+    const { changes, bytes } = this.outbox.sizeOf(key, born, sending)
     if (isWithin({ changes, bytes }, FEW_SENDS)) return undefined
     const size = this.#store.sizeWith(run.draft, { changes, bytes: bytes + answerBytes })
     const room = eventRoom(this.#init.leader.members)
@@ -506,7 +498,7 @@ export class Service {
 
   #withOutbox({ key }: EventRequest, response: ClientResponse | undefined): ClientResponse | undefined {
     if (!response?.ok || response.op !== 'inspect') return response
-    const outbox = this.#outbox.pending.summaryOf(key)
+    const outbox = this.outbox.pending.summaryOf(key)
     return outbox === undefined ? response : { ...response, outbox }
   }
 
@@ -630,7 +622,7 @@ export class Service {
       counts.add('receiptsRefused')
       return this.#fail(requester, NO_ROOM)
     }
-    const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
+    const added = sent && this.outbox.add(sent.key, sent.born, sent.sending)
     if (added !== undefined) run.afterwards(added.committed)
     const release = () => this.#release(run, response, isRerun || isRecorded)
     if (this.#mayJoin(run) && (draft !== undefined || this.#store.isOpen)) {
@@ -650,9 +642,9 @@ export class Service {
     if (requester !== undefined) requester.isLogged = true
     this.#store.append(changes, draft)
     if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)
-      this.#outbox.upgraded(draft.key, draft.after.born)
+      this.outbox.upgraded(draft.key, draft.after.born)
     const isImported = draft !== undefined && 'restored' in request && this.#cuts.isImporting
-    if (isImported && !this.#asStranger(run.caller.id)) this.#outbox.replaced(request.key)
+    if (isImported && !this.#asStranger(run.caller.id)) this.outbox.replaced(request.key)
     leader.afterCommit(release)
   }
 
@@ -683,15 +675,13 @@ export class Service {
     }
   }
 
-  /** @throws `error` itself unless it is Damaged */
+  /**
+   * Handles damaged data. If another member may have it intact, this leader leaves the group, and the request is sent again.
+   * @throws `error` itself unless it is Damaged
+   */
   #retireFor(error: unknown): Failure {
     if (!(error instanceof Damaged)) throw error
-    return this.#retire(error)
-  }
-
-  /** Handles damaged data. If another member may have it intact, this leader leaves the group, and the request is sent again. */
-  #retire({ isLocal }: Damaged): Failure {
-    return isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
+    return error.isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
   }
 
   // ── responses ──
@@ -722,11 +712,6 @@ export class Service {
     poll.askers.push(requester)
     this.#polls.set(key, poll)
     if ((found ?? revision) !== revision) this.#notify(key)
-  }
-
-  #changed(key: Key, dueAt: Millis | undefined): void {
-    if (dueAt !== undefined) this.#timers.expect(dueAt)
-    if (this.#polls.size > 0) this.#notify(key)
   }
 
   #notify(key: Key): void {

@@ -3,7 +3,6 @@
 // has the code of all its objects.
 import { type Code, idOfCode, LruMap, type Sibling } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
 import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
 import type { View } from './view.ts'
 
@@ -35,7 +34,7 @@ export class Codes {
 
   /** @throws Damaged */
   read(id: string): Code {
-    const code = this.#cache.get(id) ?? this.#load(id)
+    const code = this.#cache.get(id) ?? CODE.decode(this.#view.read(KEYS.code + id))
     this.#cache.set(id, code)
     // Another release may have stored it under an id that this one would not compute.
     this.#ids.set(code, id)
@@ -53,7 +52,7 @@ export class Codes {
     const uses = this.#view.read(KEYS.uses + id) === undefined ? 0 : this.#uses(id)
     const counted: Change = [KEYS.uses + id, BYTES.encode(Math.min(uses + 1, HIGHEST_SUM))]
     // Not from the cache, so that an import replaces damaged code.
-    const isStored = unlessDamaged(() => this.#load(id)) !== undefined
+    const isStored = CODE.tryDecode(this.#view.read(KEYS.code + id)) !== undefined
     return isStored ? [counted] : [counted, [KEYS.code + id, CODE.encode(code)]]
   }
 
@@ -68,10 +67,6 @@ export class Codes {
 
   /** A damaged number counts as the highest. The code then stays for good, since some object may need it. */
   #uses(id: string): number {
-    return unlessDamaged(() => BYTES.decode(this.#view.read(KEYS.uses + id))) ?? HIGHEST_SUM
-  }
-
-  #load(id: string): Code {
-    return CODE.decode(this.#view.read(KEYS.code + id))
+    return BYTES.tryDecode(this.#view.read(KEYS.uses + id)) ?? HIGHEST_SUM
   }
 }

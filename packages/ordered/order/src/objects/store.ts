@@ -110,7 +110,7 @@ export class Store {
     init.leader.seal = () => this.seal()
     this.#codes = new Codes(this.view)
     this.#positions = new Positions(this.view, init.epoch, init.log.last.index)
-    const stored = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks)))
+    const stored = CLOCKS.tryDecode(this.view.read(KEYS.clocks))
     this.clock = new GroupClock(init, stored ?? { time: 0, age: this.#ageOfReceipts() })
   }
 
@@ -290,10 +290,8 @@ export class Store {
 
   /** Appends the open entry, if there is one. Until then, the view lacks its objects. */
   seal(): void {
-    if (this.#open !== undefined) this.#seal(this.#open)
-  }
-
-  #seal(open: OpenEntry): void {
+    const open = this.#open
+    if (open === undefined) return
     const { leader, recorded } = this.#init
     const { held } = open
     this.#open = undefined

@@ -1,14 +1,14 @@
 // The ordered keys that clients of this node watch. For each, a long poll waits at the group's leader and returns when the object changes.
 // That is only a hint: the watchers then read the object as any client does (packages/dht/request-path/src/watchers.ts).
 import type { Key, VersionVector } from '@halley/model'
-import type { Query, ResultOf } from '../questions.ts'
-import type { Outcome } from './router.ts'
+import type { GroupSet } from '../disk/layout.ts'
+import type { ResultOf } from '../questions.ts'
+import type { Router } from './router.ts'
 
 export interface WatchesInit {
-  /** Returns a function that cancels the query. */
-  readonly ask: (key: Key, query: Query, done: (outcome: Outcome) => void) => () => void
-  /** The actor of all versions, once that is known. */
-  readonly actor: () => string | undefined
+  readonly router: Router
+  /** Its id is the actor of all versions. */
+  readonly groupSet: () => GroupSet | undefined
   readonly onChange: (key: Key) => void
 }
 
@@ -48,12 +48,12 @@ export class Watches {
   changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known
     if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'
-    const isLater = known.revision > (context[this.#init.actor() ?? ''] ?? 0)
+    const isLater = known.revision > (context[this.#init.groupSet()?.id ?? ''] ?? 0)
     return isLater && (known.exists || versions !== 0) ? 'settled' : 'none'
   }
 
   knownOf(key: Key): SeenRevision {
-    const [known, actor] = [this.#keys.get(key)?.known, this.#init.actor()]
+    const [known, actor] = [this.#keys.get(key)?.known, this.#init.groupSet()?.id]
     if (typeof known !== 'object' || actor === undefined) return { context: {} }
     return { context: { [actor]: known.revision }, versions: Number(known.exists) }
   }
@@ -62,7 +62,7 @@ export class Watches {
     const { known } = watched
     // No object has revision 1, so the first poll returns at once.
     const revision = typeof known !== 'object' ? 1 : known.exists ? known.revision : 0
-    watched.cancel = this.#init.ask(key, { kind: 'watch', key, revision }, (outcome) => {
+    watched.cancel = this.#init.router.ask({ kind: 'watch', key, revision }, key, (outcome) => {
       watched.known = 'exists' in outcome ? outcome : 'unreachable'
       this.#poll(key, watched)
       this.#init.onChange(key)

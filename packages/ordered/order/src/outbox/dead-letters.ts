@@ -57,7 +57,7 @@ export class DeadLetters {
     this.#parts = parts
     for (const [key, bytes] of parts.store.view.scan(under(OUTBOX_KEYS.deadHead))) {
       const serial = key.slice(OUTBOX_KEYS.deadHead.length)
-      const head = unlessDamaged(() => DEAD_HEAD.decode(bytes))
+      const head = DEAD_HEAD.tryDecode(bytes)
       if (head === undefined || this.has(head.id)) this.#damaged.push(serial)
       else this.#enter(serial, head)
     }
@@ -104,15 +104,13 @@ export class DeadLetters {
   /** Clears `wasTold`, because the onAnswer that was to report the failure has failed too. The sender is then told the outcome of any resend. */
   untell(id: string): Change[] {
     const key = OUTBOX_KEYS.deadHead + this.#byId.get(id)?.serial
-    const head = unlessDamaged(() => DEAD_HEAD.decode(this.#parts.store.view.read(key)))
+    const head = DEAD_HEAD.tryDecode(this.#parts.store.view.read(key))
     return head === undefined ? [] : [[key, DEAD_HEAD.encode({ ...head, wasTold: undefined })]]
   }
 
   /** Empty if it is not kept. */
   remove(serial: Serial): Change[] {
-    const head = unlessDamaged(() =>
-      DEAD_HEAD.decode(this.#parts.store.view.read(OUTBOX_KEYS.deadHead + serial))
-    )
+    const head = DEAD_HEAD.tryDecode(this.#parts.store.view.read(OUTBOX_KEYS.deadHead + serial))
     const letter = head && this.#byId.get(head.id)
     return letter?.serial === serial ? this.#remove(letter) : []
   }

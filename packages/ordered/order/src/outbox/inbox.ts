@@ -119,7 +119,7 @@ export class Inbox {
       known = { received: letters.map(({ serial }) => [serial, FORGOTTEN]), floor: batch.floor }
       store.append([
         [batch.name, RECEIVED.encode(known.received)],
-        [floorKey(batch.group, groups), SERIAL.encode(known.floor)]
+        [keyOf('floor', batch.group, groups), SERIAL.encode(known.floor)]
       ])
     }
     for (const letter of letters.slice(answers.length)) {
@@ -221,15 +221,14 @@ export class Inbox {
     let left = 4 * SWEEP_EVERY
     sweep.after = undefined
     for (const [name, bytes] of pairs) {
-      if (unlessDamaged(() => RECEIVED.decode(bytes))?.every(([serial]) => serial < floor))
-        changes.push([name, null])
+      if (RECEIVED.tryDecode(bytes)?.every(([serial]) => serial < floor)) changes.push([name, null])
       if (--left > 0) continue
       sweep.after = name
       break
     }
     if (changes.length === 0) return
     if (floor > (unlessDamaged(() => floorIn(store.view, group, groups)) ?? ''))
-      changes.push([floorKey(group, groups), SERIAL.encode(floor)])
+      changes.push([keyOf('floor', group, groups), SERIAL.encode(floor)])
     store.append(changes)
   }
 }
@@ -265,12 +264,8 @@ function recordKey(key: Key, senders: number, groups: number): string {
 
 /** @throws Damaged */
 function floorIn(view: Readable, group: number, groups: number): Serial {
-  const bytes = view.read(floorKey(group, groups))
+  const bytes = view.read(keyOf('floor', group, groups))
   return bytes === undefined ? '' : SERIAL.decode(bytes)
-}
-
-function floorKey(group: number, groups: number): string {
-  return keyOf('floor', group, groups)
 }
 
 function split(found: ClassResult | undefined): [instance: { instance?: InstanceTerms }, noClass?: Failure] {

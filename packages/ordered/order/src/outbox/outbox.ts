@@ -60,8 +60,7 @@ import {
   OUTBOX_KEYS,
   PAGE_BYTES,
   type SavedSend,
-  sendError,
-  serialOf
+  sendError
 } from './format.ts'
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type OutboxParts } from './parts.ts'
@@ -144,11 +143,11 @@ export class Outbox {
     for (const pool of this.#pools.values()) if (!this.#isRetiring) pool.run()
   }
 
-  /** Stores the sends of an event. `committed` has to be called when its entry, which gets this index, is committed. */
-  add(key: Key, born: string, sending: Sending, index: number): { changes: Change[]; committed(): void } {
+  /** Stores the sends of an event. `committed` has to be called when its entry is committed. */
+  add(key: Key, born: string, sending: Sending): { changes: Change[]; committed(): void } {
     const aborted = sending.sends.flatMap((send) => (send.isAbort ? this.#abort(key, born, send) : []))
     const sends = sending.sends.filter(({ isAbort }) => !isAbort)
-    const { entries, changes } = this.pending.add(key, born, { ...sending, sends }, index)
+    const { entries, changes } = this.pending.add(key, born, { ...sending, sends })
     const committed = (): void => {
       for (const entry of entries) this.#enqueue(entry)
       this.#parts.touched()
@@ -172,36 +171,37 @@ export class Outbox {
   }
 
   /** Takes over sends from an export, except those that wait here already. @throws Damaged */
-  restore(sends: readonly SavedSend[], index: () => number): Failure | undefined {
+  restore(sends: readonly SavedSend[]): Failure | undefined {
     const { store } = this.#parts
     if (this.pending.isOverfull) return OVERFULL
-    // This comes before `index()` is read, because loading an expired sender appends an entry.
-    const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
+    const borns = this.#bornsOf(sends)
     const known = this.pending.idsFrom(sends)
     const added = sends.flatMap((send, at) =>
-      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
+      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, this.pending.nextSerial(at))
     )
     store.append(added.flatMap(({ changes }) => changes))
-    this.#afterCommit(() => {
-      for (const { entry } of added) this.#enqueue(entry)
-    })
+    this.#enqueueAfterCommit(added.map(({ entry }) => entry))
     return undefined
   }
 
   /** Takes over dead letters from an export, except those that are kept here already. @throws Damaged */
-  restoreDead(letters: readonly DeadLetter[], index: () => number): void {
+  restoreDead(letters: readonly DeadLetter[]): void {
     const { store } = this.#parts
     for (let at = 0; at < letters.length; at += KEPT_AT_ONCE) {
       const part = letters.slice(at, at + KEPT_AT_ONCE)
-      // This comes before `index()` is read, because loading an expired sender appends an entry.
-      const borns = part.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
+      const borns = this.#bornsOf(part)
       const changes = part.flatMap((letter, position) => {
         const envelope = { ...letter.envelope, born: borns[position] as string }
         const kept = { ...letter, envelope, failedAt: Math.min(letter.failedAt, store.time) }
-        return this.dead.has(letter.id) ? [] : this.dead.keep(serialOf(index(), position), kept)
+        return this.dead.has(letter.id) ? [] : this.dead.keep(this.pending.nextSerial(position), kept)
       })
       store.append(changes)
     }
+  }
+
+  /** The `born` of each sender. Call this before taking serial numbers, because loading an expired sender appends an entry. */
+  #bornsOf(sends: readonly SavedSend[]): string[] {
+    return sends.map(({ envelope }) => this.#parts.store.load(orderedKey(envelope.from))?.born ?? '')
   }
 
   /**
@@ -209,7 +209,7 @@ export class Outbox {
    * A send stays if its failure still waits for onAnswer, which must not hear of the success first.
    * @throws Damaged
    */
-  revive({ serials, withNewIds }: FieldsOf<'revive'>, index: () => number): number | Failure {
+  revive({ serials, withNewIds }: FieldsOf<'revive'>): number | Failure {
     const { pending, dead } = this
     const { store } = this.#parts
     if (pending.isOverfull) return OVERFULL
@@ -224,7 +224,7 @@ export class Outbox {
     const changes: Change[] = []
     let bytes = 0
     for (const [position, letter] of letters.entries()) {
-      const serial = serialOf(index(), position)
+      const serial = this.pending.nextSerial(position)
       const isRenamed = withNewIds && letter.envelope.kind === 'webhook' && letter.answer === undefined
       const id = isRenamed ? pending.newId(serial) : letter.id
       const envelope = { ...letter.envelope, sentAt: store.time, attempts: 0, error: undefined }
@@ -236,9 +236,7 @@ export class Outbox {
       store.append(changes.splice(0))
       bytes = 0
     }
-    this.#afterCommit(() => {
-      for (const entry of entries) this.#enqueue(entry)
-    })
+    this.#enqueueAfterCommit(entries)
     return entries.length
   }
 
@@ -293,15 +291,19 @@ export class Outbox {
         return [...failure, ...this.pending.answer(detached, answer, allowance - lent(entry.envelope))]
       })
       this.#parts.store.append(changes)
-      this.#afterCommit(() => {
-        for (const entry of answered) this.#enqueue(entry)
-      })
+      this.#enqueueAfterCommit(answered)
     }
   }
 
   /** The object has new code, so the answers on which its onAnswer has failed are retried now. */
   upgraded(key: Key, born: string): void {
     for (const entry of this.pending.sentBy(key, born)) entry.retry?.()
+  }
+
+  #enqueueAfterCommit(entries: readonly Entry[]): void {
+    this.#afterCommit(() => {
+      for (const entry of entries) this.#enqueue(entry)
+    })
   }
 
   #enqueue(entry: Entry): void {
@@ -535,7 +537,7 @@ export class Outbox {
 
   /** Runs the sender's onAnswer for the first send of a lane. A failure is retried with backoff, and in the end becomes a dead letter. */
   readonly #runAnswer: Serve<Entry> = (lane, done) => {
-    const { self, store, begin } = this.#parts
+    const { self, store, begin, now } = this.#parts
     const entry = first(lane)
     const { kind, from, born, isAnswered } = entry.envelope
     const { part } = entry
@@ -558,7 +560,6 @@ export class Outbox {
     let failure: Failure | undefined
     /** Whether onAnswer needs no further attempt. */
     let isOver = false
-    const { now } = this.#parts
     entry.triedSince ??= now()
     // A transient failure is free only for PASSING_MS. After that it counts like any other, as when a handler always runs out of time.
     const mayPass = attempts === 0 && now() - entry.triedSince < PASSING_MS

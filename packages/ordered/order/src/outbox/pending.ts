@@ -106,6 +106,16 @@ export class Pending {
     return { sends: this.entries.size, oldest: from, oldestMs: Math.max(0, this.#parts.store.time - sentAt) }
   }
 
+  /** Whether HTTP requests of workflows are in flight. */
+  get hasRequests(): boolean {
+    return this.entries.values().some(({ attempt }) => attempt !== undefined)
+  }
+
+  /** The serial number of the send at this position in the next entry of the log. */
+  nextSerial(position: number): Serial {
+    return serialOf(this.#parts.log.last.index + 1, position)
+  }
+
   idOf(entry: Entry): string {
     return this.nameOf(entry).id
   }
@@ -168,8 +178,7 @@ export class Pending {
     return undefined
   }
 
-  /** @param index of the next entry of the log */
-  add(key: Key, born: string, sending: Sending, index: number): { entries: Entry[]; changes: Change[] } {
+  add(key: Key, born: string, sending: Sending): { entries: Entry[]; changes: Change[] } {
     const { sends, isInstance, wantsAnswers: wantsAnswer, allowance } = sending
     const shared = {
       from: bareKey(key),
@@ -183,7 +192,7 @@ export class Pending {
     const entries = sends.map((send, position) => {
       const { kind, to, method, attempts: maxAttempts = WEBHOOK_ATTEMPTS } = send
       const envelope = { ...shared, kind, to, method, bytes: bytesOf(send), maxAttempts, ...UNTRIED }
-      const entry = { serial: serialOf(index, position), envelope }
+      const entry = { serial: this.nextSerial(position), envelope }
       this.#enter(entry)
       changes.push(...this.update(entry, {}), [OUTBOX_KEYS.content + entry.serial, CONTENT.encode(send)])
       if (kind !== 'message')

@@ -32,8 +32,7 @@ export interface GroupName {
 
 /** The name of a send, which is the same under every leader. A message has no stored id, nor has a webhook that an earlier release of Halley accepted. */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
-  const stored = view.read(OUTBOX_KEYS.id + serial)
-  return (stored && unlessDamaged(() => NAME.decode(stored))) ?? { id: idFrom(`${actor} ${group} ${serial}`) }
+  return NAME.tryDecode(view.read(OUTBOX_KEYS.id + serial)) ?? { id: idFrom(`${actor} ${group} ${serial}`) }
 }
 
 export function idFrom(text: string): string {
@@ -63,9 +62,8 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
 
 /** The envelope, with `wantsAnswer` cleared if its sender no longer exists. */
 export function withLivingSender(view: Readable, envelope: Envelope): Envelope {
-  const sender = view.read(KEYS.object + textKey(envelope.from))
-  const isAlive = sender && unlessDamaged(() => OBJECT.decode(sender))?.version.born === envelope.born
-  return { ...envelope, wantsAnswer: envelope.wantsAnswer && isAlive === true }
+  const sender = OBJECT.tryDecode(view.read(KEYS.object + textKey(envelope.from)))
+  return { ...envelope, wantsAnswer: envelope.wantsAnswer && sender?.version.born === envelope.born }
 }
 
 /** @throws Damaged */

@@ -2,7 +2,7 @@
 // changes its count. `halley undo` compares the counts with those in its save, to learn which classes have exchanged messages since.
 import { classOfSender, type Failure, isClassName, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { stored, unlessDamaged } from '../disk/layout.ts'
+import { stored } from '../disk/layout.ts'
 import { KEYS } from '../objects/format.ts'
 import type { Readable } from '../objects/view.ts'
 import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
@@ -17,7 +17,7 @@ export const TRAFFIC = list(pair(text(1_024), whole()), PAIRS)
 
 /** A damaged count restarts at 0. It then differs from any saved count above 0, so an undo assumes that messages were exchanged. */
 function countIn(bytes: Uint8Array | undefined): number {
-  return (bytes && unlessDamaged(() => COUNT.decode(bytes))) ?? 0
+  return COUNT.tryDecode(bytes) ?? 0
 }
 
 /** The change that counts a message to an instance of this class. */

@@ -314,7 +314,7 @@ export class Leader {
       isCopying: false
     }
     this.followers.set(member, follower)
-    this.#retry(member, follower)
+    this.#retry(follower)
   }
 
   /** Changes the voters by joint consensus (section 4.3). The members must be settled, and the new ones must be followers. */
@@ -349,11 +349,10 @@ export class Leader {
     if (isForAll) this.#broadcast = { at: now(), index }
     this.#isDeferring = false
     for (const follower of this.followers.values()) {
-      const { member } = follower
       const isDeferred = follower.isSpare === true && follower.next > this.#broadcast.index
       this.#isDeferring ||= isDeferred && follower.next <= index
-      const isSent = !journal.isWriting && !isDeferred && this.#stream(member, follower)
-      if (isNewRound && !isSent && isVoter(this.members, member)) this.#heartbeat(member, follower, 'busy')
+      const isSent = !journal.isWriting && !isDeferred && this.#stream(follower)
+      if (isNewRound && !isSent && isVoter(this.members, follower.member)) this.#heartbeat(follower, 'busy')
     }
     if (index > this.#awaited) {
       this.#awaited = index
@@ -381,10 +380,10 @@ export class Leader {
     const quiesces = mayQuiesce && this.#isQuiet
     if (quiesces) this.#quiesceRound = this.#round
     const pace = quiesces ? 'quiescent' : this.#held.length === 0 ? 'idle' : 'busy'
-    for (const [member, follower] of this.followers) {
+    for (const follower of this.followers.values()) {
       const isWaiting = follower.mode !== 'streaming' || follower.match + 1 < follower.next
-      if (isWaiting && now() >= follower.retryAt) this.#retry(member, follower)
-      else this.#heartbeat(member, follower, isWaiting ? 'busy' : pace)
+      if (isWaiting && now() >= follower.retryAt) this.#retry(follower)
+      else this.#heartbeat(follower, isWaiting ? 'busy' : pace)
     }
     this.#isRoundWanted = false
     this.#release()
@@ -400,8 +399,8 @@ export class Leader {
       follower.fullRound = Math.max(follower.fullRound ?? 0, message.round)
       return
     }
-    if (message.type === 'mismatch') this.#mismatch(from, follower, message)
-    else if (message.type === 'installed') this.#installed(from, follower, message)
+    if (message.type === 'mismatch') this.#mismatch(follower, message)
+    else if (message.type === 'installed') this.#installed(follower, message)
     else this.#appended(follower, message.index)
     if (follower.isLost) return
     follower.isCopying =
@@ -459,7 +458,7 @@ export class Leader {
     if (follower.mode === 'streaming') follower.next = Math.max(follower.next, follower.match + 1)
   }
 
-  #mismatch(member: MemberId, follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
+  #mismatch(follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
     const { mode, match, next, matchRound } = follower
     // The follower lacks what it had acknowledged before this round began, so its disk has gone back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
@@ -469,15 +468,15 @@ export class Leader {
     follower.mode = 'probing'
     follower.next = Math.max(match, Math.min(hint, previous - 1)) + 1
     this.#progressed(follower)
-    this.#probe(member, follower)
+    this.#probe(follower)
   }
 
-  #installed(member: MemberId, follower: Follower, { index, upTo }: MessageOf<'installed'>): void {
+  #installed(follower: Follower, { index, upTo }: MessageOf<'installed'>): void {
     const { mode } = follower
     if (typeof mode !== 'object' || mode.checkpoint.index !== index || mode.upTo === upTo) return
     mode.upTo = upTo
     this.#progressed(follower)
-    this.#probe(member, follower)
+    this.#probe(follower)
   }
 
   #progressed(follower: Follower): void {
@@ -486,19 +485,19 @@ export class Leader {
   }
 
   /** What was in flight may be lost. */
-  #retry(member: MemberId, follower: Follower): void {
+  #retry(follower: Follower): void {
     const { mode, heardAt } = follower
     const { now } = this.#init
     // A probe is small. Entries and pieces of a snapshot may only be slow, so each retry of these waits longer.
     if (mode !== 'probing') follower.retryMs = Math.min(2 * follower.retryMs, LONGEST_RETRY_MS)
     follower.retryAt = now() + (mode === 'probing' ? 0 : follower.retryMs)
     if (mode === 'streaming') follower.mode = 'probing'
-    if (typeof mode === 'object' && this.#isSilent(heardAt)) this.#heartbeat(member, follower, 'busy')
-    else this.#probe(member, follower)
+    if (typeof mode === 'object' && this.#isSilent(heardAt)) this.#heartbeat(follower, 'busy')
+    else this.#probe(follower)
   }
 
   /** Asks whether the follower has the entry before `next`, or sends the next piece of a snapshot if that entry was dropped. */
-  #probe(member: MemberId, follower: Follower): void {
+  #probe(follower: Follower): void {
     if (follower.isLost) return
     const { base, checkpoint } = this.#log
     const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
@@ -506,7 +505,7 @@ export class Leader {
     const beginsAgain =
       typeof follower.mode === 'object' && follower.mode.upTo === '' && hasFullDisk(follower)
     if (needed < base.index || beginsAgain) follower.mode = { checkpoint, upTo: '' }
-    const { mode } = follower
+    const { member, mode } = follower
     if (typeof mode !== 'object') return this.#send(member, follower.next - 1, [], 'busy')
     const piece = this.#log.snapshotPiece(mode.upTo)
     const pairs = this.inspect(member, piece.pairs)
@@ -516,16 +515,16 @@ export class Leader {
   }
 
   /** Returns whether it has sent something. */
-  #stream(member: MemberId, follower: Follower): boolean {
+  #stream(follower: Follower): boolean {
     const log = this.#log
-    const { mode, match, next, isLost } = follower
+    const { member, mode, match, next, isLost } = follower
     if (mode !== 'streaming' || isLost || next > log.last.index) return false
     if (log.bytesBetween(match, next - 1) >= WINDOW_BYTES) return false
     if (match + 1 === next) follower.retryAt = this.#init.now() + follower.retryMs
     const entries = log.piece(next)
     if (entries === undefined) {
       follower.mode = { checkpoint: log.checkpoint, upTo: '' }
-      this.#probe(member, follower)
+      this.#probe(follower)
       return false
     }
     follower.next += entries.length
@@ -534,7 +533,7 @@ export class Leader {
   }
 
   /** A heartbeat names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
-  #heartbeat(member: MemberId, { match, isLost }: Follower, pace: Pace): void {
+  #heartbeat({ member, match, isLost }: Follower, pace: Pace): void {
     if (!isLost) this.#send(member, match < this.#log.base.index ? 0 : match, [], pace)
   }
 
