@@ -106,7 +106,6 @@ export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
   readonly transport: NodeTransport
-  /** The node sets this when it learns more. */
   creationFacts: CreationFacts = { isAlone: false }
   readonly #init: OrderInit & NodeParts
   readonly #router: Router

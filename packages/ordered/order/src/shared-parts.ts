@@ -2,14 +2,23 @@
 // Each part extends one of these by what it alone needs.
 import type { Actor, ClusterClocks, Millis, NodeId, StorageShares } from '@halley/model'
 import type { Journal } from './disk/journal.ts'
-import type { Topology } from './groups/assignment.ts'
 import type { UsageBounds } from './objects/usage-bounds.ts'
 import type { OrderCounts, OrderOptions } from './options.ts'
 import type { Leader } from './raft/leader.ts'
 import type { Log } from './raft/log.ts'
 
+/** How a ring's operator has described a node. */
+export interface Site {
+  readonly weight: number
+  readonly zone?: string | undefined
+}
+
 /** What the node knows about the others. */
-export interface Placement extends Topology {
+export interface Placement {
+  /** The preference list of a group. `found` is called later if that takes a lookup. */
+  list(group: number, found: (list: readonly NodeId[]) => void): void
+  /** The weights and zones of a ring's members. */
+  sites?(): ReadonlyMap<NodeId, Site>
   readonly versions: {
     /** The highest protocol level that all members read (packages/dht/membership/src/peers/versions.ts). */
     readByAll(): number

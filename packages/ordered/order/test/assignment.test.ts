@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'
 import { groupKeys, MAX_GROUPS } from '../src/disk/layout.ts'
-import { assign, type Site } from '../src/groups/assignment.ts'
+import { assign } from '../src/groups/assignment.ts'
 import { Campaigns } from '../src/groups/campaigns.ts'
 import type { GroupView } from '../src/index.ts'
+import type { Site } from '../src/shared-parts.ts'
 import { Cluster } from './cluster.ts'
 
 const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue(1) } as const

@@ -7,20 +7,7 @@
 // The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader computes the same one without asking
 // anybody, so groups do not move back and forth.
 import { type Millis, type NodeId, REPLICAS } from '@halley/model'
-
-/** How a ring's operator has described a node. */
-export interface Site {
-  readonly weight: number
-  readonly zone?: string | undefined
-}
-
-/** What the assignment is computed from. */
-export interface Topology {
-  /** The preference list of a group. `found` is called later if that takes a lookup. */
-  list(group: number, found: (list: readonly NodeId[]) => void): void
-  /** The weights and zones of a ring's members. */
-  sites?(): ReadonlyMap<NodeId, Site>
-}
+import type { NodeParts, Site } from '../shared-parts.ts'
 
 type Lists = readonly (readonly NodeId[])[]
 
@@ -109,18 +96,10 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
   return groups.map(({ members }) => members)
 }
 
-export interface AssignmentInit {
-  readonly placement: Topology
-  readonly n: number
-  readonly groups: number
-  /** The least time between two readings of the lists. */
-  readonly intervalMs: Millis
-  readonly now: () => Millis
-}
-
 /** This node's current assignment, which all its leaders share. A node that leads nothing looks nothing up. */
 export class Assignment {
-  readonly #init: AssignmentInit
+  readonly #parts: NodeParts
+  readonly #groups: number
   #members: Lists | undefined
   /** What `#members` was computed from. */
   #lists: Lists = []
@@ -130,8 +109,9 @@ export class Assignment {
   #isReading = false
   #readAt: Millis = Number.NEGATIVE_INFINITY
 
-  constructor(init: AssignmentInit) {
-    this.#init = init
+  constructor(parts: NodeParts, groups: number) {
+    this.#parts = parts
+    this.#groups = groups
   }
 
   /** Whether the last two readings of the preference lists agree. They are renewed one by one, so a reading may mix old and new lists. */
@@ -144,10 +124,10 @@ export class Assignment {
     return this.#members?.[group]
   }
 
-  /** Reads the lists again, if that is due. */
+  /** Reads the lists again, at most twice in a heartbeat. */
   renew(): void {
-    const { placement, intervalMs, now } = this.#init
-    if (this.#isReading || now() - this.#readAt < intervalMs) return
+    const { placement, options, now } = this.#parts
+    if (this.#isReading || now() - this.#readAt < options.heartbeatMs / 2) return
     this.#isReading = true
     const { length } = this.#nodes
     // With fewer nodes than one lookup finds (REPLICAS, which is 20), each list names all nodes, so one list shows whether any has changed.
@@ -159,24 +139,24 @@ export class Assignment {
   }
 
   #readAll(): void {
-    const { placement, groups } = this.#init
+    const groups = this.#groups
     const lists: (readonly NodeId[])[] = new Array(groups)
     let missing = groups
     for (let group = 0; group < groups; group++)
-      placement.list(group, (list) => {
+      this.#parts.placement.list(group, (list) => {
         lists[group] = list
         if (--missing === 0) this.#take(lists)
       })
   }
 
   #take(lists: Lists): void {
-    const { placement, n, now } = this.#init
+    const { placement, options, now } = this.#parts
     const isSame = lists.every((list, group) => sameNodes(list, this.#lists[group]))
     if (!isSame) this.#nodes = [...new Set(lists.flat())]
     const sites = placement.sites?.()
     const sitesText = JSON.stringify([...(sites ?? [])])
     this.#isSteady = isSame && sitesText === this.#sites
-    if (!this.#isSteady) this.#members = assign(lists, n, sites)
+    if (!this.#isSteady) this.#members = assign(lists, options.quorum.n, sites)
     this.#lists = lists
     this.#sites = sitesText
     this.#isReading = false

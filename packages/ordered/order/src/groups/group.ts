@@ -169,8 +169,10 @@ export class Group {
     this.service?.close()
     this.#reign = leader && this.#lead(leader)
     if (leader !== undefined) counts.add('leaderships')
-    if (leaderId !== undefined) this.#probation = undefined
-    if (leaderId !== undefined) led(group, epoch, term, nodeOf(leaderId))
+    if (leaderId !== undefined) {
+      this.#probation = undefined
+      led(group, epoch, term, nodeOf(leaderId))
+    }
     this.#init.touched()
   }
 

@@ -358,9 +358,7 @@ export class LocalGroups {
   }
 
   #open(groupSet: GroupSet): void {
-    const { placement, options, now } = this.#init
-    const [{ groups }, { n }] = [groupSet, options.quorum]
-    this.#assignment = new Assignment({ placement, n, groups, intervalMs: options.heartbeatMs / 2, now })
+    this.#assignment = new Assignment(this.#init, groupSet.groups)
     this.#groupSet = groupSet
     for (let index = 0; index < groupSet.groups; index++) this.#load(index)
   }

@@ -118,7 +118,7 @@ export class Receipts {
     this.#store = store
     this.#keptMs = parts.options.receiptMs
     this.#room = new ReceiptRoom(parts, store.view.read(KEYS.receiptBytes))
-    this.#sessions = new Sessions(store.view, parts.groups, this.#generation)
+    this.#sessions = new Sessions(store.view, parts.groups)
     this.#enterGeneration()
     this.#oldest = this.#findOldest()
   }

@@ -728,7 +728,7 @@ export class Service {
   }
 }
 
-/** Entries that one heartbeat adds to remove expired receipts, and as many for garbage. That is faster than a group can issue them. */
+/** Entries that one heartbeat adds for each kind of sweep, such as that of expired receipts. That is faster than a group can issue them. */
 const SWEEPS = 4
 
 /** Sends of this size fit beside anything else that an event can write. */

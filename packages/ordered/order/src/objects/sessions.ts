@@ -210,14 +210,13 @@ export class Sessions {
   #cached = new LruMap<string, Cached>(Number.POSITIVE_INFINITY)
   #items = 0
   readonly #maxItems: number
-  #generation: number
+  #generation = 0
   /** The sessions with changes for the next entry. Until then, only memory has these. */
   readonly #changing: Cached[] = []
 
-  constructor(view: Readable, groups: number, generation: number) {
+  constructor(view: Readable, groups: number) {
     this.#view = view
     this.#maxItems = CACHED_ITEMS / groups
-    this.#generation = generation
   }
 
   get(name: string): Session {
