@@ -89,11 +89,7 @@ export function warningLines(warnings: readonly BundleWarning[]): string {
 }
 
 export function warningsIn(code: string): BundleWarning[] {
-  return Array.from(
-    isBundle(code) ? code.matchAll(/^\/\/ halley (warning|change): (.*)$/gm) : [],
-    (found) => ({
-      kind: found[1] as BundleWarning['kind'],
-      message: found[2] as string
-    })
-  )
+  if (!isBundle(code)) return []
+  const lines = code.matchAll(/^\/\/ halley (warning|change): (.*)$/gm)
+  return Array.from(lines, ([, kind, message]) => ({ kind, message }) as BundleWarning)
 }

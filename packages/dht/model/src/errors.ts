@@ -66,3 +66,13 @@ export abstract class CodedError<
 export class ModelError extends CodedError<ModelErrorCode> {
   override name = 'ModelError'
 }
+
+/** The result of `parse`, or undefined if it refuses its input with a ModelError. */
+export function unlessInvalid<T>(parse: () => T): T | undefined {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof ModelError) return undefined
+    throw error
+  }
+}

@@ -71,13 +71,7 @@ export * from './stored/owner-bytes.ts'
 export * from './stored/timer-entry.ts'
 export * from './time.ts'
 export * from './token-bucket.ts'
-export {
-  boxedCollection,
-  type CollectionBuilder,
-  contentOf,
-  plainCollection,
-  unboxed
-} from './values/collections.ts'
+export * from './values/collections.ts'
 export * from './values/encoded-json.ts'
 export { FieldReader } from './values/fields.ts'
 export * from './values/json.ts'

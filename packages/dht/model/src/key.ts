@@ -1,6 +1,6 @@
 // Keys: the names of objects. A key is any text without control characters, of at most KEY_BYTES bytes.
 import { hash } from 'node:crypto'
-import { ModelError } from './errors.ts'
+import { ModelError, unlessInvalid } from './errors.ts'
 import { KEY_BYTES } from './limits.ts'
 
 export type Key = string
@@ -72,11 +72,5 @@ function invalid(message: string): ModelError {
 }
 
 export function isKey(text: string): boolean {
-  try {
-    parseKey(text)
-    return true
-  } catch (error) {
-    if (error instanceof ModelError) return false
-    throw error
-  }
+  return unlessInvalid(() => parseKey(text)) !== undefined
 }

@@ -27,7 +27,9 @@ export interface CopySummary {
   readonly expiresAt?: Millis
 }
 
-export type Message =
+export type Message = { readonly id: MessageId } & MessageContent
+
+type MessageContent =
   /**
    * A client's request, sent to the coordinator. The caller is the node that sends it, which the connection proves.
    *
@@ -35,42 +37,34 @@ export type Message =
    */
   | {
       readonly type: 'request'
-      readonly id: MessageId
       readonly request: ClientRequest
       readonly caller: Caller
       readonly knows?: CausalHistory
       /** `checked`: the origin compares the response with a second copy, so the coordinator may read only its own (request-path/src/request/plan.ts). */
       readonly via?: 'checked'
     }
-  | { readonly type: 'response'; readonly id: MessageId; readonly response: ClientResponse }
+  | { readonly type: 'response'; readonly response: ClientResponse }
   /**
    * The coordinator of `request` is about to supersede versions that the client has not seen. It asks the request's origin for permission.
    * Answered by `confirmed`, or by `failed` if the origin has asked another coordinator in the meantime.
    */
-  | { readonly type: 'confirm'; readonly id: MessageId; readonly request: MessageId }
-  | { readonly type: 'confirmed'; readonly id: MessageId }
+  | { readonly type: 'confirm'; readonly request: MessageId }
+  | { readonly type: 'confirmed' }
   /**
    * A coordinator borrows the node's lock of the key (packages/dht/request-path/src/request/locks.ts). Answered by `confirmed` once it has the lock, or
    * by `failed`.
    */
-  | { readonly type: 'lock'; readonly id: MessageId; readonly key: Key }
+  | { readonly type: 'lock'; readonly key: Key }
   /** Ends the `lock` with the same id, whether it was granted or not. There is no answer to this message. */
-  | { readonly type: 'unlock'; readonly id: MessageId; readonly key: Key }
+  | { readonly type: 'unlock'; readonly key: Key }
   /**
    * An object answers a client of the receiving node later, with the capability of an earlier request. There is no answer to this message.
    */
-  | {
-      readonly type: 'reply'
-      readonly id: MessageId
-      readonly key: Key
-      readonly capability: string
-      readonly data: EncodedValue
-    }
+  | { readonly type: 'reply'; readonly key: Key; readonly capability: string; readonly data: EncodedValue }
   /** A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first. */
-  | { readonly type: 'read'; readonly id: MessageId; readonly key: Key; readonly background?: true }
+  | { readonly type: 'read'; readonly key: Key; readonly background?: true }
   | {
       readonly type: 'record'
-      readonly id: MessageId
       readonly record: ObjectRecord
       /** The node has lately refused copies, so this one may be out of date. */
       readonly full?: true
@@ -80,75 +74,50 @@ export type Message =
   /** A copy is written, repaired, or handed over to its home. `hint`: the receiver keeps the copy for this home, which is down. */
   | {
       readonly type: 'write'
-      readonly id: MessageId
       readonly key: Key
       readonly record: ObjectRecord
       readonly hint?: NodeId
       readonly background?: true
     }
   /** The copy is durable. */
-  | { readonly type: 'stored'; readonly id: MessageId }
+  | { readonly type: 'stored' }
   /** The answer to any RPC that failed. */
-  | { readonly type: 'failed'; readonly id: MessageId; readonly failure: Failure }
+  | { readonly type: 'failed'; readonly failure: Failure }
   /** Checks that a node is alive. See also TIMED_PING. */
-  | { readonly type: 'ping'; readonly id: MessageId }
+  | { readonly type: 'ping' }
   /** `coordinates`: the network coordinate of the node that answers (coordinate.ts). `wall`: the time of its wall clock. */
-  | {
-      readonly type: 'pong'
-      readonly id: MessageId
-      readonly coordinates?: Coordinate
-      readonly wall?: Millis
-    }
+  | { readonly type: 'pong'; readonly coordinates?: Coordinate; readonly wall?: Millis }
   /**
    * Compares what two members know of the ring. Each member sends this to another one once a second. The digest has a hash for each group
    * of members. `partitions` is a constant of the ring: a node with another number belongs to another ring.
    */
-  | {
-      readonly type: 'gossip'
-      readonly id: MessageId
-      readonly partitions: number
-      readonly digest: Uint8Array
-    }
+  | { readonly type: 'gossip'; readonly partitions: number; readonly digest: Uint8Array }
   /** The members in the groups that differ. */
   | {
       readonly type: 'gossiped'
-      readonly id: MessageId
       readonly partitions: number
       readonly digest: Uint8Array
       readonly members: readonly Member[]
     }
   /** Members that the other node lacks. It follows a `gossiped`, and there is no answer to it. */
-  | {
-      readonly type: 'members'
-      readonly id: MessageId
-      readonly partitions: number
-      readonly members: readonly Member[]
-    }
+  | { readonly type: 'members'; readonly partitions: number; readonly members: readonly Member[] }
   /**
    * Anti-entropy: compares the copies of two nodes, for objects with N = `n`. `sums` has SUM_BYTES for each region. Answered by `sums`, or
    * by `failed` if the receiver has not computed its own sums yet.
    */
   | {
       readonly type: 'compare'
-      readonly id: MessageId
       readonly n: number
       readonly regions: readonly Region[]
       readonly sums: Uint8Array
     }
   /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. */
-  | { readonly type: 'sums'; readonly id: MessageId; readonly parts: readonly Uint8Array[] }
+  | { readonly type: 'sums'; readonly parts: readonly Uint8Array[] }
   /** Asks for the keys in these regions, in the order of their positions, starting after the key `after`. Answered by `listing`. */
-  | {
-      readonly type: 'list'
-      readonly id: MessageId
-      readonly n: number
-      readonly regions: readonly Region[]
-      readonly after?: Key
-    }
+  | { readonly type: 'list'; readonly n: number; readonly regions: readonly Region[]; readonly after?: Key }
   /** The keys, and for each the digest of its record, which has 8 bytes. `more`: further keys follow the last one. */
   | {
       readonly type: 'listing'
-      readonly id: MessageId
       readonly keys: readonly Key[]
       readonly digests: Uint8Array
       readonly more: boolean
@@ -157,52 +126,44 @@ export type Message =
    * Asks a node that is not a home of the object to keep a copy for `forMs`. The copy has about `bytes` bytes, and follows in a `write` if
    * the node does not have it. Answered by `leased` or `failed`.
    */
-  | {
-      readonly type: 'lease'
-      readonly id: MessageId
-      readonly key: Key
-      readonly forMs: Millis
-      readonly bytes: number
-    }
+  | { readonly type: 'lease'; readonly key: Key; readonly forMs: Millis; readonly bytes: number }
   /** The node accepts the lease. `digest`: the `contentDigest` of its current copy, or no bytes if it has none. */
-  | { readonly type: 'leased'; readonly id: MessageId; readonly digest: Uint8Array }
+  | { readonly type: 'leased'; readonly digest: Uint8Array }
   /**
    * Tracing: the next RPC with the same id belongs to the client request named `request` in the logs. There is no answer to this message.
    */
-  | { readonly type: 'traced'; readonly id: MessageId; readonly request: string }
+  | { readonly type: 'traced'; readonly request: string }
   /** Subscribes, for `forMs`, to changes of the node's durable copy of the key. Answered by `present`, as is each change. */
-  | { readonly type: 'watch'; readonly id: MessageId; readonly key: Key; readonly forMs: Millis }
+  | { readonly type: 'watch'; readonly key: Key; readonly forMs: Millis }
   /**
    * A summary of a node's copy (see CopySummary). It has the id of the latest `watch`. The node that coordinated the change may add the
    * copy.
    */
   | ({
       readonly type: 'present'
-      readonly id: MessageId
       readonly key: Key
       readonly record?: ObjectRecord
     } & CopySummary)
   /** Asks which versions of the key a node has durably. Answered by `known`. */
-  | { readonly type: 'versions'; readonly id: MessageId; readonly n: number; readonly key: Key }
+  | { readonly type: 'versions'; readonly n: number; readonly key: Key }
   /**
    * `home`: the node that answers considers itself one of the `n` homes, and will not drop its copy. `since`: when its database was
    * created. If that was recently, the node's lack of a version proves nothing.
    */
   | {
       readonly type: 'known'
-      readonly id: MessageId
       readonly home: boolean
       readonly since: Millis
       readonly context: VersionVector
       readonly dots: readonly Dot[]
     }
   /** Notes about the groups of ordered objects. Only packages/ordered/order reads the body. The id is 0. */
-  | { readonly type: 'ordered'; readonly id: MessageId; readonly body: Uint8Array }
+  | { readonly type: 'ordered'; readonly body: Uint8Array }
   /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */
-  | { readonly type: 'catalog'; readonly id: MessageId; readonly revision: number }
+  | { readonly type: 'catalog'; readonly revision: number }
   /** Asks for the logs or counts of a class, and answers that. Only ordered/classes/src/activity reads the body. */
-  | { readonly type: 'inquiry' | 'report'; readonly id: MessageId; readonly body: Uint8Array }
+  | { readonly type: 'inquiry' | 'report'; readonly body: Uint8Array }
   /** Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0. */
-  | { readonly type: 'fetch'; readonly id: MessageId; readonly hash: string }
+  | { readonly type: 'fetch'; readonly hash: string }
   /** Without `source` if the node no longer has it. */
-  | { readonly type: 'source'; readonly id: MessageId; readonly hash: string; readonly source?: string }
+  | { readonly type: 'source'; readonly hash: string; readonly source?: string }

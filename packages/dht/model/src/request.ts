@@ -286,7 +286,7 @@ export interface WriteResponse extends SuccessResponse {
 }
 
 /** One budget of an object, in microseconds or in bytes. */
-interface BudgetSummary {
+export interface BudgetSummary {
   /** What was used in about the last minute. */
   readonly spent: number
   /** The current allowance per minute, after any penalty. */

@@ -55,7 +55,10 @@ export function optionWarnings(
 ): string[] {
   if (typeof options !== 'object')
     return [`${owner} takes an object with options, and ignores a ${typeof options}`]
-  return unknownOptions(options, known).map(([name, value]) => {
+  // An option that is undefined counts as absent.
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  const unknown = given.filter(([name]) => !Object.hasOwn(known, name))
+  return unknown.map(([name, value]) => {
     const withNested = Object.entries({ [name]: value, ...(value?.constructor === Object && value) })
     const turnedOn = withNested.filter(([, setting]) => (setting ?? false) !== false)
     const protection = missing.find(({ names }) =>
@@ -65,11 +68,6 @@ export function optionWarnings(
       ? `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`
       : `${owner} has no option ${quoted(name)}, so ${protection.danger}`
   })
-}
-
-/** An option that is undefined counts as absent. */
-function unknownOptions(options: object, known: object) {
-  return Object.entries(options).filter(([name, value]) => value !== undefined && !Object.hasOwn(known, name))
 }
 
 function quoted(name: string): string {

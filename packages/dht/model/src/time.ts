@@ -52,21 +52,15 @@ function earlier(a: Deadline | undefined, b: Deadline | undefined): Deadline | u
   return a === undefined || (b !== undefined && b.at < a.at) ? b : a
 }
 
-/** For each name of a unit, in lower case: its length in milliseconds. */
-const UNITS: ReadonlyMap<string, number> = new Map(
-  [
-    [1, 'ms msec msecs millisecond milliseconds'],
-    [1_000, 's sec secs second seconds'],
-    [60_000, 'm min mins minute minutes'],
-    [3_600_000, 'h hr hrs hour hours'],
-    [86_400_000, 'd day days'],
-    [604_800_000, 'w wk wks week weeks']
-  ].flatMap(([ms, names]) =>
-    String(names)
-      .split(' ')
-      .map((name) => [name, Number(ms)] as const)
-  )
-)
+/** The length of each unit in milliseconds, and its names in lower case. */
+const UNITS = [
+  { ms: 1, names: ['ms', 'msec', 'msecs', 'millisecond', 'milliseconds'] },
+  { ms: 1_000, names: ['s', 'sec', 'secs', 'second', 'seconds'] },
+  { ms: 60_000, names: ['m', 'min', 'mins', 'minute', 'minutes'] },
+  { ms: 3_600_000, names: ['h', 'hr', 'hrs', 'hour', 'hours'] },
+  { ms: 86_400_000, names: ['d', 'day', 'days'] },
+  { ms: 604_800_000, names: ['w', 'wk', 'wks', 'week', 'weeks'] }
+]
 
 const DURATION_CHARACTERS = 100
 
@@ -83,9 +77,9 @@ export function parseDuration(text: string): number {
     /(\d{1,15}(?:\.\d{1,3}|,\d{1,2})?)\s*([a-z]+)(?:,?\s+and\s+|[\s,]*)/giy
   )) {
     const [whole, count = '', unit = ''] = part
+    const unitMs = UNITS.find(({ names }) => names.includes(unit.toLowerCase()))?.ms
     // A capital M could also mean months.
-    const unitMs = unit === 'M' ? undefined : UNITS.get(unit.toLowerCase())
-    if (unitMs === undefined) break
+    if (unitMs === undefined || unit === 'M') break
     ms += Number(count.replace(',', '.')) * unitMs
     read += whole.length
   }

@@ -4,7 +4,7 @@
 // Nobody signs a record, so every other field is derived from the entries, and a receiver derives it again. The dot is a hash of the state.
 // Two records that differ therefore look concurrent, and only packages/dht/replication/src/owned decides what supersedes what.
 import { ownerOf, parseEntries, rulesOf, type SignedEntry, standingOf } from '../entries.ts'
-import { ModelError } from '../errors.ts'
+import { unlessInvalid } from '../errors.ts'
 import { type Key, sha256 } from '../key.ts'
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import { decodeValue, type EncodedValue, encodeValue } from '../values/value.ts'
@@ -83,10 +83,7 @@ export function bytesOfGuests({ born, owner, state }: Sibling): number {
 
 /** Undefined if the state is not a list of well-formed entries. */
 export function decodeEntries(key: Key, state: EncodedValue): SignedEntry[] | undefined {
-  try {
-    return parseEntries(signedKey(key), decodeValue(state, 'the entries', PLAIN_VALUE_BYTES))
-  } catch (error) {
-    if (error instanceof ModelError) return undefined
-    throw error
-  }
+  return unlessInvalid(() =>
+    parseEntries(signedKey(key), decodeValue(state, 'the entries', PLAIN_VALUE_BYTES))
+  )
 }

@@ -226,12 +226,8 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []
-  const byCode = new Map<string, Sibling[]>()
-  for (const version of versions) {
-    const { code } = version
-    if (code === undefined || !code.handlers.includes('onMerge')) continue
-    byCode.set(code.hash, [...(byCode.get(code.hash) ?? []), version])
-  }
+  const mergeable = versions.filter(({ code }) => code?.handlers.includes('onMerge'))
+  const byCode = Map.groupBy(mergeable, ({ code }) => code?.hash)
   return [...byCode.values()].filter((group) => group.length > 1)
 }
 

@@ -85,7 +85,8 @@ export function indexValue({ digest, epoch, goneAt, apart, held }: IndexMark): U
 
 /** Reads a stored entry. Undefined if the bytes are malformed. */
 export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry | undefined {
-  if (key.length <= HEAD_BYTES || !isValueLength(value.length)) return undefined
+  const heldBytes = value.length - VALUE_BYTES
+  if (key.length <= HEAD_BYTES || heldBytes < 0 || heldBytes % PER_OWNER_BYTES !== 0) return undefined
   const name = new DataView(key.buffer, key.byteOffset, key.byteLength)
   const mark = new DataView(value.buffer, value.byteOffset, value.byteLength)
   return {
@@ -98,10 +99,6 @@ export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry |
     ...(mark.getUint8(16) === 0 ? {} : { apart: true as const }),
     held: readHeld(mark)
   }
-}
-
-function isValueLength(length: number): boolean {
-  return length >= VALUE_BYTES && (length - VALUE_BYTES) % PER_OWNER_BYTES === 0
 }
 
 function readHeld(mark: DataView): readonly OwnerBytes[] {

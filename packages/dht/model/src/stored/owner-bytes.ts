@@ -45,9 +45,7 @@ export function bytesByOwner(
     return guests === 0 ? [own] : [own, { owner: ownerMark(`guests of ${only.owner}`), bytes: guests }]
   }
   const held = new Map<OwnerMark, number>()
-  const add = (owner: OwnerMark, bytes: number): void => {
-    held.set(owner, (held.get(owner) ?? 0) + bytes)
-  }
+  const add = (owner: OwnerMark, bytes: number) => held.set(owner, (held.get(owner) ?? 0) + bytes)
   for (const sibling of siblings) add(ownerMark(sibling.owner), siblingBytes(sibling))
   if (local !== null) add(ownerMark(siblings.at(-1)?.owner), local.length)
   return [...held].map(([owner, bytes]) => ({ owner, bytes }))

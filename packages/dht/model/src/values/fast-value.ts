@@ -287,14 +287,10 @@ function read(level: number): Value | typeof UNSUPPORTED {
   const first = source[readAt++] as number
   const major = first >> 5
   // Major type 7 has the simple values and the floats.
-  if (major === 7)
-    return first === SIMPLE.null
-      ? null
-      : first === SIMPLE.true
-        ? true
-        : first === SIMPLE.false
-          ? false
-          : readFloat(first)
+  if (major === 7) {
+    if (first === SIMPLE.null) return null
+    return first === SIMPLE.true || first === SIMPLE.false ? first === SIMPLE.true : readFloat(first)
+  }
   const argument = readArgument(first & 0x1f)
   if (argument < 0 || readAt > source.length) return UNSUPPORTED
   if (major === MAJOR.unsigned) return argument

@@ -48,10 +48,8 @@ function checkLosses(text: string, what: string, fractions: Fractions): void {
     const character = text[at] as string
     switch (character) {
       case '{':
-        levels.push({ isObject: true, names: undefined, nameIsNext: true })
-        break
       case '[':
-        levels.push({ isObject: false, names: undefined, nameIsNext: false })
+        levels.push({ isObject: character === '{', names: undefined, nameIsNext: character === '{' })
         break
       case '}':
       case ']':

@@ -36,10 +36,10 @@ type BuiltIn = Date | Map<Value, Value> | Set<Value>
 
 function write(value: Value, builtIn: (value: BuiltIn) => unknown): unknown {
   if (typeof value === 'bigint') return { $bigint: value.toString() }
-  if (typeof value === 'number')
-    return Number.isFinite(value) && !Object.is(value, -0)
-      ? value
-      : { $number: Object.is(value, -0) ? '-0' : String(value) }
+  if (typeof value === 'number') {
+    if (Object.is(value, -0)) return { $number: '-0' }
+    return Number.isFinite(value) ? value : { $number: String(value) }
+  }
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map((part) => write(part, builtIn))
   if (value instanceof Uint8Array) return { $bytes: base64Of(value) }
@@ -85,22 +85,15 @@ export function base64Of(bytes: Uint8Array, start = 0, end = bytes.length): stri
 
 function tagged(value: BuiltIn): unknown {
   if (value instanceof Date) return { $object: ['Date', value.toJSON()] }
-  return { $object: [value instanceof Map ? 'Map' : 'Set', itemsOf(value, tagged)] }
+  return { $object: [value instanceof Map ? 'Map' : 'Set', write(contentOf(value), tagged)] }
 }
 
 function plain(value: BuiltIn): unknown {
   if (value instanceof Date) return value.toJSON()
-  if (value instanceof Set || !hasNames(value)) return itemsOf(value, plain)
+  if (value instanceof Set || !hasNames(value)) return write(contentOf(value), plain)
   const object: Record<string, Value> = {}
   for (const [key, item] of value) object[unboxed(key, value.size) as string] = item
   return write(object, plain)
-}
-
-function itemsOf(
-  collection: Map<Value, Value> | Set<Value>,
-  builtIn: (value: BuiltIn) => unknown
-): unknown[] {
-  return contentOf(collection).map((item) => write(item, builtIn))
 }
 
 /** Whether all keys are text or numbers, and remain different as text. */
@@ -141,11 +134,7 @@ const READERS: ReadonlyMap<string, Reader> = new Map<string, Reader>([
   ['$bigint', bigintOf],
   ['$bytes', bytesOf],
   ['$number', numberOf],
-  [
-    '$object',
-    (inner, depth, build) =>
-      Array.isArray(inner) ? builtInOf(inner, depth, build) : properties(inner, depth, build)
-  ]
+  ['$object', objectOf]
 ])
 
 class MalformedForm extends Error {
@@ -175,7 +164,7 @@ function readPart(json: unknown, step: string | number, depth: number, build: Co
 
 function read(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
-  if (Array.isArray(json)) return items(json, depth, build)
+  if (Array.isArray(json)) return json.map((part, at) => readPart(part, at, depth, build))
   if (!isPlainObject(json)) return json as Value
   const names = Object.keys(json)
   const reader = names.length === 1 ? READERS.get(names[0] as string) : undefined
@@ -184,15 +173,16 @@ function read(json: unknown, depth: number, build: CollectionBuilder): Value {
     : reader(json[names[0] as string], depth + 1, build)
 }
 
-function items(json: readonly unknown[], depth: number, build: CollectionBuilder): Value {
-  return json.map((part, at) => readPart(part, at, depth, build))
-}
-
 function properties(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (!isPlainObject(json)) throw new MalformedForm(OBJECT_FORMS)
   const object: Record<string, Value> = {}
   for (const name of Object.keys(json)) setOwn(object, name, readPart(json[name], name, depth, build))
   return object
+}
+
+/** Reads the content of `$object`. */
+function objectOf(inner: unknown, depth: number, build: CollectionBuilder): Value {
+  return Array.isArray(inner) ? builtInOf(inner, depth, build) : properties(inner, depth, build)
 }
 
 const OBJECT_FORMS =

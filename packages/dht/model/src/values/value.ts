@@ -72,6 +72,8 @@ export function decoderOf(options: object): ResultDecoder {
   return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
+const TYPE_TAGS: readonly number[] = [TAG.date, TAG.set, TAG.map]
+
 /** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */
 export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
   if (bytes === undefined) return false
@@ -84,11 +86,7 @@ export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
       for (argument = 0; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
     }
     if (major === Type.bytes.major || major === Type.string.major) at += argument
-    else if (
-      major === Type.tag.major &&
-      (argument === TAG.date || argument === TAG.set || argument === TAG.map)
-    )
-      return true
+    else if (major === Type.tag.major && TYPE_TAGS.includes(argument)) return true
   }
   return false
 }

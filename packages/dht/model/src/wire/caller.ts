@@ -12,7 +12,7 @@ import type { Mutable } from '../mutable.ts'
 import type { Attempt, Caller } from '../request.ts'
 import { list, PRESENCE, pair, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
-import { NODE, readCoordinate, readKey, readNode, readQuorum, writeCoordinate, writeQuorum } from './parts.ts'
+import { NODE, QUORUM, readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
@@ -37,7 +37,7 @@ export const CALLER_FIELDS = new TaggedFields<Caller>({
   login: { tag: 1, codec: LOGIN, isRequired: true },
   declined: { tag: 2, codec: text(16) },
   isInDoubt: { tag: 3, codec: PRESENCE },
-  quorum: { tag: 4, codec: { write: writeQuorum, read: readQuorum } },
+  quorum: { tag: 4, codec: QUORUM },
   cleared: { tag: 5, codec: list(pair(NODE, text(16)), CLEARED_NODES) }
 })
 

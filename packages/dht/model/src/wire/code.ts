@@ -13,8 +13,8 @@ import type { Writer } from './writer.ts'
 
 const [SIGNATURE, OMITTED, FIELDS] = [1, 2, 4]
 
-const HASH_DIGITS = 64
-export const HASH = hex(HASH_DIGITS)
+/** A SHA-256. */
+export const HASH = hex(64)
 
 /** flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of handlers · their names · signature · fields */
 export function writeCode(to: Writer, code: Code): void {
@@ -22,7 +22,7 @@ export function writeCode(to: Writer, code: Code): void {
   const handlers = to.isLegacy ? toLegacyHandlers(code) : code.handlers
   const hasFields = CODE_FIELDS.areWritten(to, code)
   to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0) | (hasFields ? FIELDS : 0))
-  if (isOmitted) writeHash(to, hash)
+  if (isOmitted) HASH.write(to, hash)
   else to.text(source)
   to.varint(handlers.length)
   for (const name of handlers) to.text(name)
@@ -35,7 +35,7 @@ export function readCode(from: Reader, mayOmit = false): Code {
   const flags = from.flags('the code', SIGNATURE | FIELDS | (mayOmit ? OMITTED : 0))
   const code: Mutable<Code> = {
     ...(flags & OMITTED
-      ? { source: '', hash: readHash(from), isOmitted: true }
+      ? { source: '', hash: HASH.read(from, 'the hash'), isOmitted: true }
       : sourceOf(from.view('the source', HIGHEST_OBJECT_LIMITS.codeBytes))),
     handlers: from.list('handlers', HANDLERS, readHandler)
   }
@@ -47,14 +47,6 @@ export function readCode(from: Reader, mayOmit = false): Code {
 /** Whether the bytes that `writeCode` has written end with tagged fields. */
 export function hasCodeFields([flags = 0]: Uint8Array): boolean {
   return (flags & FIELDS) !== 0
-}
-
-export function writeHash(to: Writer, hash: string): void {
-  to.hex(hash, HASH_DIGITS)
-}
-
-export function readHash(from: Reader): string {
-  return from.hex(HASH_DIGITS / 2)
 }
 
 function readHandler(from: Reader): string {

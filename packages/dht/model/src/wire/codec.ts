@@ -144,13 +144,8 @@ export function decodeContext(key: Key, token: string): VersionVector {
       'the context is not one that a get or put of this key answered; pass it on as it was'
     )
   }
-  return decodeChecked(
-    Buffer.from(body, 'base64url'),
-    CONTEXT_CHARACTERS,
-    'CONTEXT_INVALID',
-    'the context',
-    readVector
-  )
+  const bytes = Buffer.from(body, 'base64url')
+  return decodeChecked(bytes, CONTEXT_CHARACTERS, 'CONTEXT_INVALID', 'the context', readVector)
 }
 
 const CONTEXT_CHARACTERS = 16_384

@@ -15,15 +15,13 @@ import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import { type ObjectRecord, ownQuorum } from '../record/record.ts'
 import type { CallRequest, Conditions, DeleteRequest, GetRequest, PutRequest } from '../request.ts'
-import { readSignature } from './code.ts'
+import { HASH, readSignature } from './code.ts'
 import { readQuorum, readVector, writeQuorum, writeVector } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 /** A request, and how it is routed (`via`, see ../message.ts), which is encoded in the flags of a get. */
 export type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'via'>
-
-const PIN_DIGITS = 64
 
 /** The flags of a get. `seconded` stands for `via: 'checked'` (packages/dht/request-path/src/request/plan.ts). The bit 16 is unused. */
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, watching: 32, seconded: 64, instance: 128 }
@@ -41,7 +39,7 @@ export function writeGet(to: Writer, get: Omit<GetRequest, 'op'>, via: RequestWi
       (instance === undefined ? 0 : GET.instance)
   )
   if (payload !== undefined) to.bytes(payload)
-  if (pin !== undefined) to.hex(pin, PIN_DIGITS)
+  if (pin !== undefined) HASH.write(to, pin)
   if (instance !== undefined) writeInstance(to, instance)
 }
 
@@ -49,12 +47,12 @@ export function writeGet(to: Writer, get: Omit<GetRequest, 'op'>, via: RequestWi
 function writeInstance(to: Writer, { mode, version, hash }: InstanceTerms): void {
   to.byte(INSTANCE_MODES.indexOf(mode))
   to.varint(version)
-  to.hex(hash, PIN_DIGITS)
+  HASH.write(to, hash)
 }
 
 function readInstance(from: Reader): InstanceTerms {
   const mode = from.oneOf('the mode', INSTANCE_MODES)
-  return { mode, version: from.varint('the version', 1, VECTOR_COUNTER), hash: from.hex(PIN_DIGITS / 2) }
+  return { mode, version: from.varint('the version', 1, VECTOR_COUNTER), hash: HASH.read(from, 'the hash') }
 }
 
 export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay {
@@ -63,7 +61,7 @@ export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay 
   if (flags & GET.payload)
     get.payload = from.bytes('the payload', flags & GET.instance ? EXCHANGE_BYTES : PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
-  if (flags & GET.pin) get.pin = from.hex(PIN_DIGITS / 2)
+  if (flags & GET.pin) get.pin = HASH.read(from, 'the pin')
   if (flags & GET.instance) get.instance = readInstance(from)
   if (flags & GET.source) get.source = true
   if (flags & GET.watching) get.watching = true
@@ -72,15 +70,8 @@ export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay 
 }
 
 /** A call travels as a get with a payload and the terms of an instance, so that every release with classes reads it. */
-function asCall({
-  key,
-  payload,
-  instance,
-  alone,
-  pin,
-  source,
-  watching
-}: GetRequest): CallRequest | undefined {
+function asCall(get: GetRequest): CallRequest | undefined {
+  const { key, payload, instance, alone, pin, source, watching } = get
   if (payload === undefined || instance === undefined || (pin ?? source ?? watching) !== undefined)
     return undefined
   if (instance.mode === 'upgrade' || instance.mode === 'remove') return undefined
@@ -111,7 +102,7 @@ export function writePut(to: Writer, put: PutRequest): void {
   if (context !== undefined) writeVector(to, context)
   if (quorum !== undefined) writeQuorum(to, quorum)
   if (expiresAt !== undefined) to.varint(expiresAt)
-  if (pin !== undefined) to.hex(pin, PIN_DIGITS)
+  if (pin !== undefined) HASH.write(to, pin)
 }
 
 /** Reads the fields into `put`. The caller must then pass the result to `checkedPut`. */
@@ -123,7 +114,7 @@ export function readPut(from: Reader, put: Mutable<PutRequest>): PutRequest {
   if (flags & PUT.context) put.context = readVector(from)
   if (flags & PUT.quorum) put.quorum = readQuorum(from)
   if (flags & PUT.expiresAt) put.expiresAt = from.varint('expiresAt')
-  if (flags & PUT.pin) put.pin = from.hex(PIN_DIGITS / 2)
+  if (flags & PUT.pin) put.pin = HASH.read(from, 'the pin')
   if (flags & PUT.update) put.update = true
   return put
 }

@@ -80,6 +80,8 @@ export function readVector(from: Reader): VersionVector {
   return vector
 }
 
+export const VECTOR: Codec<VersionVector> = { write: writeVector, read: readVector }
+
 /** N · R · W, a byte each */
 export function writeQuorum(to: Writer, { n, r, w }: Quorum): void {
   to.byte(n)
@@ -90,6 +92,8 @@ export function writeQuorum(to: Writer, { n, r, w }: Quorum): void {
 export function readQuorum(from: Reader): Quorum {
   return parseQuorum({ n: from.byte(), r: from.byte(), w: from.byte() })
 }
+
+export const QUORUM: Codec<Quorum> = { write: writeQuorum, read: readQuorum }
 
 const [EVERY, FAILURES, FIELDS] = [1, 2, 4]
 const PLACES = ['primary', 'replica'] as const

@@ -36,7 +36,7 @@ import {
   whole
 } from './codecs.ts'
 import { MEMBER, PARTITIONS } from './members.ts'
-import { DOTS, KEY, readCoordinate, readVector, writeCoordinate, writeVector } from './parts.ts'
+import { DOTS, KEY, readCoordinate, VECTOR, writeCoordinate } from './parts.ts'
 import { readRecord, writeRecord } from './record.ts'
 
 /** The codec of what a message has after its type and its id. */
@@ -46,7 +46,6 @@ const N = whole(1, REPLICAS)
 const REGIONS = list(checked(whole(), isRegion, 'a number is not a region'), COMPARED_REGIONS)
 const KEYS = list(KEY, LISTED_KEYS)
 const MEMBERS = list(MEMBER, GOSSIP_MEMBERS)
-const VECTOR = { write: writeVector, read: readVector }
 const COORDINATE = { write: writeCoordinate, read: readCoordinate }
 const RECORD: Codec<ObjectRecord> = { write: writeRecord, read: (from) => readRecord(from, true) }
 const CAPABILITY: Codec<string> = { write: (to, capability) => to.text(capability), read: readCapability }

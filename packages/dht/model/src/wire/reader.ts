@@ -53,12 +53,14 @@ export class Reader {
 
   /** A copy of this many bytes. */
   raw(length: number): Uint8Array {
-    this.#at += this.#require(length)
-    return copyOf(this.#bytes, this.#at - length, this.#at)
+    return this.copySince(this.skip(length))
   }
 
-  skip(length: number): void {
-    this.#at += this.#require(length)
+  /** Moves past this many bytes, and returns where they begin. */
+  skip(length: number): number {
+    if (length > this.#bytes.length - this.#at) throw new WireError('it ends too early')
+    this.#at += length
+    return this.#at - length
   }
 
   /** A copy of the bytes that were read since this position. */
@@ -73,10 +75,8 @@ export class Reader {
 
   /** Length-prefixed bytes. Returns a view, which the caller must not keep. */
   view(name: string, max: number): Uint8Array {
-    const length = this.#require(this.varint(name, 0, max))
-    this.#at += length
-    const { buffer, byteOffset } = this.#bytes
-    return new Uint8Array(buffer, byteOffset + this.#at - length, length)
+    const length = this.varint(name, 0, max)
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + this.skip(length), length)
   }
 
   /** Text of at most this many characters. */
@@ -96,17 +96,13 @@ export class Reader {
 
   /** Text of at most this many UTF-8 bytes, from this cache if it is there. */
   cached(texts: TextCache, name: string, max: number): string {
-    const length = this.#require(this.varint(name, 0, max))
-    const from = this.#at
-    this.#at += length
-    return texts.at(this.#bytes, from, length)
+    const length = this.varint(name, 0, max)
+    return texts.at(this.#bytes, this.skip(length), length)
   }
 
   /** The name of an actor: 16 hexadecimal digits. */
   actor(): string {
-    const from = this.#at
-    this.#at += this.#require(8)
-    return cachedActor(this.#bytes, from)
+    return cachedActor(this.#bytes, this.skip(8))
   }
 
   /** This many bytes as hexadecimal digits, in lower case. */
@@ -145,18 +141,12 @@ export class Reader {
   }
 
   #string(length: number, encoding: 'hex' | 'latin1'): string {
-    this.#at += this.#require(length)
-    return decoded(this.#bytes, this.#at - length, length, encoding)
+    return decoded(this.#bytes, this.skip(length), length, encoding)
   }
 
   #view(length: number): DataView {
     for (let at = 0; at < length; at++) FLOAT.setUint8(at, this.byte())
     return FLOAT
-  }
-
-  #require(length: number): number {
-    if (length > this.#bytes.length - this.#at) throw new WireError('it ends too early')
-    return length
   }
 }
 

@@ -23,7 +23,7 @@ import {
   type VersionSummary,
   type WriteResponse
 } from '../request.ts'
-import { HASH, readHash, writeHash } from './code.ts'
+import { HASH } from './code.ts'
 import {
   bytes,
   type Codec,
@@ -42,13 +42,12 @@ import {
   DOTS,
   KEY,
   NODE,
+  QUORUM,
   readDot,
   readNode,
-  readQuorum,
   readTimers,
   readVector,
   writeDot,
-  writeQuorum,
   writeTimers,
   writeVector
 } from './parts.ts'
@@ -171,7 +170,7 @@ function writeWriteResponse(to: Writer, response: WriteResponse): void {
   )
   DOTS.write(to, dots)
   if (value !== undefined) to.bytes(value)
-  if (code !== undefined) writeHash(to, code)
+  if (code !== undefined) HASH.write(to, code)
   if (concurrent !== undefined) DOTS.write(to, concurrent)
 }
 
@@ -180,7 +179,7 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
   response.dots = DOTS.read(from, 'dots')
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
-  if (flags & WRITTEN.code) response.code = readHash(from)
+  if (flags & WRITTEN.code) response.code = HASH.read(from, 'the code')
   if (flags & WRITTEN.codeKept) response.codeKept = true
   if (flags & WRITTEN.concurrent) response.concurrent = DOTS.read(from, 'versions')
   return response
@@ -221,7 +220,7 @@ const OPERATIONS = struct({ left: whole(), allowed: whole() })
 const INSPECTED = struct({
   versions: list(VERSION, RECORD_SIBLINGS),
   replicas: list(REPLICA, 2 * REPLICAS),
-  quorum: { write: writeQuorum, read: readQuorum },
+  quorum: QUORUM,
   spent: struct({
     cpuMicros: BUDGET,
     bytes: BUDGET,
@@ -269,19 +268,16 @@ export function readFailure(from: Reader): Failure {
     message: from.text('the message', MESSAGE_CHARACTERS)
   }
   const count = from.varint('the details', 0, DETAILS + 1)
-  if (count > 0) failure.details = readDetails(from, count - 1)
-  return failure
-}
-
-function readDetails(from: Reader, count: number): Readonly<Record<string, string | number>> {
+  if (count === 0) return failure
   const details = new Map<string, string | number>()
-  for (let left = count; left > 0; left--) {
+  while (details.size < count - 1) {
     const name = from.text('the name of a detail', MESSAGE_CHARACTERS)
     if (name === '__proto__' || details.has(name))
       throw new WireError(`a detail is named ${name.slice(0, 40)}`)
     details.set(name, readDetail(from))
   }
-  return Object.fromEntries(details)
+  failure.details = Object.fromEntries(details)
+  return failure
 }
 
 function readDetail(from: Reader): string | number {
