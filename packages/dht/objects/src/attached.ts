@@ -3,14 +3,13 @@
 // the changes of the earlier handlers.
 import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
 import { allOf, type Invocation, type Outcome } from './invocation.ts'
-import type { EventFacts, Step } from './step.ts'
+import type { CommitStep, EventFacts } from './step.ts'
 import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export function attachmentsAfter({ attachments, outcomes }: EventFacts): Attachments | undefined {
   const earlier = allOf(outcomes, 'attached')
-  return attachments === undefined || earlier.length === 0
-    ? attachments
-    : new ChangedAttachments(attachments, earlier)
+  if (attachments === undefined || earlier.length === 0) return attachments
+  return new ChangedAttachments(attachments, earlier)
 }
 
 /** Drops the outcome's attachment changes and broadcasts if its state is dropped too: the handler refused, or was only asked to allow a deploy. */
@@ -27,7 +26,7 @@ export function withoutDroppedAttachments(
 /** The changes that commit with a step. */
 export function attachedBy(
   { outcomes }: EventFacts,
-  { edits, violation }: Step & { do: 'commit' }
+  { edits, violation }: CommitStep
 ): readonly AttachmentChange[] {
   return edits.length === 0 || violation !== undefined ? [] : allOf(outcomes, 'attached')
 }
@@ -35,12 +34,10 @@ export function attachedBy(
 /** The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing to their room. */
 export function broadcastsBy(
   { outcomes, request }: EventFacts,
-  { violation }: Step & { do: 'commit' }
+  { violation }: CommitStep
 ): readonly Broadcast[] | undefined {
   let all: readonly Broadcast[] | undefined
   for (const outcome of outcomes)
     if (outcome.ok && outcome.broadcasts !== undefined) all = [...(all ?? []), ...outcome.broadcasts]
-  return all === undefined || violation !== undefined || isForWatcher(request) || isDryRun(request)
-    ? undefined
-    : all
+  return violation !== undefined || isForWatcher(request) || isDryRun(request) ? undefined : all
 }

@@ -25,11 +25,6 @@ const TURNS = 128
 /** A turn whose outcome was discarded this often runs alone. On a full disk, n calls would otherwise take n² runs. */
 const DISCARDS = 2
 
-interface BatchInit {
-  readonly seeds: Seeds
-  readonly counts: ObjectsCounts
-}
-
 interface Member {
   readonly turn: Turn
   outcome: LaterOutcome | undefined
@@ -49,7 +44,7 @@ export class Batch implements TurnBatch {
   readonly #time: Millis
 
   /** The batch of a turn that is about to run its handler. Undefined if no other turn can join it. @param queue the turns behind it */
-  static of(first: Turn, queue: Iterable<Turn>, node: BatchInit): Batch | undefined {
+  static of(first: Turn, queue: Iterable<Turn>, seeds: Seeds, counts: ObjectsCounts): Batch | undefined {
     const { facts, invocation, outcomes } = first
     const version = facts?.live.length === 1 ? facts.live[0] : undefined
     if (facts === undefined || version === undefined || invocation?.event !== 'get') return undefined
@@ -59,16 +54,13 @@ export class Batch implements TurnBatch {
       if (later.length === TURNS - 1 || !mayJoin(turn, first)) break
       later.push(turn)
     }
-    return later.length === 0 ? undefined : new Batch(first, later, version, node)
+    return later.length === 0 ? undefined : new Batch(first, later, version.dot, seeds, counts)
   }
 
-  private constructor(first: Turn, later: readonly Turn[], version: Sibling, { seeds, counts }: BatchInit) {
+  private constructor(first: Turn, later: readonly Turn[], dot: Dot, seeds: Seeds, counts: ObjectsCounts) {
     this.#counts = counts
-    this.#dot = version.dot
-    this.#time = later.reduce(
-      (time, { facts }) => Math.max(time, facts?.now ?? time),
-      (first.facts as EventFacts).now
-    )
+    this.#dot = dot
+    this.#time = Math.max(...[first, ...later].map(({ facts }) => facts?.now ?? Number.NEGATIVE_INFINITY))
     this.#members = [first, ...later].map((turn) => ({ turn, outcome: undefined, hasWritten: false }))
     for (const { turn } of this.#members) turn.batch = this
     this.behind = later.map((turn) => ({

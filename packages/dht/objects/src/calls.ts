@@ -138,11 +138,6 @@ export function depthOf({ depth = 0 }: Caller): number {
   return depth
 }
 
-/** Whether the call gives copies of the object itself to nodes. */
-export function placesOwnCopies({ type, key }: Call, own: Key): boolean {
-  return type === 'put' && key === own
-}
-
 function ownKeyRefusal({ type, nodes, value }: Call): Failure | undefined {
   if (type === 'lookup') return undefined
   if (type === 'delete') return failure('OWN_KEY', DELETE)

@@ -7,6 +7,7 @@
 //                            If it calls again, the turn fails.
 //
 // Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are emitted as effects.
+
 import {
   type BudgetUsage,
   type Cancel,
@@ -19,7 +20,7 @@ import {
   type Millis,
   type NodeId
 } from '@halley/model'
-import { OperationBudget, type OperationsOptions } from './budgets/operations.ts'
+import { OperationBudget } from './budgets/operations.ts'
 import type { Spender } from './budgets/spending.ts'
 import {
   type Call,
@@ -28,7 +29,6 @@ import {
   callRefusal,
   costOf,
   depthOf,
-  placesOwnCopies,
   type Waiting
 } from './calls.ts'
 import type { ObjectsCounts } from './counts.ts'
@@ -38,20 +38,14 @@ import { mayCall } from './events/direct.ts'
 import { DECLINED } from './events/get.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
+import type { ObjectsOptions } from './options.ts'
 import type { EventFacts } from './step.ts'
 import { isBackground, spenderOf, type Turn } from './turn.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-export interface ChainsOptions extends OperationsOptions {
-  /** Milliseconds that a handler may wait in all, over all its calls. */
-  readonly chainMs: number
-  /** The limit on suspended handlers, over all objects. Further ones fail with BUSY. */
-  readonly chains: number
-}
-
-export interface ChainsInit {
+interface ChainsInit {
   readonly self: NodeId
-  readonly options: ChainsOptions
+  readonly options: ObjectsOptions
   readonly counts: ObjectsCounts
   readonly emit: (effect: ObjectsEffect) => void
 }
@@ -199,20 +193,19 @@ export class Chains {
     chain.turn.phase = 'calling'
     const refusals = calls.map((call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now))
     for (const { id } of calls) chain.open.add(id)
-    calls.forEach((call, at) => {
+    for (const [at, call] of calls.entries()) {
       const failure = refusals[at]
-      counts.add(
-        failure === undefined
-          ? 'calls'
-          : failure.code === OPERATIONS_EXCEEDED
-            ? 'callsOverspent'
-            : 'callsRefused'
-      )
-      if (failure === undefined && placesOwnCopies(call, key))
+      if (failure !== undefined) {
+        counts.add(failure.code === OPERATIONS_EXCEEDED ? 'callsOverspent' : 'callsRefused')
+        this.#settle(chain, { id: call.id, ok: false, failure })
+        continue
+      }
+      counts.add('calls')
+      // A put of its own key gives copies of the object to nodes.
+      if (call.type === 'put' && call.key === key)
         chain.turn.copies = [...(chain.turn.copies ?? []), ...(call.nodes ?? [])]
-      if (failure === undefined) emit({ type: 'call', turn, key, depth: depthOf(caller) + 1, call })
-      else this.#settle(chain, { id: call.id, ok: false, failure })
-    })
+      emit({ type: 'call', turn, key, depth: depthOf(caller) + 1, call })
+    }
   }
 
   #charge({ request, facts, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
@@ -241,12 +234,8 @@ export class Chains {
     chain.results = []
     results.sort((a, b) => a.id - b.id)
     turn.phase = 'deciding'
-    const invocation = turn.invocation as Invocation
-    this.#init.emit({
-      type: 'sandbox.resume',
-      turn: turn.id,
-      resumption: { chain: name, results, invocation }
-    })
+    const resumption = { chain: name, results, invocation: turn.invocation as Invocation }
+    this.#init.emit({ type: 'sandbox.resume', turn: turn.id, resumption })
   }
 
   #lateMessage(what: string): string {

@@ -16,31 +16,26 @@ export interface CallEffect {
   readonly call: Call
 }
 
-export type ObjectsEffect =
-  | { readonly type: 'read'; readonly turn: number; readonly key: Key; readonly scope: ReadScope }
-  | { readonly type: 'refresh'; readonly turn: number; readonly key: Key }
+export type ObjectsEffect = { readonly turn: number } & EffectContent
+
+type EffectContent =
+  | { readonly type: 'read'; readonly key: Key; readonly scope: ReadScope }
+  | { readonly type: 'refresh'; readonly key: Key }
   /** Runs a handler, and the first few of those `behind` it in the same job (batch.ts). Answered by `finished`. */
   | {
       readonly type: 'sandbox.invoke'
-      readonly turn: number
       readonly invocation: Invocation
       readonly behind?: readonly LaterInvocation[]
     }
   /** The turn has taken the outcome that a batch had ready for it. Only now does that run count, and appear in the object's log. */
-  | {
-      readonly type: 'sandbox.taken'
-      readonly turn: number
-      readonly invocation: Invocation
-      readonly outcome: LaterOutcome
-    }
+  | { readonly type: 'sandbox.taken'; readonly invocation: Invocation; readonly outcome: LaterOutcome }
   /** Resumes a suspended handler with the results of its calls. Answered by `finished`. */
-  | { readonly type: 'sandbox.resume'; readonly turn: number; readonly resumption: Resumption }
+  | { readonly type: 'sandbox.resume'; readonly resumption: Resumption }
   /** Discards a suspended handler. */
-  | { readonly type: 'sandbox.drop'; readonly turn: number; readonly key: Key; readonly chain: string }
+  | { readonly type: 'sandbox.drop'; readonly key: Key; readonly chain: string }
   /** The result of a handler was refused. The failure is for the object's log. */
   | {
       readonly type: 'sandbox.rejected'
-      readonly turn: number
       readonly key: Key
       readonly event: Invocation['event']
       readonly failure: Failure
@@ -49,44 +44,19 @@ export type ObjectsEffect =
     }
   | CallEffect
   /** The method of the instance under `key` reads another one. Answered by `instanceRead`. */
-  | { readonly type: 'readInstance'; readonly turn: number; readonly key: Key; readonly read: ReadCall }
+  | { readonly type: 'readInstance'; readonly key: Key; readonly read: ReadCall }
   /** The event's replies to earlier callers, addressed by their capabilities. Emitted once the event's write is durable. */
-  | {
-      readonly type: 'reply'
-      readonly turn: number
-      readonly key: Key
-      readonly replies: readonly LateReply[]
-    }
+  | { readonly type: 'reply'; readonly key: Key; readonly replies: readonly LateReply[] }
   /** The object is to choose the nodes for its extra copies. That is a separate event, which runs only if this node is the coordinator. */
-  | { readonly type: 'select'; readonly turn: number; readonly key: Key }
+  | { readonly type: 'select'; readonly key: Key }
   /** The object has chosen these nodes. They are asked for leases, and are sent the copy if they lack it. */
-  | {
-      readonly type: 'place'
-      readonly turn: number
-      readonly key: Key
-      readonly nodes: readonly NodeId[]
-    }
+  | { readonly type: 'place'; readonly key: Key; readonly nodes: readonly NodeId[] }
   /** The event is over and durable. These nodes, which accepted leases, are sent the resulting copy. */
-  | {
-      readonly type: 'spread'
-      readonly turn: number
-      readonly key: Key
-      readonly nodes: readonly NodeId[]
-    }
+  | { readonly type: 'spread'; readonly key: Key; readonly nodes: readonly NodeId[] }
   /** Writes the commit. Answered by `committed` or `uncommitted`. `sharers`: the other turns whose changes it includes (shared-commit.ts). */
-  | {
-      readonly type: 'commit'
-      readonly turn: number
-      readonly commit: Commit
-      readonly sharers?: readonly number[]
-    }
+  | { readonly type: 'commit'; readonly commit: Commit; readonly sharers?: readonly number[] }
   /** Asks the request's origin for permission to write. Answered by `permitted`. */
-  | { readonly type: 'permit'; readonly turn: number }
+  | { readonly type: 'permit' }
   /** A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. Otherwise `response` says why not. */
-  | {
-      readonly type: 'ended'
-      readonly turn: number
-      readonly done: boolean
-      readonly response?: ClientResponse
-    }
-  | { readonly type: 'respond'; readonly turn: number; readonly response: ClientResponse }
+  | { readonly type: 'ended'; readonly done: boolean; readonly response?: ClientResponse }
+  | { readonly type: 'respond'; readonly response: ClientResponse }

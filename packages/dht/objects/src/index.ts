@@ -2,56 +2,18 @@
 export { DEBT_KINDS, type Debt } from './budgets/debts.ts'
 export { priceOf } from './budgets/price.ts'
 export type { SpendingState } from './budgets/spending.ts'
-export type {
-  Call,
-  CallAnswer,
-  CallResult,
-  NodeAnswer,
-  ReadCall,
-  Resumption,
-  Waiting
-} from './calls.ts'
+export type * from './calls.ts'
 export { callRefusal } from './calls.ts'
 export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { nextUpgradeRun } from './events/class-upgrade.ts'
 export { NOT_UPGRADED } from './events/instance.ts'
-export {
-  hasMigrations,
-  MIGRATION_TIMER,
-  MIGRATIONS_FIELD,
-  migrationProgressOf,
-  migrationTimerOf
-} from './events/migration-progress.ts'
+export * from './events/migration-progress.ts'
 export { NO_CALLS, NO_LOCAL, OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from './events/ordered.ts'
 export { checkSends, ONLY_ORDERED } from './events/outbox.ts'
 export { checkTimers, firstTimers } from './events/timers.ts'
-export {
-  type ClassFields,
-  classFieldsOf,
-  isEarlierClass,
-  planUpgrade,
-  renamedFields,
-  TRIAL_PAYLOAD,
-  type UpgradePlan,
-  upgradeInput
-} from './events/upgrade-plan.ts'
-export {
-  batchOf,
-  type Decision,
-  type Failed,
-  hasSideEffects,
-  type Invocation,
-  type LateReply,
-  type LaterInvocation,
-  type LaterOutcome,
-  LOCAL_WITHHELD,
-  type MergedVersion,
-  type Outcome,
-  type Succeeded,
-  type TimerAction,
-  willBeRerun
-} from './invocation.ts'
+export * from './events/upgrade-plan.ts'
+export * from './invocation.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
 export { EARLY_READ, nestedRead, OPEN_NETWORK, READ_STEPS, resultOfRead, usageOfRead } from './reads.ts'

@@ -6,7 +6,7 @@ import {
   type BudgetUsage,
   bytesByOwner,
   type ClientResponse,
-  type Dot,
+  defined,
   type Millis,
   NO_USAGE,
   type NodeId,
@@ -18,7 +18,7 @@ import {
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
 import type { Chains } from './chains.ts'
-import { ownedBy, type Turn } from './turn.ts'
+import { ownerOf, type Turn } from './turn.ts'
 
 export function inspection(
   { record, quorum, list, leased = [], answers, attachments }: ReadObject,
@@ -30,12 +30,9 @@ export function inspection(
   const chosen = new Set(leased)
   const nodes = [...new Set([...homes, ...answers.keys(), ...chosen])]
   const replicas = nodes.map((node): ReplicaSummary => {
-    const versions = answers.get(node)?.siblings.map(({ dot }): Dot => dot)
-    return {
-      node,
-      role: homes.has(node) ? 'home' : chosen.has(node) ? 'leased' : 'fallback',
-      ...(versions === undefined ? {} : { versions })
-    }
+    const versions = answers.get(node)?.siblings.map(({ dot }) => dot)
+    const role = homes.has(node) ? 'home' : chosen.has(node) ? 'leased' : 'fallback'
+    return { node, role, ...(versions && { versions }) }
   })
   return {
     ok: true,
@@ -54,13 +51,12 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
   return {
     dot,
     kind,
-    ...(code === undefined ? {} : { codeHash: code.hash }),
-    ...(owner === undefined ? {} : { owner }),
+    ...defined({ codeHash: code?.hash, owner }),
     handlers: code?.handlers ?? [],
     stateBytes: state.length,
-    ...(timers === undefined ? {} : { timers }),
+    ...defined({ timers }),
     writtenAt,
-    ...(expiresAt === undefined ? {} : { expiresAt })
+    ...defined({ expiresAt })
   }
 }
 
@@ -84,7 +80,7 @@ export function budgetUsageOf(
   turn: Pick<Turn, 'caller' | 'request'>,
   now: Millis
 ): BudgetUsage {
-  const spender = ownedBy(record, turn)
+  const spender = { key: turn.request.key, owner: ownerOf(record.siblings) ?? turn.caller.id }
   const objectBytes = bytesByOwner(record, local).reduce(
     (sum, { bytes }) => sum + bytes,
     attachments?.totals(ROWS_TABLE).bytes ?? 0

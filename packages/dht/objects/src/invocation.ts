@@ -137,7 +137,18 @@ export interface LateReply {
   readonly data: EncodedValue
 }
 
-export interface Succeeded {
+/** What a run has used, whether or not it has succeeded. */
+interface Costs {
+  readonly usage: Usage
+  /** The cost of decoding a large input, in steps: the sandbox's unit for work in native code. */
+  readonly loading?: number
+  /** Absent if the handler used no rows. */
+  readonly rows?: RowUsage
+  /** Measured microseconds. Absent if not measured. */
+  readonly micros?: number
+}
+
+export interface Succeeded extends Costs {
   readonly ok: true
   readonly decision: Decision
   readonly state: EncodedValue
@@ -170,24 +181,12 @@ export interface Succeeded {
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */
   readonly remembered?: true
-  readonly usage: Usage
-  /** The cost of decoding a large input, in steps: the sandbox's unit for work in native code. */
-  readonly loading?: number
-  /** Absent if the handler used no rows. */
-  readonly rows?: RowUsage
-  /** Measured microseconds. Absent if not measured. */
-  readonly micros?: number
 }
 
 /** The invocation failed: it changes nothing, replies nothing and does nothing. */
-export interface Failed {
+export interface Failed extends Costs {
   readonly ok: false
   readonly failure: Failure
-  readonly usage: Usage
-  readonly loading?: number
-  readonly rows?: RowUsage
-  /** Measured microseconds. Absent if not measured. */
-  readonly micros?: number
 }
 
 export type Outcome = Succeeded | Failed

@@ -23,7 +23,7 @@ interface Gate {
 export const SHARED = 0
 
 /** Whether a turn may go ahead of those that have stepped aside. @param isNext whether it is the first in the queue */
-export type MayPass = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
+type MayPass = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
 
 export class Mailboxes {
   readonly #max: number
@@ -108,11 +108,6 @@ export class Mailboxes {
   /** The turn that holds the gate. */
   inside(key: Key): number | undefined {
     return this.#gates.get(key)?.inside
-  }
-
-  /** The turn that would be admitted next. */
-  next(key: Key): number | undefined {
-    return this.#gates.get(key)?.queue[0]
   }
 
   /** The turns that wait, in order. */

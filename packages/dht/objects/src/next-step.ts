@@ -19,7 +19,7 @@ import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
 import { afterUpgrade, bypassFailure, instanceStep } from './events/instance.ts'
-import { mergeStep, storeMergedStep } from './events/merge.ts'
+import { afterMerge, storeMergedStep } from './events/merge.ts'
 import { orderedStep } from './events/ordered.ts'
 import { ownCopyStep } from './events/own-copy.ts'
 import { withOwnReplication } from './events/own-replication.ts'
@@ -28,7 +28,7 @@ import { restoreStep } from './events/restore.ts'
 import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
-import type { Answer, EventFacts, Step } from './step.ts'
+import type { Answer, CommitStep, EventFacts, Step } from './step.ts'
 import { isBackground } from './turn.ts'
 import { deploys, isDryRun, type TurnRequest } from './turn-request.ts'
 
@@ -97,7 +97,7 @@ function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
 }
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
-function dryRunStep({ live }: EventFacts, { edits, quorum }: Step & { do: 'commit' }): Step {
+function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
   const value = (edits.at(-1)?.content ?? live.at(-1))?.state
   const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
   return { do: 'commit', edits: [], quorum, answer }
@@ -112,31 +112,23 @@ function stepOf(facts: EventFacts): Step {
 function eventStep(facts: EventFacts): Step {
   const { request, record } = facts
   switch (request.op) {
-    case 'put': {
+    case 'put':
       if (request.restored !== undefined) return restoreStep({ ...facts, request }, request.restored)
       if (deploys(request)) return deployStep({ ...facts, request })
-      const step = mergeStep({ ...facts, request: withImpliedContext(request, record) }, 'onUpdate')
-      return 'next' in step ? step.next : putStep(step.facts)
-    }
+      return afterMerge({ ...facts, request: withImpliedContext(request, record) }, putStep, 'onUpdate')
     case 'call':
       return instanceStep(facts as EventFacts<CallRequest>, request.instance)
-    case 'get': {
+    case 'get':
       if (request.instance !== undefined) return instanceStep({ ...facts, request }, request.instance)
       if (request.source) return sourceStep({ ...facts, request })
       if (request.ownCopy) return ownCopyStep({ ...facts, request })
       if (request.alone) return getStep({ ...facts, request })
-      const step = mergeStep({ ...facts, request })
-      return 'next' in step ? step.next : getStep(step.facts)
-    }
-    case 'merge': {
-      const step = mergeStep({ ...facts, request })
-      return 'next' in step ? step.next : storeMergedStep(step.facts)
-    }
-    case 'tick': {
+      return afterMerge({ ...facts, request }, getStep)
+    case 'merge':
+      return afterMerge(facts, storeMergedStep)
+    case 'tick':
       if (request.on === 'replica') return tickStep({ ...facts, request })
-      const step = mergeStep({ ...facts, request }, 'onTimer')
-      return 'next' in step ? step.next : tickStep(step.facts)
-    }
+      return afterMerge({ ...facts, request }, tickStep, 'onTimer')
     case 'select':
       return selectStep({ ...facts, request })
     case 'delete':

@@ -63,10 +63,16 @@ import { checkSends, sendingOf } from './events/outbox.ts'
 import { isStranger } from './events/restore.ts'
 import { checkSelection } from './events/select.ts'
 import { checkTick, countTick } from './events/tick.ts'
-import { checkTimers, type TimersOptions } from './events/timers.ts'
+import { checkTimers } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
-import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './invocation.ts'
-import { allOf, hasSideEffects } from './invocation.ts'
+import {
+  allOf,
+  hasSideEffects,
+  type Invocation,
+  type LaterInvocation,
+  type LaterOutcome,
+  type Outcome
+} from './invocation.ts'
 import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, needsPermissionAnyway, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
@@ -74,12 +80,20 @@ import { Reads, withReads } from './reads.ts'
 import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
-import { type Answer, type ClassGuard, type EventFacts, localAfter, type Step } from './step.ts'
+import {
+  type Answer,
+  type ClassGuard,
+  type CommitStep,
+  type EventFacts,
+  localAfter,
+  type Step
+} from './step.ts'
 import {
   factsOf,
   isBackground,
   isSingleReplica,
   responseOf,
+  type SeenObject,
   SINGLE_REPLICA,
   scopeOf,
   spenderOf,
@@ -88,7 +102,7 @@ import {
 } from './turn.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-export interface ObjectsInit {
+interface ObjectsInit {
   readonly self: NodeId
   /** Seeds the randomness of handlers. It is new at each start, and never leaves the node. */
   readonly secret: string
@@ -165,10 +179,7 @@ export class Objects {
     const predecessor = this.#turnOf(after)
     const isStray = after !== undefined && predecessor?.request.key !== request.key
     const failure = isStray ? OUT_OF_TURN : this.#refusal(request, caller, isWritingCall, now)
-    if (failure !== undefined) {
-      this.#emit(resultEffect(id, request, { ok: false, failure }))
-      return
-    }
+    if (failure !== undefined) return this.#emit(resultEffect(id, request, { ok: false, failure }))
     const seenChanges = this.#mailboxes.changes(request.key)
     const turn: Turn = {
       id,
@@ -218,18 +229,15 @@ export class Objects {
     const { request } = turn
     if (request.op === 'inspect') {
       const accounts = { spending: this.spending, chains: this.#chains, room: this.#init.room }
-      return this.#end(
-        turn,
-        inspection(object, this.#init.self, budgetUsageOf(accounts, object, turn, now)),
-        false
-      )
+      const spent = budgetUsageOf(accounts, object, turn, now)
+      return this.#end(turn, inspection(object, this.#init.self, spent), false)
     }
     const mayLackVersions =
       isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
     if (mayLackVersions && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
     const isEarly = request.op === 'tick' && !isOrdered(request.key) && this.#init.isClockUnchecked?.()
     const failure = isEarly ? CLOCK_UNCHECKED : clockFailure(this.#clockAhead(turn), request, object.record)
-    if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
+    if (failure !== undefined) return this.#fail(turn, failure)
     turn.read = object.record
     if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
       turn.stranger = { guard: this.#init.classGuard }
@@ -244,10 +252,7 @@ export class Objects {
     else turn.predecessor.successors.push(turn)
   }
 
-  #see(
-    turn: Turn,
-    object: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'>
-  ): EventFacts {
+  #see(turn: Turn, object: SeenObject): EventFacts {
     const time = turn.batch?.timeOf(turn) ?? object.at ?? this.#init.wall()
     turn.readAt = this.#now
     turn.facts = factsOf(turn, object, this.#seeds, time)
@@ -267,11 +272,7 @@ export class Objects {
   }
 
   /** This node's own copy was read: answers `refresh`. */
-  refreshed(
-    id: number,
-    copy: Pick<ReadObject, 'record' | 'local' | 'at' | 'attachments' | 'term'>,
-    now: Millis
-  ): void {
+  refreshed(id: number, copy: Omit<SeenObject, 'quorum'>, now: Millis): void {
     const turn = this.#turns.get(id)
     if (turn !== undefined && isSingleReplica(turn.request) && turn.phase === 'reading')
       return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
@@ -294,8 +295,7 @@ export class Objects {
   /** The object could not be read. */
   unread(id: number, failure: Failure): void {
     const turn = this.#turns.get(id)
-    if (turn?.phase === 'reading' || turn?.phase === 'refreshing')
-      this.#end(turn, { ok: false, failure }, false)
+    if (turn?.phase === 'reading' || turn?.phase === 'refreshing') this.#fail(turn, failure)
   }
 
   /**
@@ -304,13 +304,11 @@ export class Objects {
    */
   behind(id: number): readonly LaterInvocation[] | undefined {
     const first = this.#turns.get(id)
-    const queue = first === undefined ? [] : this.#mailboxes.queue(first.request.key)
-    return first?.phase === 'deciding' && queue.length > 0 ? this.#batchBehind(first, queue) : undefined
-  }
-
-  #batchBehind(first: Turn, queue: readonly number[]): readonly LaterInvocation[] | undefined {
+    if (first?.phase !== 'deciding') return undefined
+    const queue = this.#mailboxes.queue(first.request.key)
+    if (queue.length === 0) return undefined
     const turns = queue.values().map((waiting) => this.#turns.get(waiting) as Turn)
-    return Batch.of(first, turns, { seeds: this.#seeds, counts: this.counts })?.behind
+    return Batch.of(first, turns, this.#seeds, this.counts)?.behind
   }
 
   /** A handler's outcome: answers `invoke` and `resume`. @param behind the outcomes of the later invocations that have run */
@@ -360,13 +358,7 @@ export class Objects {
     this.#chains.ended(id)
     this.spending.charge(spender, trigger, priceOf(invocation, outcome, turn.measured), now)
     turn.measured = 0
-    const { options } = this.#init
-    const checked = checkSends(
-      turn,
-      invocation,
-      withProgressKept(invocation, checkOutcome(invocation, outcome, options)),
-      options.destinations
-    )
+    const checked = checkOutcome(turn, invocation, outcome)
     if (invocation.event === 'get' && !trigger.isTrusted && checked.ok && hasSideEffects(checked))
       this.#writingMethods.note(turn.request)
     if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
@@ -448,12 +440,7 @@ export class Objects {
     turn.pauses = this.#pauses
     if (granted && turn.commit !== undefined) this.#write(turn, turn.commit)
     else if (granted && needsPermissionAnyway(turn.facts as EventFacts)) this.#advance(turn)
-    else
-      this.#end(
-        turn,
-        { ok: false, failure: { code: 'TIMEOUT', message: 'nobody waits for the request any more' } },
-        false
-      )
+    else this.#fail(turn, { code: 'TIMEOUT', message: 'nobody waits for the request any more' })
   }
 
   /** The commit is durable at W nodes. */
@@ -573,19 +560,18 @@ export class Objects {
   // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and
   // a delete would miss them. So all replicas are asked once before the request fails.
   #readMoreReplicas(turn: Turn): void {
-    if (!turn.askedEveryone) {
-      turn.askedEveryone = true
-      this.#emit({ type: 'read', turn: turn.id, key: turn.request.key, scope: scopeOf(turn.request, true) })
-      return
+    if (turn.askedEveryone) {
+      this.counts.add('contextsAhead')
+      return this.#fail(turn, CONTEXT_AHEAD)
     }
-    this.counts.add('contextsAhead')
-    this.#end(turn, { ok: false, failure: CONTEXT_AHEAD }, false)
+    turn.askedEveryone = true
+    this.#emit({ type: 'read', turn: turn.id, key: turn.request.key, scope: scopeOf(turn.request, true) })
   }
 
   #begin(turn: Turn): void {
     const { id, request, seenChanges } = turn
     if (turn.phase === 'returning') return this.#resume(turn)
-    if (turn.predecessor?.hasFailed) return this.#end(turn, { ok: false, failure: OUT_OF_TURN }, false)
+    if (turn.predecessor?.hasFailed) return this.#fail(turn, OUT_OF_TURN)
     if (turn.facts === undefined) {
       turn.phase = 'reading'
       return this.#emit({ type: 'read', turn: id, key: request.key, scope: scopeOf(request, false) })
@@ -593,10 +579,7 @@ export class Objects {
     const isCurrent =
       this.#mailboxes.changes(request.key) === seenChanges && !this.#gathering.has(request.key)
     // A member of a batch always reads again, so that its facts get the batch's time.
-    if (isCurrent && turn.batch === undefined) {
-      this.#advance(turn)
-      return
-    }
+    if (isCurrent && turn.batch === undefined) return this.#advance(turn)
     turn.phase = 'refreshing'
     this.#emit({ type: 'refresh', turn: id, key: request.key })
   }
@@ -605,16 +588,9 @@ export class Objects {
     const step = this.#nextStep(turn)
     if (step.do !== 'invoke' && step.violation !== undefined && turn.invocation !== undefined)
       this.#emit(violationEffect(turn.id, turn.invocation, step.violation))
-    switch (step.do) {
-      case 'invoke':
-        this.#invoke(turn, step.invocation)
-        return
-      case 'fail':
-        this.#end(turn, { ok: false, failure: step.failure }, false)
-        return
-      case 'commit':
-        this.#commit(turn, step)
-    }
+    if (step.do === 'invoke') this.#invoke(turn, step.invocation)
+    else if (step.do === 'commit') this.#commit(turn, step)
+    else this.#fail(turn, step.failure)
   }
 
   #invoke(turn: Turn, invocation: Mutable<Invocation>): void {
@@ -655,7 +631,7 @@ export class Objects {
   }
 
   // A client pays for its writes with a request each. Nobody requests a timer's event, so its object pays for the copies it sends.
-  #chargeCopies(facts: EventFacts, step: Step & { do: 'commit' }): void {
+  #chargeCopies(facts: EventFacts, step: CommitStep): void {
     const [{ key }, { edits, quorum }] = [facts.request, step]
     const attached = attachedBy(facts, step).reduce(
       (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
@@ -665,33 +641,28 @@ export class Objects {
       if (content === undefined) continue
       const { owner } = content
       const spender = owner === undefined ? { key } : { key, owner }
-      this.spending.chargeBytes(
-        spender,
-        triggerOf(facts, content.code?.source),
-        (sentBytes(content) + attached) * (quorum.n - 1),
-        this.#now
-      )
+      const bytes = (sentBytes(content) + attached) * (quorum.n - 1)
+      this.spending.chargeBytes(spender, triggerOf(facts, content.code?.source), bytes, this.#now)
     }
   }
 
-  #commit(turn: Turn, step: Step & { do: 'commit' }): void {
+  #commit(turn: Turn, step: CommitStep): void {
     const { edits, local, ticks, quorum, answer } = step
-    const { record, quorum: formerQuorum, now: at } = turn.facts as EventFacts
+    const facts = turn.facts as EventFacts
+    const { record, quorum: formerQuorum, now: at } = facts
     // The record may have gained versions from a shared commit since the clock was checked, and the edits may drop them as expired.
     const aheadMs = this.#clockAhead(turn)
     const failure = clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, edits)
-    if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
+    if (failure !== undefined) return this.#fail(turn, failure)
     turn.afterwards = step
-    const attached = attachedBy(turn.facts as EventFacts, step)
-    const sending = sendingOf(turn.facts as EventFacts, step, turn.invocation)
-    const broadcasts = broadcastsBy(turn.facts as EventFacts, step)
+    const attached = attachedBy(facts, step)
+    const sending = sendingOf(facts, step, turn.invocation)
+    const broadcasts = broadcastsBy(facts, step)
     if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
       turn.commit = undefined
-      if (turn.permitted !== true && needsPermissionAnyway(turn.facts as EventFacts))
-        return this.#askPermission(turn)
+      if (turn.permitted !== true && needsPermissionAnyway(facts)) return this.#askPermission(turn)
       this.#cacheStamps.read(turn)
-      this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
-      return
+      return this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
     }
     turn.answer = answer
     const commit: Mutable<Commit> = { key: turn.request.key, base: record, edits, at, quorum }
@@ -704,7 +675,7 @@ export class Objects {
     if (attached.length > 0) commit.attached = attached
     if (sending !== undefined) commit.sending = sending
     if (broadcasts !== undefined) commit.broadcasts = broadcasts
-    if (local !== undefined) Object.assign(commit, packedLocal(turn.facts as EventFacts, edits, local, ticks))
+    if (local !== undefined) Object.assign(commit, packedLocal(facts, edits, local, ticks))
     turn.commit = commit
     const { key } = turn.request
     const shared = this.#gathering.get(key)
@@ -714,7 +685,7 @@ export class Objects {
     if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.receivedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.facts as EventFacts, edits)))
+    if (turn.permitted !== true && (mayPredatePause || needsPermission(facts, edits)))
       this.#askPermission(turn)
     else this.#write(turn, turn.commit)
   }
@@ -747,7 +718,7 @@ export class Objects {
   // ── shared commits ──
 
   #mayNextShare(key: Key): boolean {
-    const next = this.#turnOf(this.#mailboxes.next(key))
+    const next = this.#turnOf(this.#mailboxes.queue(key)[0])
     return next !== undefined && mayShare(next)
   }
 
@@ -770,16 +741,12 @@ export class Objects {
       this.#runAgainAlone(shared, turns)
       return this.#pass(key, SHARED)
     }
-    const [first, ...sharers] = turns.filter((_, at) => shared.members[at]?.writes) as [Turn, ...Turn[]]
-    first.phase = 'committing'
-    this.#writing.set(first.id, shared)
+    const [first, ...others] = shared.members.filter(({ writes }) => writes) as [Member, ...Member[]]
+    const sharers = others.map(({ turn }) => turn.id)
+    first.turn.phase = 'committing'
+    this.#writing.set(first.turn.id, shared)
     this.counts.add('commitsShared', sharers.length)
-    this.#emit({
-      type: 'commit',
-      turn: first.id,
-      commit: shared.commit,
-      sharers: sharers.map(({ id }) => id)
-    })
+    this.#emit({ type: 'commit', turn: first.turn.id, commit: shared.commit, sharers })
   }
 
   #takeWritten(id: number): SharedCommit | undefined {
@@ -802,10 +769,8 @@ export class Objects {
       turn.outcomes.length = 0
       turn.invocation = undefined
     }
-    this.#mailboxes.hold(
-      key,
-      turns.map(({ id }) => id)
-    )
+    const ids = turns.map(({ id }) => id)
+    this.#mailboxes.hold(key, ids)
   }
 
   #pass(key: Key, from: number): void {
@@ -814,6 +779,11 @@ export class Objects {
   }
 
   // ── the end ──
+
+  /** Ends a turn that has changed nothing. */
+  #fail(turn: Turn, failure: Failure): void {
+    this.#end(turn, { ok: false, failure }, false)
+  }
 
   #end(turn: Turn, response: ClientResponse | undefined, changed: boolean): void {
     turn.hasFailed = response?.ok === false && response.failure.code !== 'HANDLER_THREW'
@@ -829,10 +799,8 @@ export class Objects {
     if (response?.ok !== false) this.#release(turn)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
-    const { reading } = turn
-    this.#emit(
-      resultEffect(turn.id, turn.request, reading && response ? withReads(response, reading) : response)
-    )
+    const told = turn.reading && response ? withReads(response, turn.reading) : response
+    this.#emit(resultEffect(turn.id, turn.request, told))
     const nextTurn = this.#turnOf(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)
     this.#enterSuccessors(turn)
@@ -864,8 +832,10 @@ const REFUSED_BY_INDEX: ReadonlySet<string> = new Set(['INDEX_KEY_INVALID', 'UNI
 const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
-function checkOutcome(invocation: Invocation, outcome: Outcome, options: TimersOptions): Outcome {
-  return checkSelection(invocation, checkTick(invocation, checkTimers(invocation, outcome, options)))
+function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Outcome {
+  const { options } = turn
+  const checked = checkSelection(invocation, checkTick(invocation, checkTimers(invocation, outcome, options)))
+  return checkSends(turn, invocation, withProgressKept(invocation, checked), options.destinations)
 }
 
 function uncertainWrite({ message }: Failure): Failure {

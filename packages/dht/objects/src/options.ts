@@ -1,11 +1,7 @@
 // The options of the objects core, and their defaults.
 import { type DestinationUsers, OBJECT_LIMITS, type ObjectLimits, TUNING_OPTIONS } from '@halley/model'
-import type { SpendingOptions } from './budgets/spending.ts'
-import type { ChainsOptions } from './chains.ts'
-import type { TimersOptions } from './events/timers.ts'
-import type { ReplicationBounds } from './step.ts'
 
-export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOptions, ReplicationBounds {
+export interface ObjectsOptions {
   /** The limit on one object's waiting and running events. Further ones fail with BUSY. */
   readonly mailboxEvents: number
   /** The limit on events that this node coordinates at a time, over all objects. Further ones fail with BUSY. */
@@ -21,6 +17,61 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly isOpenNetwork?: boolean
   readonly exporters?: readonly string[]
   readonly destinations?: DestinationUsers
+
+  // ── calls of handlers (chains.ts) ──
+  /** Milliseconds that a handler may wait in all, over all its calls. */
+  readonly chainMs: number
+  /** The limit on suspended handlers, over all objects. Further ones fail with BUSY. */
+  readonly chains: number
+  /** Network operations that one object's handlers may start per `operationsMs`. This is also the maximum burst. */
+  readonly operations: number
+  /** Network operations that the handlers of all objects of one owner may start per `operationsMs`. This is also the maximum burst. */
+  readonly ownerOperations: number
+  /** Milliseconds in which an empty bucket of operations refills completely. */
+  readonly operationsMs: number
+
+  // ── budgets (budgets/spending.ts) ──
+  /** Milliseconds of CPU that the handlers of one object may take per minute. This is also the maximum burst. */
+  readonly objectCpuMs: number
+  /**
+   * Bytes that the handlers of one object may reply, send with their calls, and have copied by ticks and merges per minute. This is also
+   * the maximum burst.
+   */
+  readonly objectBytes: number
+  /** Milliseconds of CPU that the handlers of all objects whose code one caller put may take per minute. This is also the maximum burst. */
+  readonly ownerCpuMs: number
+  /**
+   * Bytes that the handlers of all objects whose code one caller put may reply and send with their calls per minute. This is also the
+   * maximum burst.
+   */
+  readonly ownerBytes: number
+  /**
+   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as measured, whichever is more; 200: two
+   * cores.
+   */
+  readonly handlerPercent: number
+  /** Milliseconds after which a changed debt of an object or an owner is stored. */
+  readonly debtsMs: number
+  /** An owner may put or delete one of its objects once in this many milliseconds, even if the object's budget or its own is used up. */
+  readonly reserveEveryMs: number
+
+  // ── timers (events/timers.ts) ──
+  /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. In a room with connections, both are 100. */
+  readonly timerLeastMs: number
+  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer and its onPut sets no timer. */
+  readonly timerEveryMs: number
+  /** Interval in which an object that defines selectReplicas chooses again, unless it says otherwise, in milliseconds. */
+  readonly selectEveryMs: number
+
+  // ── bounds on the replication that objects choose (events/own-replication.ts) ──
+  /** Largest N that an object may ask for, by its state or with a put. */
+  readonly replicasAtMost: number
+  /** Shortest lifetime that an object may give itself, in milliseconds. */
+  readonly lifetimeLeastMs: number
+  /** Longest lifetime that an object may give itself, in milliseconds. */
+  readonly lifetimeMostMs: number
+  /** Shortest interval in which an object may choose again who holds copies of it, in milliseconds. */
+  readonly selectLeastMs: number
 }
 
 export const OBJECTS_DEFAULTS: ObjectsOptions = {

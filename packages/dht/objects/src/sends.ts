@@ -104,44 +104,34 @@ function webhookOf({ to, options }: SendAction): Send {
       'comet.webhook needs the name of a destination, not a URL; the operator names them with --webhooks'
     )
   const names = ['method', 'path', 'body', 'contentType', 'context', 'attempts']
-  const {
-    method: given = 'POST',
-    path = '',
-    body,
-    contentType,
-    context,
-    attempts
-  } = optionsOf('comet.webhook', options, names)
+  const fields = optionsOf('comet.webhook', options, names)
+  const { method: given = 'POST', path = '', body, contentType, context, attempts } = fields
   const method = typeof given === 'string' ? given.toUpperCase() : ''
   if (!METHODS.includes(method)) throw invalid(`the method of a webhook is one of ${METHODS.join(', ')}`)
   if (typeof path !== 'string') throw invalid('the path of a webhook is text')
   const fault = pathFault(path)
   if (fault !== undefined) throw invalid(fault)
   if (method === 'GET' && body !== undefined) throw invalid('a webhook with the method GET has no body')
-  if (
-    attempts !== undefined &&
-    !(Number.isInteger(attempts) && Number(attempts) >= 1 && Number(attempts) <= WEBHOOK_ATTEMPTS)
-  )
+  if (attempts !== undefined && !isAttemptCount(attempts))
     throw invalid(`the attempts of a webhook are a whole number from 1 to ${WEBHOOK_ATTEMPTS}`)
   const content = encodeValue({ path, ...bodyOf(body, contentType) } satisfies WebhookContent)
-  return {
-    kind: 'webhook',
-    to,
-    method,
-    content,
-    context: contextOf(context),
-    attempts: attempts as number | undefined
-  }
+  return { kind: 'webhook', to, method, content, context: contextOf(context), attempts }
+}
+
+function isAttemptCount(value: Value): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= WEBHOOK_ATTEMPTS
+}
+
+/** The bytes of a body, and its default media type. */
+function encodeBody(value: Value): [body: Uint8Array, type: string] {
+  if (value instanceof Uint8Array) return [value, 'application/octet-stream']
+  if (typeof value === 'string') return [new TextEncoder().encode(value), 'text/plain; charset=utf-8']
+  return [new TextEncoder().encode(JSON.stringify(toPlainJson(value))), 'application/json']
 }
 
 function bodyOf(value: Value | undefined, type: Value | undefined): Omit<WebhookContent, 'path'> {
   if (value === undefined) return {}
-  const [body, defaultType] =
-    value instanceof Uint8Array
-      ? [value, 'application/octet-stream']
-      : typeof value === 'string'
-        ? [new TextEncoder().encode(value), 'text/plain; charset=utf-8']
-        : [new TextEncoder().encode(JSON.stringify(toPlainJson(value))), 'application/json']
+  const [body, defaultType] = encodeBody(value)
   if (body.length > SEND_BYTES)
     throw new ModelError(
       'VALUE_TOO_LARGE',

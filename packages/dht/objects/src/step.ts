@@ -1,6 +1,7 @@
 // An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
 // EventFacts: the request, the object and the outcomes so far. Each kind of event has its file in events/. This file has the types that
 // they share, and builds their steps; edits.ts builds what they write.
+
 import {
   type Attachments,
   type Caller,
@@ -18,24 +19,23 @@ import {
   isPlainObject,
   type Key,
   type Millis,
-  ModelError,
   type Mutable,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
-  type ObjectLimits,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
   type Quorum,
   type Reply,
   type Sibling,
   type Ticks,
+  unlessInvalid,
   type VersionVector
 } from '@halley/model'
 import { hasDeployedLimits } from './budgets/trust.ts'
-import type { TimerFacts } from './events/timers.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
+import type { ObjectsOptions } from './options.ts'
 import { hasRivals, partOf } from './rivals.ts'
-import { tooLargeForHandlers } from './size-limits.ts'
+import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
 /** Returns a failure if a stranger's request must not touch a class, because the class has an owner (ordered/classes/src/classes/guard.ts). */
@@ -64,15 +64,7 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly term?: number | undefined
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
-  /** The node's options that events depend on. options.ts explains them. */
-  readonly options: ReplicationBounds &
-    TimerFacts['options'] & {
-      readonly limits: ObjectLimits
-      readonly deployedLimits?: ObjectLimits
-      readonly isClosed?: boolean
-      readonly isPrivate?: boolean
-      readonly isOpenNetwork?: boolean
-    }
+  readonly options: ObjectsOptions
   /**
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
    * version itself.
@@ -88,18 +80,6 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly seed: () => string
   /** The outcomes of the invocations so far. */
   readonly outcomes: readonly Outcome[]
-}
-
-/** The operator's bounds on the replication that objects choose (events/own-replication.ts). */
-export interface ReplicationBounds {
-  /** Largest N that an object may ask for, by its state or with a put. */
-  readonly replicasAtMost: number
-  /** Shortest lifetime that an object may give itself, in milliseconds. */
-  readonly lifetimeLeastMs: number
-  /** Longest lifetime that an object may give itself, in milliseconds. */
-  readonly lifetimeMostMs: number
-  /** Shortest interval in which an object may choose again who holds copies of it, in milliseconds. */
-  readonly selectLeastMs: number
 }
 
 export type Step =
@@ -126,6 +106,8 @@ export type Step =
   /** `failure` goes to the client. `violation` goes to the object's log: the handler ended without an error, but broke a rule. */
   | { readonly do: 'fail'; readonly failure: Failure; readonly violation?: Failure }
 
+export type CommitStep = Step & { do: 'commit' }
+
 /** The answer, from the committed record and the dots of the new versions, in the order of the edits. */
 export type Answer = (record: ObjectRecord, dots: readonly Dot[]) => AnswerParts
 
@@ -137,6 +119,15 @@ export interface AnswerParts {
   readonly value?: EncodedValue
   readonly replies?: readonly Reply[]
   readonly dots?: readonly Dot[]
+}
+
+/** The answer of an event that has nothing to tell but the object's context. */
+export const contextOnly: Answer = ({ context }) => ({ context })
+
+/** The step, or a failure if its edits would leave too many concurrent versions, or too large ones. */
+export function unlessSiblingsFull({ record }: EventFacts, step: CommitStep): Step {
+  const failure = siblingsFull(record, step.edits)
+  return failure === undefined ? step : { do: 'fail', failure }
 }
 
 /** The step that runs the code's handler for `event`. */
@@ -229,12 +220,7 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
 }
 
 /** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
-export function failPut(
-  { outcomes }: EventFacts,
-  at: number,
-  whose: 'stored' | 'new'
-): Step & { do: 'fail' } {
-  const { failure } = outcomes[at] as Failed
+export function failPut({ failure }: Failed, whose: 'stored' | 'new'): Step & { do: 'fail' } {
   if (NOT_THE_HANDLERS_FAULT.has(failure.code)) return { do: 'fail', failure }
   const { code, message, details } = failure
   const place = whose === 'new' ? 'in the new code' : 'in the code that is stored, not in the new one'
@@ -242,14 +228,7 @@ export function failPut(
 }
 
 /** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */
-export function propertiesOf({
-  state
-}: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
-    return isPlainObject(value) ? value : undefined
-  } catch (error) {
-    if (error instanceof ModelError) return undefined
-    throw error
-  }
+export function propertiesOf(version: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
+  const value = unlessInvalid(() => decodeBoxed(version.state, 'the state', PLAIN_VALUE_BYTES))
+  return isPlainObject(value) ? value : undefined
 }

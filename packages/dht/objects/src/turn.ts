@@ -36,10 +36,10 @@ import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
 import { asHeirOf, localFor } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
-import type { Answer, AnswerParts, EventFacts, Step } from './step.ts'
+import type { Answer, AnswerParts, CommitStep, EventFacts } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-export type TurnPhase =
+type TurnPhase =
   /** The turn waits for the quorum's answer. */
   | 'reading'
   /** The turn waits for earlier turns of the object. */
@@ -128,7 +128,7 @@ export interface Turn {
   /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
   copies?: readonly NodeId[]
   /** What happens to the extra copies after the commit. */
-  afterwards?: Pick<Step & { do: 'commit' }, 'selects' | 'chosen' | 'violation'> | undefined
+  afterwards?: Pick<CommitStep, 'selects' | 'chosen' | 'violation'> | undefined
   /** The write, and the answer once it is durable. */
   commit?: Commit | undefined
   answer?: Answer | undefined
@@ -137,19 +137,11 @@ export interface Turn {
 
 const NONE_MADE: EventFacts['made'] = new Map()
 
-/** The facts of a turn, from what was read of the object. */
-export function factsOf(
-  turn: Turn,
-  {
-    record,
-    local,
-    quorum,
-    attachments,
-    term
-  }: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'term'>,
-  seeds: Seeds,
-  now: Millis
-): EventFacts {
+/** What a turn has read of its object, from a quorum or from this node's copy. */
+export type SeenObject = Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'>
+
+export function factsOf(turn: Turn, object: SeenObject, seeds: Seeds, now: Millis): EventFacts {
+  const { record, local, quorum, attachments, term } = object
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
   const live = alive.length < 2 ? alive : distinctVersions(alive, options)
@@ -195,15 +187,8 @@ export function spenderOf(facts: EventFacts, invocation: Invocation): Spender {
   return { key: request.key, owner: ownerOf(bringsCode(invocation) ? [] : live) ?? caller.id }
 }
 
-/** The object of a request, and the caller that put the code of its latest version. Without code the current caller pays. */
-export function ownedBy(
-  { siblings }: Pick<ObjectRecord, 'siblings'>,
-  { caller, request }: Pick<Turn, 'caller' | 'request'>
-): Spender {
-  return { key: request.key, owner: ownerOf(siblings) ?? caller.id }
-}
-
-function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
+/** The node through which the code of the latest version was put. Undefined if that version has no code. */
+export function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
   const latest = versions.at(-1)
   return latest?.code === undefined ? undefined : latest.owner
 }

@@ -91,7 +91,8 @@ export class Budget {
   /** Milliseconds until the bucket holds more than `reserved`; 0: it does now. */
   waitMs(now: Millis, reserved = 0): Millis {
     this.#refill(now)
-    return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / this.#refillPerMs) + 1
+    const refillPerMs = this.#limits.perMs / this.#penalty
+    return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / refillPerMs) + 1
   }
 
   /** The part of the bucket that is used, 0 to 1; above 1 if it is overdrawn. */
@@ -114,10 +115,6 @@ export class Budget {
 
   get #left(): number {
     return this.#bucket.tokens
-  }
-
-  get #refillPerMs(): number {
-    return this.#limits.perMs / this.#penalty
   }
 
   #ranDry(now: Millis): void {

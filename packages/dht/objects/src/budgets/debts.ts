@@ -7,11 +7,6 @@ import type { Deadline, Millis } from '@halley/model'
 import { type BudgetState, shiftTimes } from './budget.ts'
 import type { Ledger } from './ledger.ts'
 
-export interface DebtsOptions {
-  /** Milliseconds after which a changed debt of an object or an owner is stored. */
-  readonly debtsMs: number
-}
-
 /** The four budgets: CPU and bytes, of objects and of owners. */
 export const DEBT_KINDS = ['objectCpu', 'objectBytes', 'ownerCpu', 'ownerBytes'] as const
 
@@ -29,19 +24,20 @@ const DEBTS_PER_BATCH = 1_000
 
 export class Debts {
   readonly #ledgers: Readonly<Record<DebtKind, Ledger>>
-  readonly #options: DebtsOptions
+  /** How long a change waits before it is stored. */
+  readonly #delayMs: Millis
   readonly #wall: () => Millis
   readonly #emit: (debts: readonly Debt[]) => void
   #due: Millis | undefined
 
   constructor(
     ledgers: Readonly<Record<DebtKind, Ledger>>,
-    options: DebtsOptions,
+    delayMs: Millis,
     wall: () => Millis,
     emit: (debts: readonly Debt[]) => void
   ) {
     this.#ledgers = ledgers
-    this.#options = options
+    this.#delayMs = delayMs
     this.#wall = wall
     this.#emit = emit
   }
@@ -55,7 +51,8 @@ export class Debts {
 
   /** A budget was charged. Sets the time to store debts, if any has changed. */
   charged(now: Millis): void {
-    if (this.#due === undefined && this.#hasChanges) this.#due = now + this.#options.debtsMs
+    if (this.#due !== undefined) return
+    if (DEBT_KINDS.some((kind) => this.#ledgers[kind].hasChanges)) this.#due = now + this.#delayMs
   }
 
   deadline(): Deadline | undefined {
@@ -68,16 +65,8 @@ export class Debts {
     const debts: Debt[] = []
     for (const kind of DEBT_KINDS)
       for (const [name, state] of this.#ledgers[kind].takeChanges(DEBTS_PER_BATCH - debts.length))
-        debts.push({
-          kind,
-          name,
-          ...(state === undefined ? {} : { state: shiftTimes(state, this.#wall() - now) })
-        })
+        debts.push({ kind, name, ...(state && { state: shiftTimes(state, this.#wall() - now) }) })
     this.#emit(debts)
     this.charged(now)
-  }
-
-  get #hasChanges(): boolean {
-    return DEBT_KINDS.some((kind) => this.#ledgers[kind].hasChanges)
   }
 }

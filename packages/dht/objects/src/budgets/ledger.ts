@@ -3,7 +3,7 @@
 // An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget that is overdrawn or under a penalty.
 // Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that
 // they can be stored (debts.ts).
-import { LruMap, type Millis } from '@halley/model'
+import { type BudgetSummary, LruMap, type Millis } from '@halley/model'
 import { Budget, type BudgetLimits, type BudgetState } from './budget.ts'
 
 /** Capacity of each of the two maps: names without a debt, and names with one. */
@@ -19,20 +19,7 @@ interface Account {
 /** A busy account is moved to the front of the LRU order at most once in this time, because that costs as much as the rest of a charge. */
 const TOUCHED_MS = 1_000
 
-/** An account as operators see it. */
-export interface AccountSummary {
-  /** Spent in about the last minute. */
-  readonly spent: number
-  /** Allowed in a minute, with the current penalty. */
-  readonly allowed: number
-  /** The allowance is divided by this, because the budget ran dry repeatedly: 1, 2, 4, 8 or 16. */
-  readonly penalty: number
-  /** Milliseconds until the name may spend again; 0: now. */
-  readonly waitMs: Millis
-}
-
 export class Ledger {
-  readonly #perMinute: number
   readonly #limits: BudgetLimits
   readonly #debtFree = new LruMap<string, Account>(NAMES)
   readonly #inDebt = new LruMap<string, Account>(NAMES)
@@ -41,7 +28,6 @@ export class Ledger {
 
   /** @param perMinute each name's allowance per minute, which is also its maximum burst */
   constructor(perMinute: number) {
-    this.#perMinute = perMinute
     this.#limits = { max: perMinute, perMs: perMinute / MINUTE_MS }
   }
 
@@ -102,12 +88,13 @@ export class Ledger {
     }
   }
 
-  summary(name: string, now: Millis): AccountSummary {
+  /** The account as operators see it. */
+  summary(name: string, now: Millis): BudgetSummary {
     const account = this.#find(name)
     const penalty = account?.budget.penalty(now) ?? 1
     return {
       spent: account?.recent.lastMinute(now) ?? 0,
-      allowed: this.#perMinute / penalty,
+      allowed: this.#limits.max / penalty,
       penalty,
       waitMs: account?.budget.waitMs(now) ?? 0
     }

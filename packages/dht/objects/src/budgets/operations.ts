@@ -5,15 +5,6 @@
 // coordinator, the object begins there with a full one.
 import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/model'
 
-export interface OperationsOptions {
-  /** Network operations that one object's handlers may start per `operationsMs`. This is also the maximum burst. */
-  readonly operations: number
-  /** Network operations that the handlers of all objects of one owner may start per `operationsMs`. This is also the maximum burst. */
-  readonly ownerOperations: number
-  /** Milliseconds in which an empty bucket of operations refills completely. */
-  readonly operationsMs: number
-}
-
 /** Buckets that are kept. The least recently used one is evicted, and is full when it is needed again. */
 const BUCKETS = 10_000
 

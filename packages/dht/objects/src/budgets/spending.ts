@@ -10,34 +10,22 @@
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
-import { type BudgetUsage, type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
-import type { ObjectsCounts } from '../counts.ts'
-import { Budget } from './budget.ts'
-import { type Debt, Debts, type DebtsOptions } from './debts.ts'
-import { type AccountSummary, Ledger } from './ledger.ts'
-import type { Price } from './price.ts'
 
-export interface SpendingOptions extends DebtsOptions, ReserveOptions {
-  /** Milliseconds of CPU that the handlers of one object may take per minute. This is also the maximum burst. */
-  readonly objectCpuMs: number
-  /**
-   * Bytes that the handlers of one object may reply, send with their calls, and have copied by ticks and merges per minute. This is also
-   * the maximum burst.
-   */
-  readonly objectBytes: number
-  /** Milliseconds of CPU that the handlers of all objects whose code one caller put may take per minute. This is also the maximum burst. */
-  readonly ownerCpuMs: number
-  /**
-   * Bytes that the handlers of all objects whose code one caller put may reply and send with their calls per minute. This is also the
-   * maximum burst.
-   */
-  readonly ownerBytes: number
-  /**
-   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as measured, whichever is more; 200: two
-   * cores.
-   */
-  readonly handlerPercent: number
-}
+import {
+  type BudgetSummary,
+  type BudgetUsage,
+  type Failure,
+  type Key,
+  LruMap,
+  type Millis,
+  type NodeId
+} from '@halley/model'
+import type { ObjectsCounts } from '../counts.ts'
+import type { ObjectsOptions } from '../options.ts'
+import { Budget } from './budget.ts'
+import { type Debt, Debts } from './debts.ts'
+import { Ledger } from './ledger.ts'
+import type { Price } from './price.ts'
 
 /** Whose budgets pay for a handler. */
 export interface Spender {
@@ -50,7 +38,7 @@ export interface Trigger {
   readonly isGet: boolean
   /** An operator has deployed the code. */
   readonly isTrusted: boolean
-  /** The owner puts or deletes the object. Such a write may exceed a budget (see `Reserve`). */
+  /** The owner puts or deletes the object. Such a write may exceed a budget (see `#reserveWaitMs`). */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
   readonly isBackground: boolean
@@ -66,16 +54,18 @@ export interface SpendingState {
 }
 
 export class Spending {
-  readonly #options: SpendingOptions
+  readonly #options: ObjectsOptions
   readonly #counts: ObjectsCounts
   readonly #cpu: Ledger
   readonly #bytes: Ledger
   readonly #ownerCpu: Ledger
   readonly #ownerBytes: Ledger
-  readonly #reserve: Reserve
+  /** When each owner has last used its reserve. */
+  readonly #reserveUsedAt = new LruMap<NodeId, Millis>(OWNERS)
   /** Budgets that are overdrawn or under a penalty, for the disk. */
   readonly debts: Debts
-  #share: Budget | undefined
+  readonly #share: Budget
+  readonly #shareBucketSize: number
   /** Turns with a running handler. */
   readonly #running = new Set<number>()
   /** Expected microseconds of each running handler: a decaying maximum of recent ones. */
@@ -83,7 +73,7 @@ export class Spending {
   #expectedAt: Millis = 0
 
   constructor(
-    options: SpendingOptions,
+    options: ObjectsOptions,
     counts: ObjectsCounts,
     wall: () => Millis,
     owe: (debts: readonly Debt[]) => void
@@ -94,10 +84,13 @@ export class Spending {
     this.#bytes = new Ledger(options.objectBytes)
     this.#ownerCpu = new Ledger(options.ownerCpuMs * MICROS_PER_MS)
     this.#ownerBytes = new Ledger(options.ownerBytes)
-    this.#reserve = new Reserve(options)
+    const max = (options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
+    const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
+    this.#share = new Budget({ max, perMs }, 0, 'forgiving')
+    this.#shareBucketSize = max
     const kinds = { objectCpu: this.#cpu, objectBytes: this.#bytes }
     const owners = { ownerCpu: this.#ownerCpu, ownerBytes: this.#ownerBytes }
-    this.debts = new Debts({ ...kinds, ...owners }, options, wall, owe)
+    this.debts = new Debts({ ...kinds, ...owners }, options.debtsMs, wall, owe)
   }
 
   /** The reason why handlers may not run now, or undefined. */
@@ -105,7 +98,7 @@ export class Spending {
     const { isTrusted, isOwnerWrite, isBackground } = trigger
     if (isTrusted) return isBackground ? this.shareRefusal(trigger, now) : undefined
     const over = this.#overspent(accountsOf(spender, trigger), now)
-    const reserveWaitMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
+    const reserveWaitMs = isOwnerWrite ? this.#reserveWaitMs(spender.owner, now) : Number.POSITIVE_INFINITY
     if (over !== undefined && reserveWaitMs > 0) {
       this.#counts.add(over.count)
       return exceeded(over, Math.min(over.summary.waitMs, reserveWaitMs))
@@ -114,7 +107,7 @@ export class Spending {
     if (busy === undefined && over !== undefined) {
       // A budget is used up, but the owner's reserve lets this write through.
       this.#counts.add('mended')
-      this.#reserve.use(spender.owner, now)
+      this.#reserveUsedAt.set(spender.owner, now)
     }
     return busy
   }
@@ -129,10 +122,7 @@ export class Spending {
     now: Millis
   ): Failure | undefined {
     const headroom = this.#shareBucketSize * (isBackground ? 0.5 : isGet ? 0.1 : 0)
-    const retryAfterMs = this.#shareBudget(now).waitMs(
-      now,
-      headroom + this.#running.size * this.#expectedNow(now)
-    )
+    const retryAfterMs = this.#share.waitMs(now, headroom + this.#running.size * this.#expectedNow(now))
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
     const allowed = this.#options.handlerPercent
@@ -140,15 +130,21 @@ export class Spending {
     return { code: 'BUSY', message, details: { allowed, retryAfterMs } }
   }
 
+  /**
+   * Milliseconds until the owner may use its reserve for repairs; 0: now. While a budget is used up, an object's owner may still put or delete it, once in a
+   * few seconds. So an author can always repair or remove a runaway object. The object's own handlers still decide about the put or delete.
+   */
+  #reserveWaitMs(owner: NodeId, now: Millis): Millis {
+    const usedAt = this.#reserveUsedAt.get(owner)
+    // If the clock was set back, nobody waits for longer.
+    return usedAt === undefined || usedAt > now ? 0 : Math.max(0, usedAt + this.#options.reserveEveryMs - now)
+  }
+
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
     // Fast path for the usual case, which needs no account summaries.
-    const isObjectWithin = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
-    if (
-      isObjectWithin &&
-      this.#ownerCpu.waitMs(owner, now) === 0 &&
-      this.#ownerBytes.waitMs(owner, now) === 0
-    )
-      return undefined
+    const objectWaitMs = this.#cpu.waitMs(key, now) || this.#bytes.waitMs(key, now)
+    const waitMs = objectWaitMs || this.#ownerCpu.waitMs(owner, now) || this.#ownerBytes.waitMs(owner, now)
+    if (waitMs === 0) return undefined
     const checks = [
       ['cpuOverspent', 'the handlers of this object have used their CPU', this.#cpu, key],
       ['bytesOverspent', 'the handlers of this object have sent their bytes', this.#bytes, key],
@@ -185,7 +181,7 @@ export class Spending {
     if (micros > 0 && usesShare(trigger)) {
       // Measured time differs from node to node, so only the node's own share is charged by it.
       this.#counts.add('shareMicros', Math.round(shareMicros))
-      this.#shareBudget(now).spend(shareMicros, now)
+      this.#share.spend(shareMicros, now)
       this.#expectedMicros = Math.max(shareMicros, this.#expectedNow(now) * EXPECTED_DECAY)
       this.#expectedAt = now
     }
@@ -212,42 +208,33 @@ export class Spending {
 
   /** What the object and its owner have spent at this node: of each pair of budgets, the one that is nearer to its limit. */
   of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
-    const tighter = (ledger: Ledger, name: string): BudgetUsage['bytes'] => {
+    const tighter = (ledger: Ledger, name: string, unit: number): BudgetSummary => {
       const [gets, others] = [ledger.summary(name, now), ledger.summary(OTHER_EVENTS + name, now)]
       // The longer wait decides; without a wait, the larger used fraction does.
       const order = others.waitMs - gets.waitMs || others.spent / others.allowed - gets.spent / gets.allowed
-      return rounded(order > 0 ? others : gets)
+      const { spent, allowed, penalty, waitMs } = order > 0 ? others : gets
+      const roundedUp = Math.ceil(Math.round(spent) / unit) * unit
+      return { spent: roundedUp, allowed: Math.round(allowed), penalty, waitMs }
     }
+    // CPU is rounded up to whole milliseconds, as exact numbers would be a side channel (see `reportedUsage` in ../turn.ts).
     return {
-      cpuMicros: roundedUpToMillis(tighter(this.#cpu, key)),
-      bytes: tighter(this.#bytes, key),
-      ownerCpuMicros: roundedUpToMillis(tighter(this.#ownerCpu, owner)),
-      ownerBytes: tighter(this.#ownerBytes, owner)
+      cpuMicros: tighter(this.#cpu, key, MICROS_PER_MS),
+      bytes: tighter(this.#bytes, key, 1),
+      ownerCpuMicros: tighter(this.#ownerCpu, owner, MICROS_PER_MS),
+      ownerBytes: tighter(this.#ownerBytes, owner, 1)
     }
   }
 
   state(now: Millis): SpendingState {
-    const share = this.#shareBudget(now)
     return {
       objectsOverBudget: this.#cpu.dry(now) + this.#bytes.dry(now),
       ownersOverBudget: this.#ownerCpu.dry(now) + this.#ownerBytes.dry(now),
-      shareUsed: share.used(now)
+      shareUsed: this.#share.used(now)
     }
   }
 
   #expectedNow(now: Millis): number {
     return this.#expectedMicros * 2 ** (Math.min(0, this.#expectedAt - now) / EXPECTED_HALF_LIFE_MS)
-  }
-
-  #shareBudget(now: Millis): Budget {
-    const max = this.#shareBucketSize
-    const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
-    this.#share ??= new Budget({ max, perMs }, now, 'forgiving')
-    return this.#share
-  }
-
-  get #shareBucketSize(): number {
-    return (this.#options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
   }
 }
 
@@ -261,6 +248,9 @@ export const BUDGET_EXCEEDED = 'BUDGET_EXCEEDED'
 const SHORT_RUN_MICROS = 10_000
 
 const MICROS_PER_MS = 1_000
+
+/** Owners whose last use of the reserve is remembered. */
+const OWNERS = 10_000
 
 /** The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second window exceeds its allowance. */
 const NODE_WINDOW_MS = 10_000
@@ -290,7 +280,7 @@ function usesShare({ isTrusted, isBackground }: Trigger): boolean {
 interface Overspent {
   readonly count: 'cpuOverspent' | 'bytesOverspent' | 'ownersOverspent' | 'ownerBytesOverspent'
   readonly what: string
-  readonly summary: AccountSummary
+  readonly summary: BudgetSummary
   readonly unit: 'ms' | 'bytes'
 }
 
@@ -304,45 +294,4 @@ function exceeded({ what, summary, unit }: Overspent, waitMs: Millis): Failure {
 
 function retryText(ms: Millis): string {
   return `in ${Math.ceil(ms / 1_000)} s`
-}
-
-function rounded({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsage['bytes'] {
-  return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
-}
-
-// Rounds up to whole milliseconds, as exact numbers would be a side channel (see `reportedUsage` in ../turn.ts).
-function roundedUpToMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
-  return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
-}
-
-export interface ReserveOptions {
-  /** An owner may put or delete one of its objects once in this many milliseconds, even if the object's budget or its own is used up. */
-  readonly reserveEveryMs: number
-}
-
-/** Owners whose last use is remembered. */
-const OWNERS = 10_000
-
-/**
- * The reserve for repairs. While the budget of an object is used up, its owner may still put or delete it, once in a few seconds. So an
- * author can always repair or remove a runaway object. The object's own handlers still decide about the put or delete.
- */
-class Reserve {
-  readonly #everyMs: Millis
-  readonly #usedAt = new LruMap<NodeId, Millis>(OWNERS)
-
-  constructor({ reserveEveryMs }: ReserveOptions) {
-    this.#everyMs = reserveEveryMs
-  }
-
-  /** Milliseconds until the owner may use the reserve again; 0: now. */
-  waitMs(owner: NodeId, now: Millis): Millis {
-    const usedAt = this.#usedAt.get(owner)
-    // If the clock was set back, nobody waits for longer.
-    return usedAt === undefined || usedAt > now ? 0 : Math.max(0, usedAt + this.#everyMs - now)
-  }
-
-  use(owner: NodeId, now: Millis): void {
-    this.#usedAt.set(owner, now)
-  }
 }

@@ -1,6 +1,6 @@
 // Remembers which methods of classes change their instances. Calls of these methods are paid from the budgets of writes, and other calls
 // from those of gets. Otherwise readers could use up what writers need.
-import { decodeBoxed, LruMap, ModelError, PAYLOAD_BYTES } from '@halley/model'
+import { decodeBoxed, LruMap, PAYLOAD_BYTES, unlessInvalid } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 
 const METHODS = 10_000
@@ -25,15 +25,9 @@ export class WritingMethods {
 function nameOf(request: TurnRequest): string | undefined {
   if (request.op !== 'call') return undefined
   const { instance, payload } = request
-  try {
-    const call = decodeBoxed(payload, 'the payload', PAYLOAD_BYTES)
-    const method = Array.isArray(call) ? call[0] : undefined
-    return typeof method === 'string' && method.length <= NAME_CHARACTERS
-      ? `${instance.hash} ${method}`
-      : undefined
-  } catch (error) {
-    // The sandbox adapter refuses such a payload.
-    if (error instanceof ModelError) return undefined
-    throw error
-  }
+  // The sandbox adapter refuses an invalid payload.
+  const call = unlessInvalid(() => decodeBoxed(payload, 'the payload', PAYLOAD_BYTES))
+  const method = Array.isArray(call) ? call[0] : undefined
+  if (typeof method !== 'string' || method.length > NAME_CHARACTERS) return undefined
+  return `${instance.hash} ${method}`
 }

@@ -15,7 +15,7 @@ import {
   parseStub,
   type Sibling
 } from '@halley/model'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import type { Invocation, Outcome } from '../invocation.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
@@ -108,14 +108,7 @@ export function isTransient({ code }: Failure): boolean {
 export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'upgrade' || !outcome.ok || (isTrial !== true && outcome.decision !== 'refuse'))
     return outcome
-  const {
-    replies: _,
-    timers: __,
-    attached: ___,
-    sends: ____,
-    broadcasts: _____,
-    ...rest
-  }: Succeeded = outcome
+  const { replies, timers, attached, sends, broadcasts, ...rest } = outcome
   return { ...rest, deleteSelf: false, local: local ?? NO_LOCAL_STATE, localChanged: false }
 }
 

@@ -24,12 +24,10 @@ export function conditionsOf(request: TurnRequest): Conditions | undefined {
 }
 
 /** The condition that does not hold, if any, and what was found. */
-export function preconditionFailure(facts: EventFacts): Failure | undefined {
-  const conditions = conditionsOf(facts.request)
-  return conditions && unmet(conditions, facts)
-}
-
-function unmet({ match, noneMatch }: Conditions, { record, live }: EventFacts): Failure | undefined {
+export function preconditionFailure({ request, record, live }: EventFacts): Failure | undefined {
+  const conditions = conditionsOf(request)
+  if (conditions === undefined) return undefined
+  const { match, noneMatch } = conditions
   const exists = live.length > 0
   const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
     exists && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
@@ -81,19 +79,13 @@ function failure(what: string, details?: Failure['details']): Failure {
 export function pinMismatch({ request, live }: EventFacts): Failure | undefined {
   const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
   if (pin === undefined) return undefined
-  if (live.length === 0)
-    return request.op === 'get' ? undefined : mismatch(pin, undefined, 'there is no object')
+  if (live.length === 0) return request.op === 'get' ? undefined : mismatch('there is no object', { pin })
   const other = live.find(({ code }) => (code?.hash ?? NO_CODE_PIN) !== pin)
   if (other === undefined) return undefined
-  const found = other.code?.hash
-  return mismatch(
-    pin,
-    found,
-    found === undefined ? 'the object has no code' : `the object has the code ${found}`
-  )
+  if (other.code === undefined) return mismatch('the object has no code', { pin })
+  return mismatch(`the object has the code ${other.code.hash}`, { pin, found: other.code.hash })
 }
 
-function mismatch(pin: string, found: string | undefined, what: string): Failure {
-  const details = { pin, ...(found === undefined ? {} : { found }) }
-  return { code: 'PIN_MISMATCH', message: `${what}, not ${pin}; nothing was run`, details }
+function mismatch(what: string, details: { readonly pin: string; readonly found?: string }): Failure {
+  return { code: 'PIN_MISMATCH', message: `${what}, not ${details.pin}; nothing was run`, details }
 }

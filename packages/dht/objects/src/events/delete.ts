@@ -32,10 +32,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
-    return invoke(facts, next.code, 'delete', {
-      state: next.state,
-      ...(payload === undefined ? {} : { payload })
-    })
+    return invoke(facts, next.code, 'delete', { state: next.state, ...(payload && { payload }) })
   }
 
   const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))

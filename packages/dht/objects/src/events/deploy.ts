@@ -14,25 +14,17 @@
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
 // - No onMerge runs, because it may be the handler that the deploy fixes. Versions with the same new code are merged by the next event.
-import {
-  type Code,
-  type Content,
-  type Edit,
-  EMPTY_VECTOR,
-  type Failure,
-  type PutRequest,
-  type Sibling
-} from '@halley/model'
+import type { Code, Content, Failure, PutRequest, Sibling } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
-import { contextAfter, dotsOf } from '../edits.ts'
-import type { Succeeded } from '../invocation.ts'
+import { dotsOf } from '../edits.ts'
+import type { Failed, Succeeded } from '../invocation.ts'
 import { hasRivals } from '../rivals.ts'
-import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
+import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
 import { classUpgrade, isClass } from './class-upgrade.ts'
-import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
-import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
+import { codeOf, commitPut, handlersInvalid, putStep } from './put.ts'
+import { upgradedTimers } from './timers.ts'
 
 export function deployStep(facts: EventFacts<PutRequest>): Step {
   const { request, outcomes } = facts
@@ -41,7 +33,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     ? facts.live.filter((version) => actsAsOwner(facts, version.owner) && version.code)
     : []
   const live = own.length > 0 ? own : facts.live
-  const code = codeOf(request, request.code ?? '')
+  const code = codeOf(request)
   const deciders = live.filter(
     (version) => handles(version, 'onUpdate') && !actsAsOwner(facts, version.owner)
   )
@@ -51,7 +43,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   // Undefined if [load] has failed, which is the new code's fault.
   const failing = deciders[failedAt - 1]
   if (failedAt >= 0) {
-    const failStep = failPut(facts, failedAt, failing === undefined ? 'new' : 'stored')
+    const failStep = failPut(outcomes[failedAt] as Failed, failing === undefined ? 'new' : 'stored')
     return failStep.failure.details?.whose === 'stored'
       ? rejectedByOldCode(failing as Sibling, failStep.failure)
       : failStep
@@ -76,18 +68,17 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   for (const version of former) {
     const upgraded = upgrade(facts, code, loaded.handlers, version, at)
     if ('next' in upgraded) return upgraded.next
-    if (!upgraded.outcome.ok) return failPut({ ...facts, outcomes: [upgraded.outcome] }, 0, 'new')
+    if (!upgraded.outcome.ok) return failPut(upgraded.outcome, 'new')
     upgrades.push(upgraded.outcome)
     at += upgraded.runs
   }
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
-  return commit(
-    { ...facts, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] },
-    former.map((version, at) => ({
-      supersedes: dotsOf(facts, version),
-      content: contentOf(facts, version, upgrades[at] as Succeeded)
-    }))
-  )
+  const edits = former.map((version, at) => ({
+    supersedes: dotsOf(facts, version),
+    content: contentOf(facts, version, upgrades[at] as Succeeded)
+  }))
+  const decided = { ...facts, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] }
+  return commitPut(decided, edits, { ...localChange(decided), quorum: facts.quorum })
 }
 
 /** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
@@ -128,7 +119,7 @@ function contentOf(
 ): Content {
   const { request, caller, now } = facts
   const { handlers, state } = outcome
-  const code = codeOf(request, request.code ?? '')
+  const code = codeOf(request)
   // The same code with a new signature does not upgrade the object.
   const removed = code.hash === version.code?.hash ? version.code.removed : outcome.removed
   return {
@@ -138,26 +129,6 @@ function contentOf(
     state,
     owner: caller.id,
     writtenAt: now
-  }
-}
-
-function commit(facts: EventFacts<PutRequest>, edits: readonly Edit[]): Step {
-  const { record, quorum, request } = facts
-  const failure = siblingsFull(record, edits)
-  if (failure !== undefined) return { do: 'fail', failure }
-  const selects = edits.some(({ content }) => content?.code?.handlers.includes(SELECT_HANDLER))
-  return {
-    do: 'commit',
-    edits,
-    ...localChange(facts),
-    quorum,
-    ...(selects ? { selects } : {}),
-    answer: (after, dots) => ({
-      context: contextAfter(request.context ?? EMPTY_VECTOR, after, dots),
-      dots,
-      ...signedOf(facts),
-      ...answerOf(facts.outcomes)
-    })
   }
 }
 

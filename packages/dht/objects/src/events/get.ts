@@ -85,8 +85,7 @@ function answerStep(
     }
   }
   const edits = rewritten.map(({ edit }) => edit)
-  const full = siblingsFull(facts.record, edits)
-  const failure = full ?? repliesTooLarge(replies)
+  const failure = siblingsFull(facts.record, edits) ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
   const answer: Answer = (record, dots) => {
     for (const [at, { reply }] of rewritten.entries()) reply.dot = dots[at] ?? reply.dot
@@ -137,20 +136,13 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
  */
 export function sourceStep({ live, record, quorum }: EventFacts<GetRequest>): Step {
   const withCode = live.filter(({ code }) => code !== undefined)
-  const secret = withCode.find((sibling) => !isPublic(sibling))
-  if (secret !== undefined) {
+  if (withCode.some((version) => propertiesOf(version)?.source !== 'public')) {
     const message = "the object keeps its source to itself: its state does not say source: 'public'"
     return { do: 'fail', failure: { code: 'REFUSED', message } }
   }
-  const replies = withCode.map(
-    ({ code, dot }): Reply => ({
-      value: encodeValue(code?.source ?? '', 'the source', PLAIN_VALUE_BYTES),
-      dot
-    })
-  )
+  const replies = withCode.map(({ code, dot }) => ({
+    value: encodeValue(code?.source ?? '', 'the source', PLAIN_VALUE_BYTES),
+    dot
+  }))
   return { do: 'commit', edits: [], quorum, answer: () => ({ context: record.context, replies }) }
-}
-
-function isPublic(version: Sibling): boolean {
-  return propertiesOf(version)?.source === 'public'
 }

@@ -27,11 +27,11 @@ import {
 } from '@halley/model'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Succeeded } from '../invocation.ts'
-import { type EventFacts, invoke, localChange, refused, type Step } from '../step.ts'
+import { contextOnly, type EventFacts, invoke, localChange, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { getStep } from './get.ts'
-import { mergeStep, storeMergedStep } from './merge.ts'
+import { afterMerge, storeMergedStep } from './merge.ts'
 import { keepsCode, stateWith } from './runs.ts'
 import { firstTimers, upgradedTimers } from './timers.ts'
 
@@ -153,11 +153,7 @@ function upgradedVersion(
 ): Sibling {
   const [{ handlers, removed }, state] = [outcome, stateWith(outcome, terms)]
   // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
-  const former = {
-    timers,
-    handlers: [...(version.code?.handlers ?? []), 'onTimer'],
-    isInstance: true as const
-  }
+  const former = { timers, handlers: [...(version.code?.handlers ?? []), 'onTimer'], isInstance: true }
   const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
   return { ...version, ...upgradedTimers(outcome, former, facts), code, state, writtenAt: facts.now }
 }
@@ -171,11 +167,14 @@ function nextStage<C extends EventFacts>(facts: C, invocationCount: number, even
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
-function methodStep(facts: CallFacts, { mode }: InstanceTerms): Step {
-  const merged = facts.live.length > 1 ? mergeStep(facts) : undefined
-  if (merged !== undefined && 'next' in merged) return merged.next
-  const rest = merged?.facts ?? facts
-  const { outcomes, request } = rest
+function methodStep(facts: CallFacts, terms: InstanceTerms): Step {
+  return facts.live.length > 1
+    ? afterMerge(facts, (merged) => callStep(merged, terms))
+    : callStep(facts, terms)
+}
+
+function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
+  const { outcomes, request } = facts
   if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
     const failure = isRead(request) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
@@ -186,7 +185,7 @@ function methodStep(facts: CallFacts, { mode }: InstanceTerms): Step {
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
     return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
   }
-  return mode === 'upgrade' ? storeMergedStep(rest) : getStep(rest)
+  return mode === 'upgrade' ? storeMergedStep(facts) : getStep(facts)
 }
 
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
@@ -195,7 +194,7 @@ function removeStep(facts: CallFacts, terms: InstanceTerms): Step {
   const live = facts.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
   const supersedes = live.flatMap((version) => dotsOf(facts, version))
   const edits = live.slice(-1).map((version) => ({ supersedes, content: tombstone(now, version) }))
-  return { do: 'commit', edits, quorum, answer: ({ context }) => ({ context }) }
+  return { do: 'commit', edits, quorum, answer: contextOnly }
 }
 
 function codeOf(terms: ClassVersion): { readonly source: string; readonly hash: string } {

@@ -7,12 +7,11 @@
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
-import { mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
+import { type Code, mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
 import { asHeirOf, hasRivals } from '../rivals.ts'
-import { siblingsFull } from '../size-limits.ts'
-import { type EventFacts, handles, invoke, type Step } from '../step.ts'
+import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { sorted } from './timers.ts'
 
@@ -25,26 +24,28 @@ export function wouldMerge(live: readonly Sibling[]): boolean {
 }
 
 /**
- * The next merge to run. After the last one: the facts with the merged versions in place of the concurrent ones, and without the
+ * The next merge to run. After the last one, the event continues: its facts have the merged versions in place of the concurrent ones, and lack the
  * outcomes of the merges.
  *
  * @param handler only versions that also define this handler are merged, because the event does not run the others
  */
-export function mergeStep<S extends EventFacts>(facts: S, handler?: string): { next: Step } | { facts: S } {
+export function afterMerge<S extends EventFacts>(
+  facts: S,
+  event: (facts: S) => Step,
+  handler?: string
+): Step {
   const groups = groupsOf(facts.live, handler)
   const group = groups[facts.outcomes.length]
-  if (group !== undefined) return { next: invokeMerge(facts, group) }
-  if (groups.length === 0) return { facts }
+  if (group !== undefined) return invokeMerge(facts, group)
+  if (groups.length === 0) return event(facts)
   const made = new Map(facts.made)
   let { live } = facts
   groups.forEach((versions, at) => {
     const outcome = mergedVersion(versions, facts.outcomes[at] as Outcome)
     if (outcome === undefined) return
     const merged = asHeirOf(outcome, versions, facts.options)
-    made.set(
-      merged,
-      versions.flatMap((version) => dotsOf(facts, version))
-    )
+    const replaced = versions.flatMap((version) => dotsOf(facts, version))
+    made.set(merged, replaced)
     live = live.flatMap((version) => {
       if (!versions.includes(version)) return version
       return version === versions.at(-1) ? merged : []
@@ -52,15 +53,13 @@ export function mergeStep<S extends EventFacts>(facts: S, handler?: string): { n
   })
   // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge has joined the last rivals, the table is dropped.
   const local = hasRivals(facts) && !hasRivals({ ...facts, live }) ? null : facts.local
-  return { facts: { ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) } }
+  return event({ ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) })
 }
 
 /** Stores the merged versions, if there are any. */
 export function storeMergedStep(facts: EventFacts): Step {
   const edits = facts.live.flatMap((version) => mergeEdit(facts, version) ?? [])
-  const failure = siblingsFull(facts.record, edits)
-  if (failure !== undefined) return { do: 'fail', failure }
-  return { do: 'commit', edits, quorum: facts.quorum, answer: ({ context }) => ({ context }) }
+  return unlessSiblingsFull(facts, { do: 'commit', edits, quorum: facts.quorum, answer: contextOnly })
 }
 
 /** The outcomes of the merges that ran before the event's own handlers. */
@@ -81,10 +80,7 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
   const siblings = group.map(
     ({ state, dot, writtenAt }): MergedVersion => ({ state, version: showDot(dot), writtenAt })
   )
-  return invoke(facts, latest.code as NonNullable<Sibling['code']>, 'merge', {
-    state: latest.state,
-    siblings
-  })
+  return invoke(facts, latest.code as Code, 'merge', { state: latest.state, siblings })
 }
 
 // The state comes from onMerge, the times are the latest ones, the timers are merged, and all else is the latest version's. So every

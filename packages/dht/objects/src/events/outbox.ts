@@ -6,7 +6,6 @@ import {
   classOfSender,
   type DestinationUsers,
   decodeBoxed,
-  type EncodedValue,
   EVENT_SENDS,
   encodeValue,
   type Failure,
@@ -26,7 +25,7 @@ import {
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
 import { allOf, type Invocation, type Outcome, type Succeeded } from '../invocation.ts'
-import { type EventFacts, handles, invoke, type Step } from '../step.ts'
+import { type CommitStep, contextOnly, type EventFacts, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
 
@@ -53,14 +52,16 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
     return { do: 'fail', failure: NO_ANSWER_HANDLER }
   // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
   if (event === 'answer' && (!hasHandler || version.born !== born))
-    return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
+    return { do: 'commit', edits: [], quorum, answer: contextOnly }
   if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
   if (outcome === undefined && call !== undefined)
     return invoke(facts, version.code, 'get', { state: version.state, payload: call, isCall: true })
   if (outcome === undefined)
     return invoke(facts, version.code, event, { state: version.state, incoming: argument })
   const value = event === 'message' ? outcome.reply : undefined
-  const failure = value && answerFailure(value)
+  // An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect.
+  const failure =
+    value && failureOf(() => checkAnswer(decodeBoxed(value, 'the answer to a message', SEND_BYTES)))
   if (failure !== undefined) return { do: 'fail', failure }
   const edit = ownEdit(facts, version, outcome)
   const replies = value === undefined ? [] : [{ value, dot: version.dot }]
@@ -71,11 +72,6 @@ const NO_ANSWER_HANDLER: Failure = {
   code: 'METHOD_UNKNOWN',
   message:
     'this version of the class has no onAnswer. Deploy one that has, or give the answer up with "halley cancel"'
-}
-
-/** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */
-function answerFailure(value: EncodedValue): Failure | undefined {
-  return failureOf(() => checkAnswer(decodeBoxed(value, 'the answer to a message', SEND_BYTES)))
 }
 
 function failureOf(check: () => void): Failure | undefined {
@@ -89,12 +85,10 @@ function failureOf(check: () => void): Failure | undefined {
 }
 
 function noReceiver(key: string, exists: boolean): Failure {
-  return exists
-    ? {
-        code: 'SENDER_REFUSED',
-        message: `${key} takes no messages: it has no static senders, and no onMessage`
-      }
-    : { code: 'NOT_FOUND', message: `there is no ordered object ${key}; the key of an instance is CLASS/ID` }
+  const message = exists
+    ? `${key} takes no messages: it has no static senders, and no onMessage`
+    : `there is no ordered object ${key}; the key of an instance is CLASS/ID`
+  return { code: exists ? 'SENDER_REFUSED' : 'NOT_FOUND', message }
 }
 
 /** The outcome, or a failure if its handler may not send what it has sent. */
@@ -105,7 +99,7 @@ export function checkSends(
   destinations: DestinationUsers | undefined
 ): Outcome {
   if (!outcome.ok || outcome.sends === undefined) return outcome
-  const failure = sendsFailure(event, invocation, outcome, outcome.sends, destinations)
+  const failure = sendsFailure(event, invocation, outcome, destinations)
   return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
 }
 
@@ -113,9 +107,9 @@ function sendsFailure(
   { request, outcomes }: Pick<EventFacts, 'request' | 'outcomes'>,
   { key, source }: Invocation,
   outcome: Succeeded,
-  sends: readonly Send[],
   destinations: DestinationUsers | undefined
 ): Failure | undefined {
+  const { sends = [] } = outcome
   const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
   const forbidden = sends.find(({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender))
   const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
@@ -164,7 +158,7 @@ function allowanceFailure(used: number, left: number): Failure | undefined {
 /** The sends that commit with the step, if there are any. */
 export function sendingOf(
   facts: EventFacts,
-  { edits, violation }: Step & { do: 'commit' },
+  { edits, violation }: CommitStep,
   last: Invocation | undefined
 ): Sending | undefined {
   const { request, outcomes, live } = facts
@@ -174,13 +168,9 @@ export function sendingOf(
   if (sends.length === 0) return undefined
   const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
   const isInstance = parseStub(last?.source) !== undefined
-  return {
-    sends,
-    isInstance,
-    wantsAnswers: code?.handlers.includes('onAnswer') === true,
-    allowance:
-      Math.floor(allowanceOf(request, isInstance && hasRunHandlers(code?.handlers)) / sends.length) - 1
-  }
+  const wantsAnswers = code?.handlers.includes('onAnswer') === true
+  const left = allowanceOf(request, isInstance && hasRunHandlers(code?.handlers))
+  return { sends, isInstance, wantsAnswers, allowance: Math.floor(left / sends.length) - 1 }
 }
 
 /** How many sends the event may still cause, directly or through further events. This ends loops of messages. A run is bounded by its journal instead. */

@@ -8,12 +8,12 @@
 //
 // Versions that a merge made are not touched, because all coordinators that merge the same versions have to make equal ones. Nor are
 // versions from an export, which have all of this already.
+
 import {
   type Content,
   checkDuration,
   decodeBoxed,
   type Edit,
-  type Failure,
   includesBytes,
   includesDot,
   isPlainObject,
@@ -25,26 +25,19 @@ import {
   type Sibling,
   type Value
 } from '@halley/model'
-import type { EventFacts, ReplicationBounds, Step } from '../step.ts'
+import type { ObjectsOptions } from '../options.ts'
+import type { CommitStep, EventFacts, Step } from '../step.ts'
 import { mergedBy } from './merge.ts'
 import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
 
-type Commit = Step & { do: 'commit' }
-
 /** The step with the replication that the objects choose, or a failure if they choose what is not allowed. */
-export function withOwnReplication(
-  step: Commit,
-  facts: EventFacts
-): Commit | { do: 'fail'; failure: Failure } {
+export function withOwnReplication(step: CommitStep, facts: EventFacts): Step {
   if (facts.request.op !== 'put' && !step.edits.some(mayChoose)) return step
   try {
     const edits = step.edits.map((edit) => editWithReplication(edit, facts))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
-    return {
-      ...step,
-      edits,
-      quorum: edits.findLast(({ content }) => content?.quorum)?.content?.quorum ?? step.quorum
-    }
+    const quorum = edits.findLast(({ content }) => content?.quorum)?.content?.quorum ?? step.quorum
+    return { ...step, edits, quorum }
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
     return { do: 'fail', failure: { code: error.code, message: error.message } }
@@ -89,29 +82,22 @@ type Choice = Readonly<Record<string, Value>>
 // property.
 function choiceOf({ state }: Content): Choice | undefined {
   if (!includesBytes(state, PROPERTY_BYTES)) return undefined
-  const value: Value = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
-  const choice = isChoice(value) ? value[PROPERTY] : undefined
+  const value: unknown = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
+  const choice = isPlainObject(value) ? value[PROPERTY] : undefined
   if (choice === undefined || choice === null) return undefined
-  if (!isChoice(choice))
-    throw new ModelError(
-      'QUORUM_INVALID',
-      `${PROPERTY} is not a plain object; { n, r, w, lifetime, every } is allowed`
-    )
-  return choice
+  if (isPlainObject(choice)) return choice as Choice
+  const message = `${PROPERTY} is not a plain object; { n, r, w, lifetime, every } is allowed`
+  throw new ModelError('QUORUM_INVALID', message)
 }
 
 const PROPERTY = 'replication'
 const PROPERTY_BYTES = Buffer.from(PROPERTY)
 
-function isChoice(value: Value): value is Choice {
-  return isPlainObject(value)
-}
-
 function ownQuorum({ n, r, w }: Choice, base: Quorum): Quorum | undefined {
   return n === undefined && r === undefined && w === undefined ? undefined : parseQuorum({ n, r, w }, base)
 }
 
-function checkN(quorum: Quorum | undefined, { replicasAtMost }: ReplicationBounds): void {
+function checkN(quorum: Quorum | undefined, { replicasAtMost }: ObjectsOptions): void {
   if (quorum === undefined || quorum.n <= replicasAtMost) return
   throw new ModelError('QUORUM_INVALID', `N is ${quorum.n}; this node allows at most ${replicasAtMost}`)
 }

@@ -28,11 +28,11 @@ import {
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
-import type { Failed, Outcome, Succeeded } from '../invocation.ts'
+import type { Outcome, Succeeded } from '../invocation.ts'
 import { asHeirOf, hasRivals, overruled, partyOf } from '../rivals.ts'
-import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
+  type CommitStep,
   type EventFacts,
   failPut,
   handles,
@@ -40,18 +40,20 @@ import {
   localAfter,
   localChange,
   refused,
-  type Step
+  type Step,
+  unlessSiblingsFull
 } from '../step.ts'
 import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
 export function putStep(given: EventFacts<PutRequest>): Step {
   const facts = hasRivals(given) ? withRivalsOverruled(given) : given
   const { request, outcomes, live } = facts
-  const at = outcomes.findIndex(({ ok }) => !ok)
-  // A put with code over an object loads the new code first. All later outcomes are those of the stored code's onUpdate.
-  if (at >= 0 && request.code !== undefined && live.length > 0)
-    return failPut(facts, at, at === 0 ? 'new' : 'stored')
-  if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
+  for (const [at, outcome] of outcomes.entries()) {
+    if (outcome.ok) continue
+    if (request.code === undefined || live.length === 0) return { do: 'fail', failure: outcome.failure }
+    // A put with code over an object loads the new code first. All later outcomes are those of the stored code's onUpdate.
+    return failPut(outcome, at === 0 ? 'new' : 'stored')
+  }
   return live.length === 0 ? createStep(facts) : updateStep(facts)
 }
 
@@ -67,20 +69,13 @@ function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutReque
     else {
       const { state } = version
       const local = (outcome.ok ? outcome.local : localAfter({ ...facts, outcomes })) ?? encodeValue({})
-      const unchanged = { stateChanged: false, localChanged: false, deleteSelf: false }
-      outcomes.push({
-        ok: true,
-        decision: 'keep',
-        state,
-        local,
-        handlers: [],
-        usage: outcome.usage,
-        ...unchanged
-      })
+      outcomes.push({ ...UNCHANGED, ok: true, decision: 'keep', state, local, usage: outcome.usage })
     }
   }
   return { ...facts, outcomes }
 }
+
+const UNCHANGED = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: [] }
 
 function createStep(facts: EventFacts<PutRequest>): Step {
   const { request, record } = facts
@@ -88,16 +83,15 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   const supersedes = record.siblings.map(({ dot }) => dot)
   // The new object must not see the `local` of an earlier object with this key.
   const clearedLocal = supersedes.length === 0 ? {} : { local: null }
-  if (request.code === undefined) {
-    return commit(facts, [{ supersedes, content: contentOf(facts, plainValue(request)) }], clearedLocal)
-  }
+  if (request.code === undefined)
+    return commitPut(facts, [{ supersedes, content: contentOf(facts, plainValue(request)) }], clearedLocal)
   const outcome = succeeded(facts.outcomes[0])
-  if (outcome === undefined) return invoke(facts, codeOf(request, request.code), 'put', stateOf(request))
+  if (outcome === undefined) return invoke(facts, codeOf(request), 'put', stateOf(request))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  return commit(facts, [{ supersedes, content: contentOf(facts, outcome.state, outcome) }], local)
+  return commitPut(facts, [{ supersedes, content: contentOf(facts, outcome.state, outcome) }], local)
 }
 
 function updateStep(facts: EventFacts<PutRequest>): Step {
@@ -111,20 +105,18 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
     return { do: 'fail', failure: NOT_SETTABLE }
   const loaded = code === undefined ? undefined : succeeded(facts.outcomes[0])
   if (code !== undefined && loaded === undefined)
-    return invoke(facts, codeOf(request, code), 'load', stateOf(request))
+    return invoke(facts, codeOf(request), 'load', stateOf(request))
 
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const incoming = loaded?.state ?? plainValue(request)
-  const decisions = facts.outcomes
-    .slice(loaded === undefined ? 0 : 1)
-    .map((outcome) => succeeded(outcome) as Succeeded)
+  const decisions = facts.outcomes.slice(loaded === undefined ? 0 : 1) as Succeeded[]
   if (decisions.some(({ decision }) => decision === 'refuse'))
     return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
   const next = deciders[decisions.length]
   if (next?.code !== undefined) return invoke(facts, next.code, 'update', { state: next.state, incoming })
 
-  return commit(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
+  return commitPut(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
 }
 
 function updateEdits(
@@ -193,24 +185,32 @@ function supersededDots(
   })
 }
 
-function commit(
+/** The step that commits a put or a deploy. @param given the new `local`, and the quorum if the edits are not to decide it */
+export function commitPut(
   facts: EventFacts<PutRequest>,
   edits: readonly Edit[],
-  local: { local?: EncodedValue | null } = localChange(facts)
+  given: Partial<Pick<CommitStep, 'local' | 'quorum'>> = localChange(facts)
 ): Step {
-  const full = siblingsFull(facts.record, edits)
-  if (full !== undefined) return { do: 'fail', failure: full }
+  const { request, outcomes } = facts
   const quorum = edits.at(-1)?.content?.quorum ?? facts.quorum
-  const known = facts.request.context ?? EMPTY_VECTOR
-  const answered = { ...signedOf(facts), ...answerOf(facts.outcomes) }
+  const known = request.context ?? EMPTY_VECTOR
+  // The first outcome is that of the new code, whether it was loaded or put. It says whether the signature is an operator's.
+  const signed =
+    request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
+  const answered = { ...signed, ...answerOf(outcomes) }
   const answer: Answer = (record, dots) => ({ context: contextAfter(known, record, dots), dots, ...answered })
-  const selects = edits.some(({ content }) => content !== undefined && selectsReplicas(facts, content))
-  return { do: 'commit', edits, ...local, quorum, ...(selects ? { selects } : {}), answer }
-}
-
-/** Whether the put made or replaced an object that chooses who holds its copies. */
-function selectsReplicas({ request }: EventFacts<PutRequest>, { code }: Content): boolean {
-  return request.code !== undefined && (code?.handlers.includes(SELECT_HANDLER) ?? false)
+  // New code that chooses who holds its copies does so at once.
+  const selects =
+    request.code !== undefined &&
+    edits.some(({ content }) => content?.code?.handlers.includes(SELECT_HANDLER))
+  return unlessSiblingsFull(facts, {
+    do: 'commit',
+    edits,
+    quorum,
+    ...given,
+    ...(selects && { selects }),
+    answer
+  })
 }
 
 /** The new version. @param code the outcome of running the new code, if the put has code */
@@ -221,16 +221,10 @@ function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Su
   const quorum = request.quorum ?? (live.at(-1) ?? facts.record.siblings.at(-1))?.quorum
   return {
     kind: 'value',
-    ...(request.code === undefined || code === undefined
-      ? {}
-      : {
-          code: {
-            ...codeOf(request, request.code),
-            handlers: code.handlers,
-            ...trustOf(facts, code.handlers)
-          },
-          ...firstTimers(code, live, facts)
-        }),
+    ...(code && {
+      code: { ...codeOf(request), handlers: code.handlers, ...trustOf(facts, code.handlers) },
+      ...firstTimers(code, live, facts)
+    }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
     born: live.at(-1)?.born ?? newIncarnation(facts),
@@ -248,13 +242,8 @@ function latestExpiry(versions: readonly Sibling[]): number | undefined {
 
 /** The value that the last handler passed to comet.answer. */
 export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue } {
-  const value = outcomes.findLast((outcome) => succeeded(outcome)?.reply !== undefined)
-  return value?.ok === true && value.reply !== undefined ? { value: value.reply } : {}
-}
-
-/** For a put with a signature: whether it is an operator's. The first outcome is that of the new code, whether it was loaded or put. */
-export function signedOf({ request, outcomes }: EventFacts<PutRequest>): { signed?: boolean } {
-  return request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
+  const value = succeeded(outcomes.findLast((outcome) => succeeded(outcome)?.reply))?.reply
+  return value === undefined ? {} : { value }
 }
 
 export function handlersInvalid({ handlers }: Succeeded): Failure | undefined {
@@ -266,7 +255,7 @@ export function handlersInvalid({ handlers }: Succeeded): Failure | undefined {
   return { code: 'CODE_INVALID', message }
 }
 
-export function codeOf({ signature }: PutRequest, source: string): Omit<Code, 'handlers'> {
+export function codeOf({ code: source = '', signature }: PutRequest): Omit<Code, 'handlers'> {
   return { source, hash: sha256(source), ...(signature === undefined ? {} : { signature }) }
 }
 

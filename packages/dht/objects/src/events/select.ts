@@ -6,7 +6,7 @@
 // The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
+import { contextOnly, type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
 import type { SelectRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
@@ -21,8 +21,7 @@ export function selectStep(facts: EventFacts<SelectRequest>): Step {
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const nodes = outcome === undefined ? [] : (returned(outcome) as readonly Value[])
   const chosen = new Set(nodes.map((node) => idOf(node) as NodeId))
-  const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
-  return { do: 'commit', edits: [], ...localChange(facts), quorum, chosen: [...chosen], answer }
+  return { do: 'commit', edits: [], ...localChange(facts), quorum, chosen: [...chosen], answer: contextOnly }
 }
 
 /** A failure if the handler returned anything but neighbors that it was given, each as it was given or by its id. */
@@ -47,6 +46,7 @@ function faultOf(nodes: Value, neighbors: readonly NodeId[]): string | undefined
 function returned({ reply }: Succeeded): Value {
   return (reply === undefined ? null : decodeValue(reply, 'what selectReplicas returned')) ?? []
 }
+
 function idOf(node: Value): NodeId | undefined {
   const id = typeof node === 'object' && node !== null && 'id' in node ? node.id : node
   return typeof id === 'string' ? id : undefined

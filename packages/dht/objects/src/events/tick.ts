@@ -25,8 +25,15 @@ import {
 import type { ObjectsCounts } from '../counts.ts'
 import { dotsOf, tombstone } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { siblingsFull } from '../size-limits.ts'
-import { type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
+import {
+  contextOnly,
+  type EventFacts,
+  handles,
+  invoke,
+  localChange,
+  type Step,
+  unlessSiblingsFull
+} from '../step.ts'
 import type { TickRequest } from '../turn-request.ts'
 import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
@@ -45,10 +52,9 @@ import {
 
 export function tickStep(facts: EventFacts<TickRequest>): Step {
   // A tick that failed through no fault of its handler is retried.
-  const notRun = facts.outcomes.find(
-    (outcome) => !outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code)
-  )
-  if (notRun !== undefined && !notRun.ok) return { do: 'fail', failure: notRun.failure }
+  for (const outcome of facts.outcomes)
+    if (!outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code))
+      return { do: 'fail', failure: outcome.failure }
   return facts.request.on === 'primary' ? primaryStep(facts) : replicaStep(facts)
 }
 
@@ -59,10 +65,10 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
 }
 
 function primaryStep(facts: EventFacts<TickRequest>): Step {
-  const { live, now, outcomes } = facts
-  const timer = earliest(mergeTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
-  const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
-  if (timer === undefined || version === undefined) return storeMergedStep(facts)
+  const { now, outcomes } = facts
+  const overdue = mostOverdue(facts, ({ on, due }) => (on === 'primary' ? due : undefined))
+  if (overdue === undefined) return storeMergedStep(facts)
+  const { timer, version } = overdue
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
   if (outcome === undefined && takesTicks(version)) return invokeTick(facts, version, tick)
@@ -72,17 +78,15 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
     supersedes: dotsOf(facts, version),
     content: isDeleted ? tombstone(now, version) : after.content
   }
-  const failure = siblingsFull(facts.record, [edit])
-  if (failure !== undefined) return { do: 'fail', failure }
   const local = outcome?.ok === true ? localChange(facts) : {}
-  return {
+  return unlessSiblingsFull(facts, {
     do: 'commit',
     edits: [edit],
     ...local,
     quorum: facts.quorum,
     violation: isDeleted ? undefined : after.violation,
-    answer: ({ context }) => ({ context })
-  }
+    answer: contextOnly
+  })
 }
 
 /** The tick of an instance without an onTimer runs, too. It fails (`checkTick`), so that it is logged and repeated. */
@@ -130,11 +134,9 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = facts
   const id = `${caller.id}\n${facts.request.key}`
   const next = (timer: Timer) => (timer.on === 'replica' ? nextAtReplica(id, live, timer, ticks) : undefined)
-  const timer = earliest(mergeTimers(live), next, now)
-  const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
-  const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
-  if (timer === undefined || version === undefined)
-    return { do: 'commit', edits: [], quorum: facts.quorum, answer }
+  const overdue = mostOverdue(facts, next)
+  if (overdue === undefined) return { do: 'commit', edits: [], quorum: facts.quorum, answer: contextOnly }
+  const { timer, version } = overdue
   const due = dueAtReplica(id, timer, ticks.get(timer.name)) as number
   const fullTick = tickOf({ ...timer, due }, now)
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
@@ -151,13 +153,12 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
     do: 'commit',
     edits: [],
     local: after,
-    ticks: ticksAfter(
-      facts,
-      isRepeated ? [retryName(live, timer.name), Math.round(retryAt)] : [timer.name, lastDue]
-    ),
+    ticks: isRepeated
+      ? ticksAfter(facts, retryName(live, timer.name), Math.round(retryAt))
+      : ticksAfter(facts, timer.name, lastDue),
     quorum: facts.quorum,
     ...(selects ? { selects } : {}),
-    answer
+    answer: contextOnly
   }
 }
 
@@ -171,8 +172,7 @@ export function checkTick({ timer, source }: Invocation, outcome: Outcome): Outc
   const what = timer.on === 'replica' ? changedBy(outcome) : undefined
   if (what === undefined) return outcome
   const message = `onTimer of a timer with on: 'replica' ${what}; it may change only local, because every replica runs it for itself`
-  const failure: Failure = { code: 'STATE_NOT_REPLICAS', message }
-  return { ok: false, failure, usage: outcome.usage }
+  return { ok: false, failure: { code: 'STATE_NOT_REPLICAS', message }, usage: outcome.usage }
 }
 
 function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | undefined {
@@ -185,30 +185,26 @@ function invokeTick(facts: EventFacts, { code, state }: Sibling, timer: Tick): S
   return invoke(facts, code as NonNullable<Sibling['code']>, 'timer', { state, timer })
 }
 
-/** The latest version that has the timer. */
-function versionWithTimer(live: readonly Sibling[], name: string): Sibling | undefined {
-  return live.findLast(({ timers = [] }) => timers.some((timer) => timer.name === name))
-}
-
-function earliest(
-  timers: readonly Timer[],
-  dueTime: (timer: Timer) => number | undefined,
-  now: number
-): Timer | undefined {
-  let [found, at]: [Timer | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
-  for (const timer of timers) {
+/** The most overdue timer, if one is due, and the latest version that has it. */
+function mostOverdue(
+  { live, now }: EventFacts,
+  dueTime: (timer: Timer) => number | undefined
+): { readonly timer: Timer; readonly version: Sibling } | undefined {
+  let found: { readonly timer: Timer; readonly due: number } | undefined
+  for (const timer of mergeTimers(live)) {
     const due = dueTime(timer)
-    if (due === undefined || due > now || due >= at) continue
-    found = timer
-    at = due
+    if (due !== undefined && due <= now && (found === undefined || due < found.due)) found = { timer, due }
   }
-  return found
+  if (found === undefined) return undefined
+  const { timer } = found
+  const version = live.findLast(({ timers }) => timers?.some(({ name }) => name === timer.name)) as Sibling
+  return { timer, version }
 }
 
 /** This replica's record of the ticks that it has run, with the new entry, and without the entries of timers that no longer exist. */
-function ticksAfter({ live, ticks }: EventFacts, entry: readonly [string, number]): Ticks {
+function ticksAfter({ live, ticks }: EventFacts, entry: string, time: number): Ticks {
   const names = new Set(mergeTimers(live).flatMap(({ name }) => [name, retryName(live, name)]))
-  return new Map([...ticks, entry].filter(([known]) => names.has(known)))
+  return new Map([...ticks, [entry, time] as const].filter(([known]) => names.has(known)))
 }
 
 const NO_STATE = encodeValue({})

@@ -1,5 +1,6 @@
 // Timers of an object's versions: setting them as handlers ask, and their next due times after a tick (one run of a timer, see tick.ts).
 // Timers are part of the version, so they are replicated, superseded and deleted with it.
+
 import {
   CONNECTIONS_TABLE,
   type Content,
@@ -15,21 +16,13 @@ import {
   type Timer
 } from '@halley/model'
 import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../invocation.ts'
-
-export interface TimersOptions {
-  /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. In a room with connections, both are 100. */
-  readonly timerLeastMs: number
-  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer and its onPut sets no timer. */
-  readonly timerEveryMs: number
-  /** Interval in which an object that defines selectReplicas chooses again, unless it says otherwise, in milliseconds. */
-  readonly selectEveryMs: number
-}
+import type { ObjectsOptions } from '../options.ts'
 
 /** What the due time of a new timer depends on. */
 export interface TimerFacts {
   readonly key: Key
   readonly now: Millis
-  readonly options: TimersOptions
+  readonly options: ObjectsOptions
 }
 
 /** Maximum attempts for a timer that runs once, unless it belongs to an instance of a class. */
@@ -68,12 +61,11 @@ export function firstTimers(
 ): Pick<Content, 'timers'> {
   const { selectEveryMs, timerEveryMs } = timerContext.options
   const needsDefaultTimer =
-    handlers.includes('onTimer') && !(handlers.includes('onPut') && hadOwnTimers(replaced))
+    timers === undefined &&
+    handlers.includes('onTimer') &&
+    !(handlers.includes('onPut') && hadOwnTimers(replaced))
   const tick: TimerAction = { type: 'set', name: 'tick', every: timerEveryMs, on: 'primary' }
-  const defaults =
-    timers === undefined && needsDefaultTimer
-      ? [{ ...timerOf(tick, timerContext), given: true as const }]
-      : []
+  const defaults: Timer[] = needsDefaultTimer ? [{ ...timerOf(tick, timerContext), given: true }] : []
   const selectTimer: TimerAction = { type: 'set', name: SELECT_TIMER, every: selectEveryMs, on: 'replica' }
   const selects = handlers.includes(SELECT_HANDLER) ? [selectTimer] : []
   return applyTimerActions(defaults, [...selects, ...(timers ?? [])], timerContext)
@@ -101,7 +93,7 @@ export function upgradedTimers(
   former: {
     readonly timers: readonly Timer[] | undefined
     readonly handlers: readonly string[]
-    readonly isInstance?: true
+    readonly isInstance?: boolean
   },
   timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
@@ -164,7 +156,7 @@ export function tickOf({ name, due, scheduled = due, every, on }: Timer, now: Mi
 export function checkTimers(
   invocation: Invocation,
   outcome: Outcome,
-  { timerLeastMs }: TimersOptions
+  { timerLeastMs }: ObjectsOptions
 ): Outcome {
   if (!outcome.ok || outcome.timers === undefined || outcome.timers.length === 0) return outcome
   const isInRoom = hasConnections(invocation, outcome)

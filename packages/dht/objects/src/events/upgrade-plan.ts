@@ -62,16 +62,8 @@ export type UpgradePlan = {
 
 /** Undefined if the reply is not that of a trial. */
 export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
-  const {
-    valued,
-    empty,
-    optional,
-    setters = [],
-    hasOnUpgrade,
-    failure
-  } = {
-    ...(reply && (decodeValue(reply, 'the reply') as object))
-  } as ClassFields
+  const given = { ...(reply && (decodeValue(reply, 'the reply') as object)) } as ClassFields
+  const { valued, empty, optional, setters = [], hasOnUpgrade, failure } = given
   const isNames = (list: unknown): boolean =>
     Array.isArray(list) && list.every((name) => typeof name === 'string')
   if (![valued, empty, optional, setters].every(isNames)) return undefined
