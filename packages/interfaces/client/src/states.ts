@@ -4,7 +4,8 @@ export class States<T> implements AsyncGenerator<T, void, void> {
   readonly #onReturn: () => void
   #last: { readonly state: T } | undefined
   #end: { readonly error?: unknown } | undefined
-  #wake = () => {}
+  /** The calls of `next` that wait for a state or the end. */
+  readonly #waiting: (() => void)[] = []
 
   /** @param onReturn called when the consumer leaves the loop */
   constructor(onReturn: () => void) {
@@ -28,15 +29,8 @@ export class States<T> implements AsyncGenerator<T, void, void> {
   }
 
   async next(): Promise<IteratorResult<T, void>> {
-    while (this.#last === undefined && this.#end === undefined) {
-      const others = this.#wake
-      await new Promise<void>((resolve) => {
-        this.#wake = () => {
-          others()
-          resolve()
-        }
-      })
-    }
+    while (this.#last === undefined && this.#end === undefined)
+      await new Promise<void>((resolve) => this.#waiting.push(resolve))
     const last = this.#last
     this.#last = undefined
     if (last !== undefined) return { value: last.state }
@@ -62,5 +56,9 @@ export class States<T> implements AsyncGenerator<T, void, void> {
 
   [Symbol.asyncIterator](): this {
     return this
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve()
   }
 }
