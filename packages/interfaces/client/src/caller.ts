@@ -89,22 +89,19 @@ export class Caller {
    * @param earlier the same call for nodes of earlier releases, which do not support `undefined` as an argument
    */
   async call({ http, signed }: Post, earlier: Post | undefined, given: RequestOptions): Promise<Reply> {
-    const turn = this.#queueOf(signed.key).join(given.wait !== undefined)
+    const { key } = signed
+    const queue = this.#queues.get(key) ?? new Queue(() => this.#queues.delete(key))
+    this.#queues.set(key, queue)
+    const turn = queue.join(given.wait !== undefined)
     try {
       return await this.ask(http, signed, { ...given, turn })
     } catch (error) {
       if (earlier === undefined || !knowsNoUndefined(error)) throw error
       return await this.ask(earlier.http, earlier.signed, { ...given, turn })
     } finally {
-      turn.queue.leave(turn)
-      turn.queue.advance()
+      queue.leave(turn)
+      queue.advance()
     }
-  }
-
-  #queueOf(key: string): Queue {
-    const queue = this.#queues.get(key) ?? new Queue(() => this.#queues.delete(key))
-    this.#queues.set(key, queue)
-    return queue
   }
 
   /** A timeout for a request with `wait`. The node normally ends the wait; this aborts the request a little later if the node does not. */

@@ -7,7 +7,7 @@ import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/re
 import type { RoomHandle, RoomOptions } from '@halley/aso/room'
 import { type AnyWorkflow, type Run, type RunMethods, runOf, type Workflow } from '@halley/aso/run'
 import type { OptionNames } from '@halley/model/spelling'
-import { Caller } from './caller.ts'
+import { Caller, type CallerInit } from './caller.ts'
 import { Connection, type Transport } from './connection.ts'
 import { checked, HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
@@ -73,14 +73,13 @@ export class Client extends KeySpace {
   readonly ordered: KeySpace
   /** [Owned keys](../build/owned.md), whose entries the client signs and verifies. */
   readonly owned: OwnedKeys
+  readonly #init: CallerInit
   readonly #closing: AbortController
   readonly #instances: Instances
   readonly #rooms: Rooms
   readonly #connections: readonly Transport[]
   readonly #caller: Caller
   readonly #jwts: Jwts | undefined
-  readonly #userId: string | undefined
-  readonly #timeoutMs: number
 
   constructor({ nodes = ownServer(), token, user, jwt, cluster, memory, timeoutMs = 10_000 }: ClientOptions) {
     const addresses = [nodes].flat().map(addressOf)
@@ -89,13 +88,14 @@ export class Client extends KeySpace {
     if (user !== undefined && jwt !== undefined)
       throw new HalleyError('REQUEST_INVALID', 'a client has a `user` or a `jwt`, not both')
     const connection = new Connection(addresses, token)
-    const hedging = new Hedging(addresses, token, timeoutMs)
+    const oneForEach = addresses.map((address) => new Connection([address], token))
+    const hedging = new Hedging(oneForEach, timeoutMs)
     const closing = new AbortController()
     const common = { user, jwt, closed: closing.signal, cluster, timeoutMs }
     super({ ...common, connection, isOrdered: false })
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
     const sourceAt = (node: Transport) => gatewaySource(node, timeoutMs, closing.signal)
-    const distinct = hedging.connections.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
+    const distinct = oneForEach.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
     // Rotate the list to start at the randomly preferred node, so that clients spread over the nodes.
     distinct.push(...distinct.splice(0, hedging.preferred))
     this.owned = new OwnedKeys(sourceAt(connection), { user, memory }, undefined, distinct.map(sourceAt))
@@ -103,11 +103,10 @@ export class Client extends KeySpace {
     this.#rooms = new Rooms(hedging, common)
     this.#connections = [connection, hedging]
     this.#closing = closing
-    this.#caller = new Caller({ ...common, connection })
+    this.#init = { ...common, connection }
+    this.#caller = new Caller(this.#init)
     this.#jwts = Jwts.of(jwt)
     for (const owner of [this, this.#instances]) Object.defineProperty(owner, JWTS, { value: this.#jwts })
-    this.#userId = user?.id
-    this.#timeoutMs = timeoutMs
   }
 
   /**
@@ -156,12 +155,12 @@ export class Client extends KeySpace {
    * @throws HalleyError JWT_INVALID, JWT_EXPIRED
    */
   async whoami(): Promise<Identity> {
-    if (this.#userId !== undefined) return { user: this.#userId }
+    const id = this.#init.user?.id
+    if (id !== undefined) return { user: id }
     const signed = { op: 'get', key: '' } as const
-    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
-    const { user, claims } = checked(
-      await this.#caller.ask({ method: 'GET', path: '/v1/user' }, signed, terms)
-    ).body
+    const terms = { isRepeatable: true, timeoutMs: this.#init.timeoutMs, signal: undefined }
+    const reply = await this.#caller.ask({ method: 'GET', path: '/v1/user' }, signed, terms)
+    const { user, claims } = checked(reply).body
     return typeof user === 'string' ? { user, claims: fromJson(claims) as Record<string, Value> } : {}
   }
 

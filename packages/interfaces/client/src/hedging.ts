@@ -12,7 +12,6 @@ import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
 import {
   backoffMs,
-  Connection,
   clientClosed,
   type HttpRequest,
   isAboutCaller,
@@ -54,8 +53,8 @@ export class Hedging implements Transport {
   isClosed = false
   readonly #calls = new Set<Call>()
 
-  constructor(nodes: readonly (string | Node)[], token: string | undefined, retryMs: number) {
-    this.connections = nodes.map((node) => (typeof node === 'string' ? new Connection([node], token) : node))
+  constructor(nodes: readonly Node[], retryMs: number) {
+    this.connections = nodes
     this.retryMs = retryMs
     this.preferred = Math.floor(Math.random() * nodes.length)
   }
@@ -187,11 +186,6 @@ class Call {
   #fail(error: unknown): void {
     this.#stop()
     this.#outcome.reject(error)
-  }
-
-  /** A query function changes nothing, so its outcome is never in doubt. */
-  get #isQuery(): boolean {
-    return this.#http.path.startsWith(QUERIES_PATH)
   }
 
   get #isInDoubt(): boolean {
@@ -349,7 +343,8 @@ class Call {
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
     if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.turn?.queue.failure))
-    if (this.#isQuery)
+    // A query function changes nothing, so its outcome is never in doubt.
+    if (this.#http.path.startsWith(QUERIES_PATH))
       return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
     if (reason === undefined || !isAboutCluster(reason)) return this.#fail(unknownOutcome(this.#http))
@@ -383,10 +378,8 @@ function ownError(reply: Reply): HalleyError | undefined {
 /** The error of a request that reached no node. @param failure why an earlier call on the same instance has failed, if one has */
 function unsent(failure: HalleyError | undefined): HalleyError {
   if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
-  return new HalleyError(
-    failure.code,
-    `the call was not sent, because an earlier one failed: ${failure.message}`
-  )
+  const { code, message } = failure
+  return new HalleyError(code, `the call was not sent, because an earlier one failed: ${message}`)
 }
 
 function isLeaderless(reply: Reply): boolean {

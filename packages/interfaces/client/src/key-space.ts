@@ -22,7 +22,7 @@ import type {
   WriteResult
 } from './types.ts'
 import { type Inspected, type KeyOperations, update } from './update.ts'
-import { type Terms as Claims, newId, type Signed } from './user.ts'
+import { newId, type Signed } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
 
 /** Prefixes an ordered key in what a user signs, so that the signature is not valid for the always-writable object of the same name. */
@@ -56,11 +56,11 @@ export class KeySpace {
     const ownCopy = options.ownCopy === true || undefined
     const path = this.#pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait, ownCopy })
     const http = { method: 'GET', path, headers: headersOf({ pin }) } as const
-    const signed = { op: 'get', key, payload, pin } as const
+    const signed = this.#marked({ op: 'get', key, payload, pin })
     // With `wait`, the node enforces the timeout.
     const endMs = wait === undefined ? steadyMs() + this.#timeoutMs : Infinity
     const ask = (isRepeatable: boolean) =>
-      this.#ask(http, signed, {
+      this.#caller.ask(http, signed, {
         isRepeatable,
         idempotencyKey: isRepeatable ? undefined : this.#nextId(),
         timeoutMs: endMs - steadyMs(),
@@ -76,10 +76,8 @@ export class KeySpace {
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
       // If the inspection fails too, the get is still in doubt.
-      const { versions } = await this.#inspect(key, signal, endMs - steadyMs()).catch(() =>
-        Promise.reject(error)
-      )
-      if (versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
+      const inspected = await this.#inspect(key, signal, endMs - steadyMs()).catch(() => undefined)
+      if (!inspected || inspected.versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
       reply = await ask(true)
     }
     const context = contextOf(reply)
@@ -161,7 +159,8 @@ export class KeySpace {
     const bound = { context, ifMatch, ifNoneMatch }
     const path = this.#pathOf(key, { payload })
     const http = { method: 'DELETE', path, headers: headersOf(bound) } as const
-    const reply = await this.#ask(http, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
+    const signed = this.#marked({ op: 'delete', key, payload, ...bound })
+    const reply = await this.#caller.ask(http, signed, this.#termsOf(options))
     return reply.status === 404
       ? { found: false, versions: [], context: '' }
       : { ...resultOf(reply), found: true }
@@ -187,8 +186,8 @@ export class KeySpace {
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
     const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
-    const signed = { op: 'put', key, value, code, signature, over, ...bound } as const
-    return resultOf(checked(await this.#ask(http, signed, terms, claims)))
+    const signed = this.#marked({ op: 'put', key, value, code, signature, over, ...bound })
+    return resultOf(checked(await this.#caller.ask(http, signed, terms, claims)))
   }
 
   /** How a write is sent: whether it may be retried, under which id, and with which timeout. */
@@ -221,11 +220,6 @@ export class KeySpace {
       [quorum?.n, quorum?.r, quorum?.w].every(Number.isInteger)
     if (isWhole) return inspected
     throw invalidAnswer('it does not describe the versions of an object')
-  }
-
-  /** @throws HalleyError unless the answer is a success, or NOT_FOUND */
-  #ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
-    return this.#caller.ask(http, this.#marked(signed), terms, claims)
   }
 
   #marked(signed: Signed): Signed {

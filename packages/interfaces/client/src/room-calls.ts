@@ -20,7 +20,7 @@ export class RoomCalls implements Node {
   #waiting: (() => void)[] = []
 
   constructor(init: Omit<CallerInit, 'connection'>, name: string, id: string) {
-    const connection = new Hedging([this], undefined, init.timeoutMs)
+    const connection = new Hedging([this], init.timeoutMs)
     this.#methods = new Instances({ ...init, connection }).object(name, id, {})
   }
 

@@ -107,20 +107,17 @@ export class Rooms {
       after: earlier?.ended,
       calls: new RoomCalls(this.#init, name, id)
     }
-    const leaving = (ended: Promise<void>): void =>
-      this.#depart(key, { session: target.session, ended: ended.then(() => target.after) })
+    const leaving = (ended: Promise<void>): void => {
+      this.#departures.delete(key)
+      this.#departures.set(key, { session: target.session, ended: ended.then(() => target.after) })
+      const [oldest = key] = this.#departures.keys()
+      if (this.#departures.size > DEPARTURES) this.#departures.delete(oldest)
+    }
     const joins = new Joins(this.#gateways, this.#nodes.preferred, target, leaving)
     const room = roomHandle<T>(joins, options)
     this.#departures.delete(key)
     room.onStatus((status) => status === 'left' && target.calls.close())
     return room
-  }
-
-  #depart(key: string, departure: Departure): void {
-    this.#departures.delete(key)
-    this.#departures.set(key, departure)
-    const [oldest = key] = this.#departures.keys()
-    if (this.#departures.size > DEPARTURES) this.#departures.delete(oldest)
   }
 }
 
@@ -400,7 +397,7 @@ class Joined implements RoomLink {
   }
 
   #end(code: string, message: string): void {
-    if (!this.#ending.signal.aborted) this.#ending.abort(new HalleyError(code, message))
+    this.#ending.abort(new HalleyError(code, message))
   }
 }
 

@@ -141,10 +141,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     } catch (error) {
       if (!this.#hasBegun && this.#refusals === 0) throw error
       const why = error instanceof Error ? `: ${error.message}` : ''
-      throw new HalleyError(
-        'JWT_UNAVAILABLE',
-        `the watch resumes when the function \`jwt\` works again${why}`
-      )
+      const message = `the watch resumes when the function \`jwt\` works again${why}`
+      throw new HalleyError('JWT_UNAVAILABLE', message)
     }
   }
 
@@ -169,12 +167,14 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     if (!(error instanceof HalleyError)) throw error
     const { code } = error
     const recovery = recoveryOf(error)
+    const cause = causeOf({ code })
+    const continuesElsewhere = cause === 'connection' || cause === 'leader'
     const mayRenew = this.#client.jwts?.isRenewable && recovery === 'login'
     const mayPass = mayRenew || recovery === 'now' || recovery === 'later'
     // A node of an earlier version sends only whole values.
     if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
     else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
-    else if (!continuesElsewhere(error)) {
+    else if (!continuesElsewhere) {
       // At the start, the error is thrown, so that a program with a mistake fails.
       const isEstablished = this.#hasBegun || this.#isInterrupted
       if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && mayPass)) throw error
@@ -220,9 +220,4 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     const last = this.#isWithdrawn ? undefined : this.#last?.state
     this.states.show({ ...(last ?? this.#watched.initial), error })
   }
-}
-
-function continuesElsewhere({ code }: HalleyError): boolean {
-  const cause = causeOf({ code })
-  return cause === 'connection' || cause === 'leader'
 }

@@ -131,9 +131,8 @@ export function useRoom<T = AnyClass>(
     const send = (kind: 'call' | 'emit', method: string, args: unknown[]): unknown => {
       const joined = room()
       if (joined !== undefined) return (joined[kind] as Functions)[method]?.(...args)
-      return kind === 'call'
-        ? Promise.reject(new HalleyError('NOT_JOINED', 'the hook has no id of a room'))
-        : undefined
+      if (kind === 'emit') return undefined
+      return Promise.reject(new HalleyError('NOT_JOINED', 'the hook has no id of a room'))
     }
     const methods = <Kind extends 'call' | 'emit'>(kind: Kind) =>
       new Proxy({} as RoomHandle<T>[Kind], {

@@ -8,6 +8,7 @@
 //    pages confirms the change.
 import { HalleyError } from '../errors.ts'
 import type { Live, LiveError } from './live.ts'
+import type { Started } from './shared.ts'
 
 /** What a query function returns for `usePaginatedQuery`. The result of `query` is one. */
 export interface Page<Item extends Identified = Identified> {
@@ -38,10 +39,7 @@ export type PageSource<Item extends Identified> = (
   show: (state: Live<Page<Item>>) => void
 ) => Watch
 
-interface Watch {
-  retry(): void
-  stop(): void
-}
+type Watch = Pick<Started<unknown>, 'retry' | 'stop'>
 
 /** The border at either end of the query. */
 const END = ''

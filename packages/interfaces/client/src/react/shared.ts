@@ -12,7 +12,7 @@ export interface Subscription<State, Handle = unknown> {
   start(show: (state: State) => void): Started<Handle>
 }
 
-interface Started<Handle> {
+export interface Started<Handle> {
   readonly handle: Handle
   /** Called when components mount and there were none, which is how a page says "try again". */
   retry(): void

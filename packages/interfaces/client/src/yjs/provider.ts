@@ -235,11 +235,7 @@ export class HalleyProvider {
   }
 
   #announce(): void {
-    try {
-      this.#room?.setPresence(presenceOf(this.awareness))
-    } catch (error) {
-      this.#emit('error', error as Error)
-    }
+    this.#guarded(() => this.#room?.setPresence(presenceOf(this.awareness)))
   }
 
   #onStatus(room: Room): void {
@@ -428,26 +424,18 @@ export class HalleyProvider {
 
   /** Applies updates, and makes displaced edits again. An update or an observer that throws does not hold back the updates after it. */
   #apply(doc: Y.Doc, updates: readonly Uint8Array[], displaced: Displaced[] = []): void {
-    const guarded = (act: () => void): void => {
-      try {
-        act()
-      } catch (error) {
-        this.#emit('error', error as Error)
-      }
-    }
     const applyAll = (): void => {
-      for (const update of updates) guarded(() => displaced.push(...applyStored(doc, update)))
+      for (const update of updates) this.#guarded(() => displaced.push(...applyStored(doc, update)))
     }
-    const onLost = (key: string): void =>
-      this.#emit(
-        'error',
-        new HalleyError('EDIT_LOST', `an unsaved value of ${key} could not be kept`, { key })
-      )
+    const onLost = (key: string): void => {
+      const message = `an unsaved value of ${key} could not be kept`
+      this.#emit('error', new HalleyError('EDIT_LOST', message, { key }))
+    }
     const reinstateAll = (): void => {
-      for (const one of displaced) guarded(() => reinstate(one, onLost))
+      for (const one of displaced) this.#guarded(() => reinstate(one, onLost))
     }
-    if (updates.length > 0) guarded(() => Y.transact(doc, applyAll, this, false))
-    if (displaced.length > 0) guarded(() => doc.transact(reinstateAll, REINSTATED))
+    if (updates.length > 0) this.#guarded(() => Y.transact(doc, applyAll, this, false))
+    if (displaced.length > 0) this.#guarded(() => doc.transact(reinstateAll, REINSTATED))
   }
 
   // ── events ──
@@ -476,6 +464,15 @@ export class HalleyProvider {
     this.#canWrite = canWrite
     if (canWrite) this.#retry()
     this.#emit('canWrite', canWrite)
+  }
+
+  /** Reports what `act` throws as an event `error`. */
+  #guarded(act: () => void): void {
+    try {
+      act()
+    } catch (error) {
+      this.#emit('error', error as Error)
+    }
   }
 
   #emit<Name extends keyof ProviderEvents>(name: Name, value: ProviderEvents[Name]): void {
