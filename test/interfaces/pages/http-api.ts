@@ -84,7 +84,8 @@ function idOf(route: Route): string {
 }
 
 function section(route: Described): string {
-  const { does, query, headers, body, statuses, answerHeaders, answer, errors = [], example } = route.about
+  const { does, query, headers, body, answerHeaders, answer, errors = [] } = route.about
+  const { statuses = { 200: 'always' }, example = `http://127.0.0.1:7070${route.path}` } = route.about
   const parameters = [
     ...rows('path', route.path.includes(':key') ? { key: 'name of the object' } : route.about.path),
     ...rows('query', query),

@@ -6,7 +6,7 @@
 //   await gateway.stop()      // requests in flight finish; the node keeps running
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { Quota } from '@halley/model'
+import { defined, Quota } from '@halley/model'
 import type { OptionNames } from '@halley/model/spelling'
 import type { FastifyInstance } from 'fastify'
 import type { HalleyNode } from 'halley'
@@ -207,11 +207,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     throw error
   }
   const protocol = certificate === undefined ? 'http' : 'https'
-  const [url = '', adminUrl, pageUrl] = [main, adminApp, pageApp].map(
-    (app) => app && toUrl(protocol, boundAddress(app))
-  )
   const openApp = apps.find(
     (app) => tokens === undefined && app !== pageApp && !isLoopback(boundAddress(app))
+  )
+  const [url = '', adminUrl, pageUrl, openUrl] = [main, adminApp, pageApp, openApp].map(
+    (app) => app && toUrl(protocol, boundAddress(app))
   )
   http.open = openApp !== undefined
 
@@ -240,9 +240,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   let stopped: Promise<void> | undefined
   return {
     url,
-    ...(adminUrl === undefined ? {} : { adminUrl }),
-    ...(pageUrl === undefined ? {} : { pageUrl }),
-    ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
+    ...defined({ adminUrl, pageUrl, openUrl }),
     reload,
     show: (external) => metrics.addExternal(external),
     showBackups: (state) => {

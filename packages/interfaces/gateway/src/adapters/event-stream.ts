@@ -64,7 +64,7 @@ async function* formatEvents(
     for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
   } catch (error) {
     // The status has been sent, so the last event says why the watch ends, such as an expired JWT.
-    yield formatError(error, onFault)
+    yield formatEvent({ error: error as Error }, onFault)
   }
 }
 
@@ -119,11 +119,7 @@ async function* metered(
   }
 }
 
-function formatError(error: unknown, onFault: (fault: unknown) => void): string {
-  return `event: error\ndata: ${JSON.stringify(errorAnswer(error, onFault).body)}\n\n`
-}
-
 function formatEvent(change: State, onFault: (fault: unknown) => void): string {
-  if (change.error !== undefined) return formatError(change.error, onFault)
-  return `id: ${change.tag}\ndata: ${stringify(change.body)}\n\n`
+  if (change.error === undefined) return `id: ${change.tag}\ndata: ${stringify(change.body)}\n\n`
+  return `event: error\ndata: ${JSON.stringify(errorAnswer(change.error, onFault).body)}\n\n`
 }

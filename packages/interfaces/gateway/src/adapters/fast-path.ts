@@ -55,10 +55,9 @@ const USUAL_HEADERS = `cache-control ${REQUEST_ID_HEADER}`
 export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): RequestListener {
   const { connections, routes } = endpoint
   const fastRoutes = routes.all.filter(({ about }) => about.isFast).map(toFastRoute)
-  const fastRouteOf = ({ method, url = '' }: IncomingMessage) =>
-    fastRoutes.find(({ route, pattern }) => route.method === method && pattern.test(url))
   app.addHook('preHandler', (request, reply, done) => {
-    const fast = fastRouteOf(request.raw)
+    const { method, url = '' } = request.raw
+    const fast = fastRoutes.find(({ route, pattern }) => route.method === method && pattern.test(url))
     if (fast !== undefined && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS) {
       const template = toTemplate(endpoint, fast.route, request)
       if (template !== undefined) fast.templates.set(request.socket, template)

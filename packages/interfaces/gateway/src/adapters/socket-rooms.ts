@@ -12,7 +12,7 @@
 import { steadyMs } from '@halley/clock'
 import { boxedFromJson, isPlainObject, ModelError, toJson, toPlainJson, type Value } from '@halley/model'
 import { HalleyError, type RoomConnection, type RoomUpdate } from 'halley'
-import { AddressLimits, type SocketLimits } from '../admission/room-limits.ts'
+import { addressLimits, type SocketLimits } from '../admission/room-limits.ts'
 import { bodyTooLarge } from '../admission/sizes.ts'
 import type { Answer, Body, JoinedRooms, Joining } from '../call.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
@@ -23,7 +23,7 @@ import type { Outbox } from './socket-frames.ts'
 
 /** What all WebSockets of one listening address share: the rate limits of client addresses, and the timer that flushes updates. */
 export class Rooms {
-  readonly addresses = new AddressLimits()
+  readonly addresses = addressLimits()
   readonly #due = new Set<Member>()
   #flushedMs = Number.NEGATIVE_INFINITY
 

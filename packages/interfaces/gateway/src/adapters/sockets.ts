@@ -28,7 +28,9 @@ export class Sockets {
   readonly #endpoint: Endpoint
   readonly #sessions = new Set<Session>()
   readonly #rooms = new Rooms()
-  readonly #checking: NodeJS.Timeout
+  readonly #checking = setInterval(() => {
+    for (const session of this.#sessions) session.check(steadyMs())
+  }, GATEWAY_LIMITS.socketCheckMs).unref()
   readonly #checkingRooms = setInterval(() => {
     for (const session of this.#sessions) session.checkRooms()
   }, 1_000).unref()
@@ -55,9 +57,6 @@ export class Sockets {
         }
       })
     })
-    this.#checking = setInterval(() => {
-      for (const session of this.#sessions) session.check(steadyMs())
-    }, GATEWAY_LIMITS.socketCheckMs).unref()
   }
 
   open(reply: FastifyReply, call: Call): void {

@@ -65,7 +65,7 @@ export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: Tr
     const isProxied = !hasTokens && isProxy(socket.remoteAddress)
     const checkHost = (given: string) => {
       const name = normalizeHost(given)
-      if (!isOwnName(name, known, request) && !(isProxied && cannotBeRebound(name))) throw foreignHost(given)
+      if (!isOwnName(name, known, socket) && !(isProxied && cannotBeRebound(name))) throw foreignHost(given)
     }
     // Only HTTP/1.0 allows a request without Host, and browsers do not use HTTP/1.0.
     if (host !== undefined && !hasTokens && hosts.get(socket) !== host) {
@@ -82,8 +82,10 @@ export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: Tr
       (allowed.has(origin) || allowed.has('*') || isForAllPages || isAtPort(origin, host, pagePort?.()))
     )
       return allowOrigin(request, origin, setHeader)
-    if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
-      const name = normalizeHost(hostOfOrigin(origin) ?? '')
+    // Undefined for the origin `null`, and for anything else that is not a URL.
+    const originHost = origin === undefined ? undefined : URL.parse(origin)?.host
+    if (origin !== undefined && originHost !== host?.toLowerCase()) {
+      const name = normalizeHost(originHost ?? '')
       // A rebound page also counts as same-origin. Over HTTPS it would need a certificate that the proxy does not have.
       const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
@@ -137,19 +139,10 @@ function nameInOption(text: string): string | undefined {
   return normalizeHost(trimPasted(text).replace(/^https?:\/\/([^/]*)\/?$/i, '$1'))
 }
 
-function isOwnName(
-  name: string | undefined,
-  known: ReadonlySet<string | undefined>,
-  { socket }: IncomingMessage
-): boolean {
+function isOwnName(name: string | undefined, known: Set<string | undefined>, socket: Socket): boolean {
   if (name === undefined) return false
   if (known.has(name) || name === '::1' || (isIPv4(name) && name.startsWith('127.'))) return true
   return name === normalizeHost(socket.localAddress ?? '')
-}
-
-/** `http://localhost:7070` → `localhost:7070`. Undefined for `null` and for anything that is not a URL. */
-function hostOfOrigin(origin: string): string | undefined {
-  return URL.parse(origin)?.host
 }
 
 function foreignHost(host: string): GatewayError {

@@ -9,12 +9,10 @@ export function limited(route: Route, parsed: ParsedValues, visits: Visits): Rou
     const release = parsed.hold(call.address, valuesOf(route, call))
     return release === undefined ? route.answer(call) : answerThen(route, call, release)
   }
-  const answer = (call: Call): Answer | Promise<Answer> =>
-    visits.serve(
-      route.about.isJoin ? { ...call, meter: visits.meterOf(call) } : call,
-      valuesOf(route, call),
-      run
-    )
+  const answer = (call: Call): Answer | Promise<Answer> => {
+    const metered = route.about.isJoin ? { ...call, meter: visits.meterOf(call) } : call
+    return visits.serve(metered, valuesOf(route, call), run)
+  }
   return { ...route, answer }
 }
 

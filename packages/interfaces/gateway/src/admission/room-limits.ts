@@ -30,21 +30,13 @@ const PAUSE_MS = 1_000
 const ADDRESSES = 10_000
 
 /** The rates of the addresses at one gateway. */
-export class AddressLimits {
-  readonly #buckets = new LruMap<Source, TokenBucket>(ADDRESSES)
-
-  of(source: Source): TokenBucket {
-    const known = this.#buckets.get(source)
-    if (known !== undefined) return known
-    const bucket = bucketOf('address')
-    this.#buckets.set(source, bucket)
-    return bucket
-  }
+export function addressLimits(): LruMap<Source, TokenBucket> {
+  return new LruMap(ADDRESSES)
 }
 
 /** The limits of one socket. */
 export class SocketLimits {
-  readonly #addresses: AddressLimits
+  readonly #addresses: LruMap<Source, TokenBucket>
   readonly #source: Source
   readonly #isVisitor: () => boolean
   readonly #joins = bucketOf('joins')
@@ -52,7 +44,7 @@ export class SocketLimits {
   readonly #strays = bucketOf('connection')
   readonly #open = new Map<number, TokenBucket>()
 
-  constructor(addresses: AddressLimits, source: Source, isVisitor: () => boolean) {
+  constructor(addresses: LruMap<Source, TokenBucket>, source: Source, isVisitor: () => boolean) {
     this.#addresses = addresses
     this.#source = source
     this.#isVisitor = isVisitor
@@ -79,7 +71,9 @@ export class SocketLimits {
     const ownMs = overdraw(this.#open.get(request ?? Number.NaN) ?? this.#strays, 'connection', count)
     // What one connection sends beyond its own rate must not slow its neighbours.
     if (ownMs > 0 || !this.#isVisitor()) return ownMs
-    return overdraw(this.#addresses.of(this.#source), 'address', count)
+    const shared = this.#addresses.get(this.#source) ?? bucketOf('address')
+    this.#addresses.set(this.#source, shared)
+    return overdraw(shared, 'address', count)
   }
 }
 

@@ -11,13 +11,11 @@ export class BySource<T> {
     this.size++
   }
 
-  /** @returns whether the source had it */
-  delete(source: Source, item: T): boolean {
+  delete(source: Source, item: T): void {
     const items = this.#bySource.get(source)
-    if (items?.delete(item) !== true) return false
+    if (items?.delete(item) !== true) return
     if (items.size === 0) this.#bySource.delete(source)
     this.size--
-    return true
   }
 
   countOf(source: Source): number {

@@ -340,11 +340,8 @@ function addHistogram(
       let count = 0
       const cumulative = buckets.map((inBucket, at) => {
         count += inBucket
-        return {
-          metricName: `${name}_bucket`,
-          labels: { le: bounds[at] ?? '+Inf', ...labels },
-          value: count
-        }
+        const le = bounds[at] ?? '+Inf'
+        return { metricName: `${name}_bucket`, labels: { le, ...labels }, value: count }
       })
       return [
         ...cumulative,

@@ -145,11 +145,8 @@ function decoded(path: string): string | undefined {
 }
 
 function json(content: string): Answer {
-  return {
-    status: 200,
-    headers: { 'content-type': 'application/json', 'cache-control': REVALIDATE },
-    content
-  }
+  const headers = { 'content-type': 'application/json', 'cache-control': REVALIDATE }
+  return { status: 200, headers, content }
 }
 
 export function plain(status: number, text: string, headers?: Answer['headers']): Answer {

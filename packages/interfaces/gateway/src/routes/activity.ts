@@ -46,12 +46,10 @@ const SUMMARY: RouteDescription = {
 const DISKS: RouteDescription = {
   does: 'Shows the free space on the disks of all nodes.',
   right: 'operate',
-  statuses: { 200: 'always' },
   answer: {
     disks: 'of each node whose database is on a disk: `node` and `freeBytes`',
     silent: SILENT
-  },
-  example: 'http://127.0.0.1:7070/v1/disks'
+  }
 }
 
 export function activityRoutes(activity: Activity): Route[] {

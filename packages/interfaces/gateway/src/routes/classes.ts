@@ -127,10 +127,8 @@ const HOLD: RouteDescription = {
 const LIST: RouteDescription = {
   does: 'Lists the classes.',
   right: 'read',
-  statuses: { 200: 'always' },
   answer: { classes: 'of each: what its deploy answered' },
-  errors: ['NO_MAJORITY'],
-  example: 'http://127.0.0.1:7070/v1/classes'
+  errors: ['NO_MAJORITY']
 }
 
 const STATUS: RouteDescription = {

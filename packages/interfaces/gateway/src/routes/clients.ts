@@ -16,27 +16,26 @@ const USER: RouteDescription = {
   headers: JWT_HEADER,
   statuses: { 200: 'the JWT is valid, or there is none' },
   answer: { user: 'absent without a JWT', claims: 'the claims that methods see' },
-  errors: ['a user who signs in'],
-  example: 'http://127.0.0.1:7070/v1/user'
+  errors: ['a user who signs in']
 }
 
 const SOCKET: RouteDescription = {
   does: 'Opens a WebSocket that carries requests for objects, many at a time: see [protocols.md](protocols.md#websocket). The token is sent in its first message.',
   right: 'none',
-  statuses: { 101: 'the WebSocket is open', 400: 'the request does not ask for a WebSocket, as here' },
-  example: 'http://127.0.0.1:7070/v1/socket'
+  statuses: { 101: 'the WebSocket is open', 400: 'the request does not ask for a WebSocket, as here' }
 }
 
 /** In a build, packages/tools/cli/bin/bundle.js bundles the client, and replaces this URL with that of the bundle. */
 const FILE = new URL('../../../client/src/index.ts', import.meta.url)
+
+const UNBUNDLED = 'the node runs from its sources, where the client is not one file'
 
 const CLIENT: RouteDescription = {
   does: 'Serves the [client](../build/client.md) as a JavaScript module for web pages.',
   right: 'none',
   // Any page may load the client, so that the client can tell it that its origin is not allowed. A browser would only report a module that failed to load.
   isForAllPages: true,
-  statuses: { 200: 'the client', 404: 'the node runs from its sources, where the client is not one file' },
-  example: 'http://127.0.0.1:7070/client.js'
+  statuses: { 200: 'the client', 404: UNBUNDLED }
 }
 
 export function clientRoutes(node: HalleyNode): Route[] {
@@ -57,7 +56,7 @@ export function clientRoutes(node: HalleyNode): Route[] {
 
 async function serveClient(call: Call): Promise<Answer> {
   readQuery(call)
-  if (FILE.pathname.endsWith('.ts')) throw new GatewayError('ROUTE_UNKNOWN', CLIENT.statuses[404] as string)
+  if (FILE.pathname.endsWith('.ts')) throw new GatewayError('ROUTE_UNKNOWN', UNBUNDLED)
   const headers = { 'content-type': 'text/javascript; charset=utf-8' }
   return { status: 200, headers, content: await readFile(FILE) }
 }

@@ -10,12 +10,13 @@ import type { RouteDescription } from './description.ts'
 /** packages/tools/cli/bin/bundle.js builds and compresses the files, and replaces this URL. */
 const FOLDER = new URL('../../../../tools/console/dist/', import.meta.url)
 
+const UNBUILT = 'the node runs from its sources, where the console is not built'
+
 const PAGE: RouteDescription = {
   does: 'Serves the [console](../operate/console.md), a web page.',
   right: 'none',
   isForAllPages: true,
-  statuses: { 200: 'the page', 404: 'the node runs from its sources, where the console is not built' },
-  example: 'http://127.0.0.1:7070/console'
+  statuses: { 200: 'the page', 404: UNBUILT }
 }
 
 const FILE: RouteDescription = {
@@ -48,7 +49,7 @@ export const CONSOLE_ROUTES: readonly Route[] = [
 async function serveFile(name: string, call: Call): Promise<Answer> {
   readQuery(call)
   const files = await readdir(FOLDER).catch(() => undefined)
-  if (files === undefined) throw new GatewayError('ROUTE_UNKNOWN', PAGE.statuses[404] as string)
+  if (files === undefined) throw new GatewayError('ROUTE_UNKNOWN', UNBUILT)
   if (!files.includes(`${name}.gz`))
     throw new GatewayError('ROUTE_UNKNOWN', 'the console has no such file; load its page again')
   const compressed = await readFile(new URL(`${name}.gz`, FOLDER))

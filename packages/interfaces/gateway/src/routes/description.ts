@@ -40,15 +40,15 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly body?: Texts
   /** The media type of a body that does not declare one of ours, as with `curl -d`. Default: such a body is refused. */
   readonly assumedType?: 'application/json' | 'text/javascript'
-  /** The meaning of each status that is not an error. */
-  readonly statuses: Readonly<Record<number, string>>
+  /** The meaning of each status that is not an error. Default: the status is always 200. */
+  readonly statuses?: Readonly<Record<number, string>>
   readonly answerHeaders?: Texts
   /** Properties of the JSON in the answer. */
   readonly answer?: Texts
   /** Error codes, or groups of them, in addition to those of any request. */
   readonly errors?: readonly (keyof typeof ERRORS_OF | AnsweredCode)[]
-  /** The arguments of `curl`. */
-  readonly example: string
+  /** The arguments of `curl`. Default: the route's URL, which suits a GET without parameters. */
+  readonly example?: string
 }
 
 /** How a request names a user who has no key pair. */

@@ -42,7 +42,6 @@ const EXPORT: RouteDescription = {
     rows: '`false`, with `key`: without its rows',
     ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
-  statuses: { 200: 'always' },
   answer: {
     objects: 'of each: `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
@@ -53,8 +52,7 @@ const EXPORT: RouteDescription = {
     revision: 'on that one too: the highest revision of any group',
     next: 'present if there is another page'
   },
-  errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY'],
-  example: 'http://127.0.0.1:7070/v1/export'
+  errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY']
 }
 
 /** The limit on objects in one import request. It is fewer than a node that has just started admits at a time. */
@@ -122,17 +120,13 @@ const COPY: RouteDescription = {
 }
 
 export function exportRoutes(node: HalleyNode): Route[] {
+  const copy: Route['answer'] = (call) => {
+    readQuery(call)
+    const content = Readable.from(node.copy(), { objectMode: false })
+    return { status: 200, headers: { 'content-type': 'application/octet-stream' }, content }
+  }
   return [
-    {
-      method: 'GET',
-      path: '/v1/copy',
-      about: COPY,
-      answer: (call) => {
-        readQuery(call)
-        const content = Readable.from(node.copy(), { objectMode: false })
-        return { status: 200, headers: { 'content-type': 'application/octet-stream' }, content }
-      }
-    },
+    { method: 'GET', path: '/v1/copy', about: COPY, answer: copy },
     jsonRoute('GET', '/v1/export', EXPORT, async ({ query }) => {
       const { objects, ...page } = await exportPage(node, query)
       return { objects: objects.map(exportLine), ...page }

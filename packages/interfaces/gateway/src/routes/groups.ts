@@ -8,12 +8,10 @@ import { jsonRoute } from './json-route.ts'
 const GROUPS: RouteDescription = {
   does: 'Shows the groups that hold ordered objects, as their members report them now. There are none before the first ordered request.',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     groups:
       'of each: `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, `era`, which rises with each recovery, and `outbox` if messages or webhooks wait: their number (`sends`), and the key of the `oldest` one’s sender, with `oldestMs`'
-  },
-  example: 'http://127.0.0.1:7070/v1/groups'
+  }
 }
 
 const RECOVER: RouteDescription = {

@@ -9,9 +9,7 @@ import { jsonRoute, probeRoute } from './json-route.ts'
 const ALIVE: RouteDescription = {
   does: 'Answers as long as the process runs. Restart it if there is no answer.',
   right: 'none',
-  statuses: { 200: 'always' },
-  answer: { status: '`ok`', id: 'of the node' },
-  example: 'http://127.0.0.1:7070/healthz'
+  answer: { status: '`ok`', id: 'of the node' }
 }
 
 const READY: RouteDescription = {
@@ -19,35 +17,30 @@ const READY: RouteDescription = {
   right: 'none',
   query: { ordered: '`true`: at least half of the groups of ordered objects must serve as well' },
   statuses: { 200: 'yes', 503: 'no' },
-  answer: { ready: '`true` or `false`', reasons: 'why not, a sentence each' },
-  example: 'http://127.0.0.1:7070/readyz'
+  answer: { ready: '`true` or `false`', reasons: 'why not, a sentence each' }
 }
 
 const HELLO: RouteDescription = {
   does: 'Tells a client what it has to know before it signs or retries a request. A node without this route ignores `Idempotency-Key`.',
   right: 'read',
   isForVisitors: true,
-  statuses: { 200: 'always' },
   answer: {
     audience:
       'the claim `aud` for the proofs of [users](../build/client.md#users); absent while the cluster has no id',
     readsJwt: '`true`. A node that does not say so ignores the header `Halley-JWT` over HTTP'
-  },
-  example: 'http://127.0.0.1:7070/v1/hello'
+  }
 }
 
 const COPIES: RouteDescription = {
   does: 'Counts the copies of all always-writable objects and the members of all groups, together with the other nodes, and says whether another node may be stopped. With more than 64 nodes, only the objects of which this node has a copy are counted.',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     summary: 'whether objects lack copies, in one sentence',
     copies:
       'number of `objects`; how many are `short` of one copy, of two, and so on; the share of the keys that is `unknown`, because nodes did not answer; `repairedInMs`, if copies are being repaired; `refusing`: `node` and `cause` of other nodes that refuse writes, if there are any',
     beforeStop: 'why no other node may be stopped now, a sentence each; empty if one may',
     warnings: 'as in `GET /v1/status`'
-  },
-  example: 'http://127.0.0.1:7070/v1/health'
+  }
 }
 
 export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {

@@ -19,7 +19,6 @@ const KEYS: RouteDescription = {
   does: 'Lists the keys of the objects that this node has copies of, a page at a time. Other nodes are not asked.',
   right: 'operate',
   query: { ...PAGE, ordered: '`true`: the same as `GET /v1/ordered`' },
-  statuses: { 200: 'always' },
   answer: {
     keys: 'of each, in the order of their UTF-8 bytes: `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
     unread: 'keys whose copies at this node are damaged',
@@ -36,7 +35,6 @@ const ORDERED_KEYS: RouteDescription = {
     ...PAGE,
     partial: '`true`: on an open network, leave out the groups that refuse this node instead of failing'
   },
-  statuses: { 200: 'always' },
   answer: {
     keys: 'as for `GET /v1/keys`, each with its `revision`',
     unread: 'keys whose objects are damaged',

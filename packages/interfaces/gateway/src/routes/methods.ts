@@ -19,7 +19,7 @@ import { retryOptions, unquoted } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
 import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
-import { RETRY_HEADERS, WORK } from './objects.ts'
+import { HANDLER_ERRORS, RETRY_HEADERS, WORK } from './objects.ts'
 import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
 export const METHOD_PATH = '/v1/classes/:class/:id/:method'
@@ -30,6 +30,8 @@ export const UNDEFINED_QUERY = {
   undefined:
     'the indices of the arguments that are `undefined`, such as `0,2`. The JSON has `null` in their places'
 }
+
+export const CALL_ERRORS = ['a key', 'a class', 'a method', ...HANDLER_ERRORS] as const
 
 const CALL: RouteDescription = {
   does: `Calls a method of an instance of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the method throws has the status 422, its own \`code\` and \`message\`, and the name of the \`method\`.`,
@@ -67,12 +69,7 @@ const CALL: RouteDescription = {
   answer: { value: 'the result; `null` if the method returned nothing', ...WORK },
   errors: [
     'a body',
-    'a key',
-    'a class',
-    'a method',
-    'the nodes that hold the object',
-    'a write',
-    'a handler',
+    ...CALL_ERRORS,
     'a user who signs in',
     'TOO_MANY_INSTANCES',
     'PRECONDITION_FAILED',

@@ -93,6 +93,9 @@ const UPDATE = '`true`: only change an existing object; if there is none, the er
 const CODE = `JavaScript of at most ${OBJECT_LIMITS.codeBytes} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
+/** The errors of a request whose handler may change the object. */
+export const HANDLER_ERRORS = ['the nodes that hold the object', 'a write', 'a handler'] as const
+
 const WRITE_ERRORS = [
   'a key',
   'the nodes that hold the object',
@@ -199,9 +202,7 @@ const GET: RouteDescription = {
   },
   errors: [
     'a key',
-    'the nodes that hold the object',
-    'a write',
-    'a handler',
+    ...HANDLER_ERRORS,
     'a user who signs in',
     'NOT_FOUND',
     'PIN_MISMATCH',

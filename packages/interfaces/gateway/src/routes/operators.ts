@@ -12,7 +12,6 @@ import { jsonRoute, probeRoute } from './json-route.ts'
 const STATUS: RouteDescription = {
   does: 'Shows the state of the node.',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     id: 'of the node',
     addresses: 'multiaddrs at which other nodes reach it',
@@ -37,32 +36,27 @@ const STATUS: RouteDescription = {
     budgets: 'how much of their budgets the objects use ([operating.md](../operate/resources.md#budgets))',
     counters: 'counters since the start: see [metrics.md](metrics.md)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
-  },
-  example: 'http://127.0.0.1:7070/v1/status'
+  }
 }
 
 const PEERS: RouteDescription = {
   does: 'Lists the other nodes that this one knows.',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     peers:
       'of each: `id`, `addresses`, `connected`, `visitor: true` if it stores nothing, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
-  },
-  example: 'http://127.0.0.1:7070/v1/peers'
+  }
 }
 
 const HINTS: RouteDescription = {
   does: 'Lists the nodes for which this one keeps hints: copies that it delivers when they are back.',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     copies: 'number of kept copies',
     homes: 'number of nodes that they are for',
     allowed: 'the limits: `copies` in all, `copiesOfOneHome` for one node',
     kept: 'of each node, those with the most copies first, at most 100: `home`, `copies`, `oldestMs`, `up`, `sending`, `nextTryMs`'
-  },
-  example: 'http://127.0.0.1:7070/v1/hints'
+  }
 }
 
 const LOOKUP: RouteDescription = {
@@ -77,17 +71,13 @@ const LOOKUP: RouteDescription = {
 
 const METRICS: RouteDescription = {
   does: 'Serves all metrics in the format of Prometheus: see [metrics.md](metrics.md).',
-  right: 'monitor',
-  statuses: { 200: 'always' },
-  example: 'http://127.0.0.1:7070/metrics'
+  right: 'monitor'
 }
 
 const LAST_HOUR: RouteDescription = {
   does: 'Shows how the node did in the last hour, in steps of ten seconds.',
   right: 'monitor',
-  statuses: { 200: 'always' },
-  answer: { ...COLUMNS, at: `lists with an item for each step, the oldest first: ${COLUMNS.at}` },
-  example: 'http://127.0.0.1:7070/v1/figures'
+  answer: { ...COLUMNS, at: `lists with an item for each step, the oldest first: ${COLUMNS.at}` }
 }
 
 /** The gateway's own monitoring data. */

@@ -16,7 +16,6 @@ const CANCEL: RouteDescription = {
     id: 'only the one with this id',
     force: '`true`: also messages without an answer, which may have taken effect'
   },
-  statuses: { 200: 'always' },
   answer: { cancelled: 'how many' },
   errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/ordered/order%2F7/cancel -d '{}'`
@@ -34,7 +33,6 @@ const FAILED: RouteDescription = {
   does: 'Lists the [messages and webhooks that have failed for good](../operate/sends.md#failed-sends), a page at a time.',
   right: 'operate',
   query: { ...FILTER, next: 'the `next` of the page before' },
-  statuses: { 200: 'always' },
   answer: {
     sends:
       'of each: `id`, `kind`, `from`, `to`, `method`, `sentAt`, `failedAt`, `attempts`, `error`, and `isAnswered` if it is `onAnswer` that has failed. If `id` was given, also `args` and `options`',
@@ -53,7 +51,6 @@ const RESEND: RouteDescription = {
     force: '`true`: also messages, whose senders may have made up for the failure',
     newId: '`true`: webhooks get a new `Idempotency-Key`'
   },
-  statuses: { 200: 'always' },
   answer: {
     resent: 'how many',
     needForce: 'messages that were left, because `force` was not given',
@@ -67,7 +64,6 @@ const DISCARD: RouteDescription = {
   does: 'Removes failed sends, so that they can no longer be resent.',
   right: 'operate',
   body: { ...FILTER, all: ALL },
-  statuses: { 200: 'always' },
   answer: { discarded: 'how many' },
   errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/discard -d '{"key": "order/7"}'`
@@ -82,7 +78,6 @@ const CUTS: RouteDescription = {
     above: 'instead of taking a snapshot, makes all later revisions exceed this one',
     isImport: '`true`: it keeps nothing, and the timers and sends of ordered objects wait while it lasts'
   },
-  statuses: { 200: 'always' },
   answer: { id: 'identifies the snapshot', isIntact: 'whether all groups have had it since it began' },
   errors: ['a body', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/cuts -d '{"leaseMs": 60000}'`
@@ -91,10 +86,8 @@ const CUTS: RouteDescription = {
 const TRAFFIC: RouteDescription = {
   does: 'Counts the messages that have taken effect between classes. [`halley undo`](../operate/undo.md#messages) compares these counts.',
   right: 'operate',
-  statuses: { 200: 'always' },
   answer: { counts: 'by `SENDER/RECEIVER`, the names of two classes' },
-  errors: ['NO_MAJORITY', 'ORDERED_UNSUPPORTED'],
-  example: 'http://127.0.0.1:7070/v1/sends/traffic'
+  errors: ['NO_MAJORITY', 'ORDERED_UNSUPPORTED']
 }
 
 const SENDS: RouteDescription = {

@@ -25,10 +25,8 @@ const JSON_BODY = "-H 'content-type: application/json' -d"
 const LIST: RouteDescription = {
   does: 'Lists the last ten [releases](../build/pages.md#releases) of the application.',
   right: 'read',
-  statuses: { 200: 'always' },
   answer: { releases: 'the latest last: what its deploy answered, and perhaps `isRolledBack`' },
-  errors: ['NO_MAJORITY'],
-  example: 'http://127.0.0.1:7070/v1/releases'
+  errors: ['NO_MAJORITY']
 }
 
 const MISSING: RouteDescription = {

@@ -21,8 +21,7 @@ const RING: RouteDescription = {
     members:
       'of each: `id`, `status` (`joined` or `left`), `weight`, `zone`, `addresses`, `version` (that it runs), `self`, `up`, and of how many partitions it is the `first` node and one of the `homes`'
   },
-  errors: ['RING_ABSENT'],
-  example: 'http://127.0.0.1:7070/v1/ring'
+  errors: ['RING_ABSENT']
 }
 
 const LEAVE: RouteDescription = {

@@ -235,10 +235,8 @@ const COUNT: RouteDescription = {
   does: 'Lists the workflows, and counts their runs by state.',
   right: 'operate',
   query: { name: 'only this workflow' },
-  statuses: { 200: 'always' },
   answer: { workflows: 'of each: `name`, and in `runs` the number for each state' },
-  errors: ['a class'],
-  example: 'http://127.0.0.1:7070/v1/workflows'
+  errors: ['a class']
 }
 
 /** @param stopping ends all watches and waits */

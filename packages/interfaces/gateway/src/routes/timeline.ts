@@ -1,6 +1,6 @@
 // Turns the journal of a run into its timeline. The journal has an entry for each input, and a step begins in one entry and ends in another.
 // The timeline has one item for each step, with its duration and the beginning of its outcome, which is what a person wants to read.
-import { toPlainJson, type Value } from '@halley/model'
+import { defined, toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
 /** `aborted`: the run has stopped waiting for the step. */
@@ -41,7 +41,7 @@ export class Timeline {
     const by = caller?.user ?? caller?.object
     if (type === 'outcome') this.#takeOutcome(entry)
     else if (type !== 'timer')
-      this.#items.push({ kind: type, name, at, ...detailOf(value), ...(by !== undefined && { by }) })
+      this.#items.push({ kind: type, name, at, ...detailOf(value), ...defined({ by }) })
     for (const step of began) this.#begin(step, at)
     for (const step of ended) this.#end(step, at, (item) => stateAfter(item, entry))
   }
@@ -75,14 +75,7 @@ export class Timeline {
   }
 
   #begin({ step, kind, name, until }: Omit<JournalEntry['began'][number], 'digest'>, at: number): void {
-    const item: TimelineItem = {
-      step,
-      kind,
-      name,
-      at,
-      state: 'pending',
-      ...(until !== undefined && { until })
-    }
+    const item: TimelineItem = { step, kind, name, at, state: 'pending', ...defined({ until }) }
     this.#items.push(item)
     this.#pending.set(step, item)
   }

@@ -36,7 +36,7 @@ const JSON_BODY = "-H 'content-type: application/json' -d"
 const HASH = '08ada5a7a6183aae1e09d831df6748d566095a10'
 const ERRORS = ['TRACKER_ABSENT', 'the nodes that hold the object'] as const
 const WRITE_ERRORS = ['a body', 'a write', ...ERRORS] as const
-const OPERATORS_READ = { right: 'operate', statuses: { 200: 'always' }, errors: ERRORS } as const
+const OPERATORS_READ = { right: 'operate', errors: ERRORS } as const
 const WRITTEN = {
   200: 'the change is durable, and in force at this gateway. The others follow within moments'
 }
@@ -69,7 +69,6 @@ const KEY = {
 const OVERVIEW: RouteDescription = {
   does: 'Shows the swarms and the policy of the network’s [BitTorrent trackers](../more/bittorrent.md).',
   right: 'monitor',
-  statuses: { 200: 'always' },
   answer: {
     running: 'whether this node has `--tracker` or `--bittorrent`. If not, the rest is absent',
     swarms: 'how many swarms have peers',
@@ -80,16 +79,14 @@ const OVERVIEW: RouteDescription = {
     denied: 'length of the deny list',
     keys: 'how many keys are valid'
   },
-  errors: ['the nodes that hold the object'],
-  example: URL
+  errors: ['the nodes that hold the object']
 }
 
 const SWARMS: RouteDescription = {
   does: 'Lists the trackers’ swarms with the most peers.',
   ...OPERATORS_READ,
   query: { limit: 'how many, 1 to 10,000. Default: 20' },
-  answer: { swarms: 'of each: `infoHash`, `seeds`, `leechers`, and `completed` downloads' },
-  example: `${URL}/swarms`
+  answer: { swarms: 'of each: `infoHash`, `seeds`, `leechers`, and `completed` downloads' }
 }
 
 const CONFIGURE: RouteDescription = {
@@ -140,8 +137,7 @@ const KEYS: RouteDescription = {
   does: 'Lists the trackers’ keys with their bytes, a page at a time.',
   ...OPERATORS_READ,
   query: PAGE,
-  answer: { keys: 'each as in `GET /v1/tracker/keys/{passkey}`', next: NEXT },
-  example: `${URL}/keys`
+  answer: { keys: 'each as in `GET /v1/tracker/keys/{passkey}`', next: NEXT }
 }
 
 const ADD_KEY: RouteDescription = {
@@ -182,14 +178,12 @@ const FEED: RouteDescription = {
     ...PAGE,
     after: 'the `position` of the last entry that you have. Default: from the oldest that is kept'
   },
-  statuses: { 200: 'always' },
   answer: {
     entries:
       'of each: `position`, `at` in milliseconds since 1970, `key`, `infoHash`, and the increases `uploaded`, `downloaded`, `seedingSeconds` and `completed`',
     next: 'the `after` of the next page, even if this one is empty'
   },
-  errors: [...ERRORS, 'NO_MAJORITY'],
-  example: `${URL}/feed`
+  errors: [...ERRORS, 'NO_MAJORITY']
 }
 
 /** @param control returns undefined if the node is no BitTorrent gateway */
