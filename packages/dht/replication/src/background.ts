@@ -20,14 +20,12 @@ import {
   ownQuorum,
   type Ranges
 } from '@halley/model'
-import type { ReplicationCounts } from './counts.ts'
 import { Merges } from './duties/merges.ts'
 import { Timers } from './duties/timers.ts'
-import type { Collection, Page, ReplicationEffect, UptimeRecord } from './effects.ts'
+import type { Collection, Page, UptimeRecord } from './effects.ts'
 import { Handoff } from './hints/handoff.ts'
 import { Leases } from './leases/leases.ts'
-import type { ReplicationOptions } from './options.ts'
-import type { PreferenceLists, Standings } from './preference-lists.ts'
+import type { BackgroundParts, Parts } from './parts.ts'
 import { collect } from './repair/collect.ts'
 import { Contacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
@@ -44,14 +42,11 @@ import { Vouching } from './repair/vouching.ts'
 import type { Copy } from './replica/copy.ts'
 import { isOld } from './replica/grace.ts'
 import { Listings } from './replica/listings.ts'
-import type { Replica } from './replica/replica.ts'
 import { Roles } from './replica/roles.ts'
 import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
 import { Tenures } from './replica/tenures.ts'
-import type { Trees } from './replica/trees.ts'
-import type { OwnedRecords, RemoteCopies, Rpcs } from './rpc.ts'
 import { Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
@@ -85,32 +80,13 @@ export interface ComparisonState {
   readonly leftovers: number
 }
 
-export interface BackgroundInit {
-  readonly self: NodeId
+export interface BackgroundInit extends Parts {
   /** A number that is random at each start. It seeds the jitter. */
   readonly boot: number
   readonly uptime: UptimeRecord | undefined
   readonly isVolatile?: boolean | undefined
-  readonly options: ReplicationOptions
-  readonly trees: Trees
-  readonly counts: ReplicationCounts
-  readonly replica: Replica
-  readonly rpcs: Rpcs
-  readonly owned: OwnedRecords
-  /** For copies that no request waits for. */
-  readonly remote: RemoteCopies
-  /** The deadline for a background RPC that is sent now. */
-  readonly rpcDeadline: () => Millis
-  readonly preferences: PreferenceLists
-  readonly isDown: (node: NodeId) => boolean
-  readonly standings: Standings
-  readonly isPurgeable: (record: ObjectRecord) => boolean
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  readonly send: (to: NodeId, message: Message) => void
-  readonly emit: (effect: ReplicationEffect) => void
 }
 
 export class Background {
@@ -119,8 +95,8 @@ export class Background {
   readonly merges: Merges
   readonly outages: Outages
   readonly senders: Senders
-  readonly #init: BackgroundInit & { readonly n: number; readonly listings: Listings }
-  readonly #throttle: Throttle
+  readonly homeRanges: HomeRanges
+  readonly #init: BackgroundInit & BackgroundParts
   readonly #serving: Serving
   readonly #exchanges: Exchanges
   readonly #leftovers: Leftovers
@@ -128,7 +104,6 @@ export class Background {
   readonly #absence: Absence
   readonly #contacts: Contacts
   readonly #quarantine: Quarantine
-  readonly #homeRanges: HomeRanges
   readonly #tenures: Tenures
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
@@ -146,9 +121,8 @@ export class Background {
     const isVisitor = (): boolean => init.standings.isVisitor(self)
     const isClosed = (): boolean => this.#isVacating || isVisitor()
     const leases = new Leases({ ...init, isClosed })
-    const parts = { ...init, n: options.quorum.n, throttle, listings, leases, isVisitor, isClosed }
+    const parts = { ...init, throttle, listings, leases, isVisitor, isClosed }
     this.#init = parts
-    this.#throttle = throttle
     this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
@@ -161,7 +135,7 @@ export class Background {
     })
     const tenures = new Tenures(parts)
     this.#tenures = tenures
-    this.#homeRanges = new HomeRanges(
+    this.homeRanges = new HomeRanges(
       self,
       options,
       (ranges, now, all) => {
@@ -174,7 +148,7 @@ export class Background {
         this.outages.update(up, settledAt)
       }
     )
-    this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
+    this.#vigil = new Vigil({ ...parts, homeRanges: this.homeRanges })
 
     this.#contacts = new Contacts({
       graceMs,
@@ -183,7 +157,7 @@ export class Background {
       changed: () => this.#remember(this.#uptime)
     })
     const mayHaveMissed = (home: NodeId, key: Key, writtenAt: Millis): boolean =>
-      this.handoff.keepsFor(home, key) || this.#contacts.wasApart(home, writtenAt)
+      this.handoff.hints.keepsFor(home, key) || this.#contacts.wasApart(home, writtenAt)
     this.#absence = new Absence({
       graceMs,
       writeMs: options.requestTimeoutMs,
@@ -199,8 +173,6 @@ export class Background {
     })
     this.#quarantine = new Quarantine({
       ...parts,
-      quorum: options.quorum,
-      graceMs,
       mayHaveMissed,
       absence: this.#absence,
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
@@ -247,11 +219,11 @@ export class Background {
       this.#recordCheck,
       this.merges,
       this.#absence,
-      this.#homeRanges,
+      this.homeRanges,
       this.#vigil,
       this.outages,
       this.timers,
-      this.#throttle,
+      throttle,
       this.#serving.queue
     ]
   }
@@ -259,11 +231,11 @@ export class Background {
   // ── inputs ──
 
   take(input: BackgroundInput): void {
-    const { now, trees } = this.#init
+    const { now, trees, emit } = this.#init
     switch (input.type) {
       case 'placement.neighbours':
         for (const { id } of input.neighbours) this.senders.stores(id)
-        return this.#homeRanges.setNeighbours(input.neighbours, now())
+        return this.homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
         trees.restore(input.entries, input.last)
         for (const { key, apart } of input.entries) if (apart) this.merges.onSiblings(key)
@@ -278,11 +250,11 @@ export class Background {
         return this.#repair(input.id, input.key)
       case 'operator.count':
         return countCopies(this.#init, this.#ranges, input.before, (count) =>
-          this.#init.emit({ type: 'operator.counted', id: input.id, count })
+          emit({ type: 'operator.counted', id: input.id, count })
         )
       case 'operator.collect':
         return collect(this.#init, input.wanted, (page) =>
-          this.#init.emit({ type: 'operator.collected', id: input.id, page })
+          emit({ type: 'operator.collected', id: input.id, page })
         )
     }
   }
@@ -304,14 +276,9 @@ export class Background {
     return this.#ranges?.outsiderOf?.(n, key)
   }
 
-  /** With XOR placement: all homes that this node knows, the nearest to the key first. */
-  around(key: Key): NodeId[] {
-    return this.#homeRanges.around(key)
-  }
-
   /** A request has begun, here or at another node that needs this one. */
   requestBegan(): void {
-    this.#throttle.requestBegan()
+    this.#init.throttle.requestBegan()
     this.#serving.queue.requestBegan()
   }
 
@@ -348,26 +315,27 @@ export class Background {
   down(node: NodeId, now: Millis): void {
     this.senders.down(node)
     this.#contacts.down(node)
-    this.#homeRanges.down(node, now, this.#init.standings.mayVanish(node))
+    this.homeRanges.down(node, now, this.#init.standings.mayVanish(node))
   }
 
   up(node: NodeId, now: Millis): void {
     this.senders.up(node)
     this.handoff.homeIsUp(node)
-    this.#homeRanges.up(node, now)
+    this.homeRanges.up(node, now)
     this.#exchanges.up(node)
   }
 
   /** This node leaves, and hands everything over to its homes. Returns how many copies are left here, or may still come. */
   vacate(): number {
+    const { trees, isVisitor, inFlight, throttle } = this.#init
     this.#isVacating = true
     this.outages.bequeath()
     this.#leftovers.sweepNow()
     // Until the index has been read, the number of copies is unknown, so the result must not be 0.
-    const uncounted = this.#init.trees.ready ? 0 : 1
+    const uncounted = trees.ready ? 0 : 1
     // In the overlay, a home that is down may be gone for good. Its copies go to the next nodes instead.
-    const hints = this.#init.standings.isVisitor(this.#init.self) ? 0 : this.handoff.size
-    return this.#leftovers.count + uncounted + hints + this.#init.inFlight() + this.#throttle.running
+    const hints = isVisitor() ? 0 : this.handoff.hints.size
+    return this.#leftovers.count + uncounted + hints + inFlight() + throttle.running
   }
 
   // ── time ──
@@ -377,11 +345,11 @@ export class Background {
   }
 
   tick(now: Millis): void {
-    if (this.#throttle.tick(now)) this.#advance()
+    if (this.#init.throttle.tick(now)) this.#advance()
     this.#serving.queue.tick(now)
     this.handoff.tick(now)
     this.#absence.running(now, this.#init.wall())
-    this.#homeRanges.tick(now)
+    this.homeRanges.tick(now)
     this.#vigil.tick(now)
     this.#exchanges.tick(now)
     this.outages.tick(now)
@@ -408,7 +376,7 @@ export class Background {
   }
 
   get state(): ComparisonState {
-    return { inFlight: this.#throttle.running, leftovers: this.#leftovers.count }
+    return { inFlight: this.#init.throttle.running, leftovers: this.#leftovers.count }
   }
 
   #repair(id: number, key?: Key): void {

@@ -4,6 +4,7 @@
 //
 // The first N nodes are the key's homes: each holds a copy of the object. A fallback stands in for a home that is down.
 import { type Key, LruMap, type Millis, type NodeId, type Quorum, REPLICAS, TransitMap } from '@halley/model'
+import type { ReplicationOptions } from './options.ts'
 
 /** The nodes responsible for a key, nearest first. */
 export type PreferenceList = readonly NodeId[]
@@ -85,12 +86,7 @@ export class Fallbacks {
   }
 }
 
-export interface PreferencesOptions {
-  /** The capacity of the cache of preference lists. Each says which nodes are responsible for a key. */
-  readonly preferenceLists: number
-  /** Milliseconds after which a cached preference list is looked up again. */
-  readonly preferenceAgeMs: number
-}
+type PreferencesOptions = Pick<ReplicationOptions, 'preferenceLists' | 'preferenceAgeMs'>
 
 type OnList = (list: PreferenceList) => void
 

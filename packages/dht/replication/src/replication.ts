@@ -34,7 +34,6 @@ import { type OriginKnowledge, Reads } from './coordinate/reads.ts'
 import { SharedReads } from './coordinate/shared-reads.ts'
 import { Writes } from './coordinate/writes.ts'
 import { REPLICATION_COUNTS } from './counts.ts'
-import type { Timers } from './duties/timers.ts'
 import type { ReplicationEffect, UptimeRecord } from './effects.ts'
 import type { HintsState } from './hints/handoff.ts'
 import { ExtraCopies } from './leases/extra-copies.ts'
@@ -42,6 +41,7 @@ import type { ReplicationOptions } from './options.ts'
 import { OwnedCopies } from './owned/copies.ts'
 import { OwnedRequests } from './owned/requests.ts'
 import { EntryVerifier, type EntryVerifierInit, type Verdict } from './owned/verifier.ts'
+import type { Parts } from './parts.ts'
 import { type PreferenceList, PreferenceLists, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
 import type { Copy, Damage } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
@@ -60,7 +60,7 @@ export interface ReplicationInit {
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
   /** The stored record of when this node was running. */
-  readonly uptime: UptimeRecord | undefined
+  readonly uptime?: UptimeRecord | undefined
   /** Whether this node's copies end with its process. */
   readonly isVolatile?: boolean | undefined
   /** The first message id, chosen at random at each start (see rpc.ts). */
@@ -85,6 +85,7 @@ export class Replication {
   readonly shared: {
     readonly rpcs: Rpcs
     readonly replica: Pick<Replica, 'read' | 'hasWrittenAs'>
+    readonly preferences: Pick<PreferenceLists, 'latest' | 'findAnew'>
     /** Also makes membership check whether a node that is down has come back. */
     readonly isDown: (node: NodeId) => boolean
   }
@@ -103,7 +104,7 @@ export class Replication {
   readonly #background: Background
   readonly #subscribers: Subscribers
   readonly #watchedKeys: WatchedKeys
-  /** The time of the current input. The parts read it through `now()`, so methods that hand out a part, such as `timers`, take the time too. */
+  /** The time of the current input. The parts read it through `now()`, so methods that hand out a part, such as `background`, take the time too. */
   #now: Millis = 0
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
@@ -155,53 +156,43 @@ export class Replication {
     )
     const rpcs = new Rpcs({ boot, slowMs: options.replicaTimeoutMs, now, send })
     const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
-    const parts = {
+    const parts: Parts = {
       self,
       options,
+      n: options.quorum.n,
       counts,
       replica,
+      trees,
       preferences,
-      rpcs,
-      isDown,
       standings,
+      owned,
+      rpcs,
+      remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),
+      rpcDeadline,
+      isDown,
+      isPurgeable,
       now,
       wall,
       send,
       emit
     }
-    const backgroundParts = {
-      ...parts,
-      boot,
-      uptime,
-      isVolatile,
-      trees,
-      isPurgeable,
-      rpcDeadline,
-      owned,
-      remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),
-      inFlight: () => this.#reads.size + this.#writes.size
-    }
     const requestParts = {
       ...parts,
-      quorum: options.quorum,
-      strict: options.strict,
-      hedgeLeastMs: options.hedgeLeastMs,
-      graceMs: options.graceMs,
       outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
       remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
     }
+    const inFlight = (): number => this.#reads.size + this.#writes.size
     this.#replica = replica
     this.#preferences = preferences
     this.#rpcs = rpcs
-    this.shared = { rpcs, replica, isDown }
-    this.#background = new Background(backgroundParts)
-    this.#extraCopies = new ExtraCopies(backgroundParts)
+    this.shared = { rpcs, replica, preferences, isDown }
+    this.#background = new Background({ ...parts, boot, uptime, isVolatile, inFlight })
+    this.#extraCopies = new ExtraCopies(parts)
     this.#subscribers = new Subscribers({ ...parts, wall: agreedTime })
     this.#watchedKeys = new WatchedKeys({
-      ...backgroundParts,
+      ...parts,
       wall: agreedTime,
-      isDown: (node) => this.#down.has(node),
-      onChange: (key) => emit({ type: 'news', key })
+      isDown: (node) => this.#down.has(node)
     })
     this.#sharedReads = new SharedReads(emit)
     this.#reads = new Reads({
@@ -212,15 +203,14 @@ export class Replication {
       },
       doubtsAbsence: (key) => this.#background.outages.doubts(key),
       isLate: (node, key, known) => this.#background.senders.isLate(node, key, known),
-      around: (key) => this.#background.around(key),
-      behind: (key) => this.#writes.behind(key),
+      around: (key) => this.#background.homeRanges.around(key),
+      behind: (key) => this.#writes.lateCopies.of(key),
       holders: (key) => this.#extraCopies.holders(key)
     })
     this.#verifier = verifier
     this.#ownedRequests = new OwnedRequests({
       ...requestParts,
       verifier,
-      storage: this.#background.storage,
       handoff: this.#background.handoff,
       read: (turn, key, scope) => this.read(turn, key, scope, now())
     })
@@ -242,16 +232,6 @@ export class Replication {
   nodesOf(key: Key, now: Millis, found: (list: PreferenceList) => void, fresh = false): void {
     this.#now = now
     this.#preferences.find(key, now, found, fresh)
-  }
-
-  /** What `nodesOf` has found last, without a lookup. */
-  latestNodesOf(key: Key): PreferenceList | undefined {
-    return this.#preferences.latest(key)
-  }
-
-  /** Like `nodesOf`, after other nodes have shown that the list is outdated. */
-  relocate(key: Key, found: (list: PreferenceList) => void): void {
-    this.#preferences.findAnew(key, found)
   }
 
   /** For inputs that concern only extra copies: those at nodes that an object's handlers choose. */
@@ -414,16 +394,10 @@ export class Replication {
     return this.#watchedKeys
   }
 
-  /** For inputs that concern only the timers of objects. */
-  timers(now: Millis): Timers {
-    this.#now = now
-    return this.#background.timers
-  }
-
   /** This node leaves permanently, and hands everything over. Returns how many copies are left here, or may still come. */
   vacate(now: Millis): number {
     this.#now = now
-    return this.#background.vacate() + this.#writes.late
+    return this.#background.vacate() + this.#writes.lateCopies.size
   }
 
   // ── time ──
@@ -455,9 +429,9 @@ export class Replication {
   get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
     return {
       reads: this.#reads.size,
-      writes: this.#writes.size + this.#writes.late,
+      writes: this.#writes.size + this.#writes.lateCopies.size,
       questions: this.#rpcs.size,
-      hints: this.#background.handoff.size
+      hints: this.#background.handoff.hints.size
     }
   }
 

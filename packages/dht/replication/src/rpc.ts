@@ -33,6 +33,9 @@ export interface RpcCaller {
   readonly late?: ((answer: Message) => void) | undefined
 }
 
+/** A message that has yet to get its id. */
+type Query<Kind = Message> = Kind extends Message ? Omit<Kind, 'id'> : never
+
 interface PendingRpc {
   readonly id: MessageId
   readonly to: NodeId
@@ -109,6 +112,11 @@ export class Rpcs {
     const ids = this.#byNode.get(to) ?? new Set()
     this.#byNode.set(to, ids.add(id))
     this.#init.send(to, rpc)
+  }
+
+  /** A simpler `ask`, for background work unless said otherwise. `done` gets the answer, or nothing if the node was lost or is too slow. */
+  query(to: NodeId, until: Millis, query: Query, done: (answer?: Message) => void, background = true): void {
+    this.ask(to, until, (id) => ({ ...query, id }), { background, answered: done, unanswered: done })
   }
 
   /** An answer arrived. It is ignored if no such RPC is pending, or if another node was asked. */

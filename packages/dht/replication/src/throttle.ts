@@ -1,18 +1,17 @@
 // Makes background work, such as anti-entropy and hinted handoff, yield to client requests, both at the node that starts it and at the node
 // that serves it. `Throttle` limits the background work that this node starts. `BackgroundQueue` limits the background RPCs of other nodes:
 // a node that runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is busy.
-import type { Deadline, Failure, Message, MessageId, Millis, NodeId } from '@halley/model'
+import type { Deadline, Failure, Message, MessageId, Millis, NodeId, Prng } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
+import type { ReplicationOptions } from './options.ts'
 
-export interface ThrottleOptions {
-  /** Pieces of background work at a time, while there are no requests. */
-  readonly transfersAtOnce: number
-  /** Percent of the time in which background work runs while requests keep this node busy. Ten pieces a second always begin. */
-  readonly repairPercent: number
+/** A random delay of `ms` on average. The jitter keeps the nodes from all beginning their background work at the same moment. */
+export function jittered(ms: Millis, prng: Prng): Millis {
+  return Math.ceil(ms * (0.5 + prng.next()))
 }
 
 export interface ThrottleInit {
-  readonly options: ThrottleOptions
+  readonly options: Pick<ReplicationOptions, 'transfersAtOnce' | 'repairPercent'>
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
   readonly now: () => Millis

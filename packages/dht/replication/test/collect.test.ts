@@ -4,7 +4,8 @@ import { it } from 'node:test'
 import { compareBits64, positionOf } from '@halley/model'
 import { record, show } from '../../model/test/words.ts'
 import type { Collected } from '../src/effects.ts'
-import { type CollectInit, collect } from '../src/repair/collect.ts'
+import type { BackgroundParts } from '../src/parts.ts'
+import { collect } from '../src/repair/collect.ts'
 import { Homes } from './homes.ts'
 
 function collectAll(homes: Homes): Collected[] {
@@ -83,10 +84,10 @@ it('collect: a list that is out of order is not paged by, and its node is named'
   const keys = ['a', 'b']
     .sort((a, b) => compareBits64(positionOf(b), positionOf(a)))
     .map((key) => ({ key, digest: { high: 0, low: 0 } }))
-  const listings: Pick<CollectInit['listings'], 'ask'> = {
+  const listings: Pick<BackgroundParts['listings'], 'ask'> = {
     ask: (_, answered) => answered({ keys, more: 'b' })
   }
   const pages: Collected[] = []
-  collect({ self: 'A', listings } as CollectInit, { nodes: [], ns: [3] }, (page) => pages.push(page))
+  collect({ self: 'A', listings } as BackgroundParts, { nodes: [], ns: [3] }, (page) => pages.push(page))
   assert.deepEqual(pages, [{ objects: [], unread: [], silent: ['A'], ns: [] }])
 })

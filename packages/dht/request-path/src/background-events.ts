@@ -51,6 +51,6 @@ export class BackgroundEvents {
     if (event === undefined) return this.#init.broken('a background event ended twice')
     const { replication } = this.#init
     if (event.type === 'merge') replication.background(now).merges.merged(event.key, done)
-    if (event.type === 'timer') replication.timers(now).ran(event.key, done)
+    if (event.type === 'timer') replication.background(now).timers.ran(event.key, done)
   }
 }

@@ -32,7 +32,6 @@ export {
   type Listed,
   type Listing,
   MAX_GROUPS,
-  type MemberState,
   membersOn,
   nextElectorate,
   nextWorkOnDisk,

@@ -147,25 +147,8 @@ export class Node {
   #now: Millis = 0
   #wall: Millis = 0
 
-  constructor({
-    self,
-    actor,
-    database,
-    boot,
-    secret,
-    epoch = 0,
-    uptime,
-    isVolatile,
-    versions,
-    options,
-    verifier,
-    disk = NO_DISK,
-    sources = NO_SOURCES,
-    electorate = () => ({ nodes: [], mayHaveForgotten: false }),
-    classOf,
-    classGuard,
-    indexes
-  }: NodeInit) {
+  constructor(init: NodeInit) {
+    const { self, boot, secret, options, verifier, epoch = 0, disk = NO_DISK, sources = NO_SOURCES } = init
     this.#options = options
     const wall = (): Millis => this.#wall
     // `agreedWall` corrects an offset only once most nodes confirm it. The local `clockAhead` also reports one that this node merely suspects.
@@ -180,7 +163,7 @@ export class Node {
       options,
       wall,
       cluster,
-      stored: versions,
+      stored: init.versions,
       emit: (effect) => this.#onPeers(effect)
     })
     if (options.placement === 'xor')
@@ -188,7 +171,7 @@ export class Node {
         self,
         options,
         isDown: (node) => this.isDown(node),
-        isFresh: uptime === undefined,
+        isFresh: init.uptime === undefined,
         readsEarly: (node) => this.peers.versions.reads(node, FORMS.locks),
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
@@ -198,15 +181,9 @@ export class Node {
       wasMember: (node: NodeId) => this.membership?.members.some(({ id }) => id === node) === true
     }
     this.#replication = new Replication({
-      standings,
-      self,
-      actor,
-      database,
+      ...init,
       epoch,
-      uptime,
-      isVolatile,
-      boot,
-      options,
+      standings,
       wall,
       clockAhead,
       isSigned: verifier?.isSigned,
@@ -221,8 +198,8 @@ export class Node {
       isClockWrong: () => this.clockAhead(this.#now, wall()) !== 0,
       // With N = 1 the node may well have no peer to compare its clock with, so it does not wait for one.
       isClockUnchecked: () => options.quorum.n > 1 && this.peers.clocks.isUnchecked(this.#now),
-      classOf,
-      classGuard,
+      classOf: init.classOf,
+      classGuard: init.classGuard,
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
@@ -269,8 +246,8 @@ export class Node {
       secret,
       disk,
       versions: this.peers.versions,
-      electorate,
-      indexes,
+      electorate: init.electorate ?? (() => ({ nodes: [], mayHaveForgotten: false })),
+      indexes: init.indexes,
       isMisfit: () => this.#clusterMismatch !== undefined,
       wall: agreedWall,
       clocks: {
@@ -281,7 +258,7 @@ export class Node {
       membership: () => this.membership,
       answer: (id, response) => this.#answered(id, response),
       reply: (effect) => this.#intake.replies.send(effect, this.#now),
-      onChange: (key) => this.#watchers.onChange(key, this.#now),
+      onChange: (key) => this.#watchers.onChange(key),
       emit: (effect) => this.#emit(effect)
     })
     this.#ordered = ordered
@@ -472,7 +449,7 @@ export class Node {
       case 'client.watch':
         return this.#watch(input)
       case 'client.gone':
-        this.#watchers.gone(input.id, now)
+        this.#watchers.gone(input.id)
         return this.#intake.abandon(input.id)
       case 'message.received':
         return this.#sources.receive(input.from, input.message, now)
@@ -533,7 +510,7 @@ export class Node {
       case 'storage.hinted':
         return replication.hinted(input.home, input.key, now)
       case 'storage.upcoming':
-        return replication.timers(now).upcoming(input.timers, input.last)
+        return replication.background(now).timers.upcoming(input.timers, input.last)
       case 'membership.started':
         return this.membership?.start(input.start, now)
       case 'membership.stored':
@@ -544,17 +521,6 @@ export class Node {
         return this.#leave(input.id, input.member, now)
       case 'order.recover':
         replication.background(now).outages.giveUp()
-        return this.#ordered.take(input)
-      case 'order.written':
-      case 'order.unwritten':
-      case 'order.creationFacts':
-      case 'order.abandon':
-      case 'order.reopen':
-      case 'order.survey':
-      case 'order.ask':
-      case 'order.posted':
-      case 'order.response':
-      case 'order.class':
         return this.#ordered.take(input)
       case 'owned.validated':
         return replication.validated(input.id, input.verdict, now)
@@ -570,6 +536,9 @@ export class Node {
         return this.#objects.resumed(now)
       case 'time.reached':
         for (const core of this.#coresWithDeadlines) core.tick(now)
+        return
+      default:
+        return this.#ordered.take(input)
     }
   }
 
@@ -605,7 +574,7 @@ export class Node {
 
   #watch({ id, request, caller: claimed, seen }: Input & { type: 'client.watch' }): void {
     const caller = this.#proofs.prove(request, claimed)
-    if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen, this.#now)
+    if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen)
     const response = { ok: false, failure: caller } as const
     this.#emit({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
   }
@@ -616,7 +585,7 @@ export class Node {
 
   /** The origin has the response to a request of a handler, a watcher or a client. */
   #answered(id: number, response: ClientResponse): void {
-    if (this.#calls.answered(id, response) || this.#watchers.answered(id, response, this.#now)) return
+    if (this.#calls.answered(id, response) || this.#watchers.answered(id, response)) return
     this.#intake.answered(id, response)
   }
 
@@ -652,7 +621,7 @@ export class Node {
       case 'locate':
         return this.#locate(effect)
       case 'news':
-        return this.#watchers.onChange(effect.key, this.#now)
+        return this.#watchers.onChange(effect.key)
       default:
         return this.#emit(effect)
     }

@@ -52,6 +52,7 @@ export interface WatchersInit {
   readonly origin: Pick<Origin, 'start'>
   /** This node's network coordinate. */
   readonly coordinates: () => Coordinate | undefined
+  readonly now: () => Millis
   /** Gives a client the next state. */
   readonly answer: (client: number, seen: WatchCursor) => void
 }
@@ -142,7 +143,6 @@ export class Watchers {
   readonly #gets = new Map<number, Get>()
   readonly #rounds = new Deadlines<Watched>()
   #sequence = 0
-  #now: Millis = 0
 
   constructor(init: WatchersInit) {
     this.#init = init
@@ -153,14 +153,7 @@ export class Watchers {
    *
    * @param seen the state that it has seen. Default: none, so that it gets the current one
    */
-  watch(
-    client: number,
-    request: GetRequest,
-    caller: Caller,
-    seen: WatchCursor | undefined,
-    now: Millis
-  ): void {
-    this.#now = now
+  watch(client: number, request: GetRequest, caller: Caller, seen: WatchCursor | undefined): void {
     const known = this.#keys.get(request.key)
     const source = sourceOf(caller.address)
     // Only a new watch is refused. A client that continues one has seen a state already.
@@ -194,8 +187,7 @@ export class Watchers {
   }
 
   /** The client has stopped waiting. */
-  gone(client: number, now: Millis): void {
-    this.#now = now
+  gone(client: number): void {
     const watcher = this.#byClient.get(client)
     if (watcher === undefined) return
     watcher.isGone = true
@@ -207,8 +199,7 @@ export class Watchers {
   }
 
   /** A home has reported a change of a watched key. */
-  onChange(key: Key, now: Millis): void {
-    this.#now = now
+  onChange(key: Key): void {
     const watched = this.#keys.get(key)
     if (watched === undefined) return
     watched.emptyRounds = 0
@@ -221,21 +212,20 @@ export class Watchers {
   }
 
   /** A response to a get. Returns false if it was not for a watcher. */
-  answered(id: number, response: ClientResponse, now: Millis): boolean {
+  answered(id: number, response: ClientResponse): boolean {
     const get = this.#gets.get(id)
     if (get === undefined) return false
-    this.#now = now
     this.#gets.delete(id)
-    this.#distribute(get, response, now)
+    this.#distribute(get, response)
     return true
   }
 
   /** Gives the response to the watcher whose get it was, and to all others for whom it is valid. */
-  #distribute(get: Get, response: ClientResponse, now: Millis): void {
+  #distribute(get: Get, response: ClientResponse): void {
     const { watched, watcher, known } = get
     const isOutage = isFailing(response)
     watched.gets--
-    watched.failingSince = isOutage ? (watched.failingSince ?? now) : undefined
+    watched.failingSince = isOutage ? (watched.failingSince ?? this.#init.now()) : undefined
     if (!isOutage) watched.isActive = !ranNoHandler(response)
     // A failure names no versions, so it stands for those that the homes had reported when the get began.
     const seen: WatchCursor = response.ok
@@ -256,7 +246,6 @@ export class Watchers {
   }
 
   tick(now: Millis): void {
-    this.#now = now
     for (const watched of this.#rounds.due(now)) this.#runRound(watched)
   }
 
@@ -291,7 +280,7 @@ export class Watchers {
 
   #serve(watched: Watched, watcher: Watcher, seen: WatchCursor): void {
     const { failingSince } = watched
-    const isReported = failingSince === undefined || this.#now - failingSince >= FAILING_MS
+    const isReported = failingSince === undefined || this.#init.now() - failingSince >= FAILING_MS
     const isUnchanged = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
     if (isReported && !isUnchanged) {
       this.#remove(watcher)
@@ -314,7 +303,7 @@ export class Watchers {
     const change = this.#changeSince(watched, seen)
     if (change === 'none') return
     const pace = Math.min(MAX_INTERVAL_MS, MIN_INTERVAL_MS * 2 ** Math.min(watched.emptyRounds, 10))
-    const settled = this.#now + (change === 'settled' ? 0 : SETTLE_MS)
+    const settled = this.#init.now() + (change === 'settled' ? 0 : SETTLE_MS)
     this.#scheduleRoundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
 
@@ -333,7 +322,7 @@ export class Watchers {
 
   #runRound(watched: Watched): void {
     watched.nextRound = Number.POSITIVE_INFINITY
-    watched.roundAt = this.#now
+    watched.roundAt = this.#init.now()
     let lastChecked: WatchCursor | undefined
     let isBehind = false
     // The first watcher of each view makes the get, and the others ride along.
@@ -355,7 +344,7 @@ export class Watchers {
   }
 
   #lingerIfIdle(watched: Watched): void {
-    if (isIdle(watched)) this.#scheduleRoundBy(watched, this.#now + LINGER_MS)
+    if (isIdle(watched)) this.#scheduleRoundBy(watched, this.#init.now() + LINGER_MS)
   }
 
   #forget(watched: Watched): void {

@@ -32,6 +32,7 @@ function watchersOf(version: string) {
     origin: { start: (id, request) => void gets.push({ id, request: request as GetRequest }) },
     trackerOf: () => watchedKeys as unknown as ReturnType<WatchersInit['trackerOf']>,
     coordinates: () => undefined,
+    now: () => now,
     answer: (client, seen) => shown.set(client, seen)
   })
   return {
@@ -39,11 +40,11 @@ function watchersOf(version: string) {
     shown,
     watchers,
     watch: (client: number, seen?: WatchCursor) =>
-      watchers.watch(client, { op: 'get', key: 'k' }, { id: 'A' }, seen, now),
-    answer: (response: ClientResponse) => watchers.answered(gets.shift()?.id ?? 0, response, now),
+      watchers.watch(client, { op: 'get', key: 'k' }, { id: 'A' }, seen),
+    answer: (response: ClientResponse) => watchers.answered(gets.shift()?.id ?? 0, response),
     write: (next: string) => {
       present.version = next
-      watchers.onChange('k', now)
+      watchers.onChange('k')
     },
     pass: (ms: number) => {
       now += ms
@@ -60,7 +61,7 @@ describe('the room for watchers', () => {
     it(`leaves a fifth of the ${what} to others, whichever addresses of a /64 a client uses`, () => {
       const { watchers, shown } = watchersOf('a1')
       const isRefused = (client: number, address: string) => {
-        watchers.watch(client, { op: 'get', key: keyOf(client) }, { id: 'A', address }, undefined, 0)
+        watchers.watch(client, { op: 'get', key: keyOf(client) }, { id: 'A', address }, undefined)
         return shown.get(client)?.isRefused === true
       }
       let client = 0
@@ -140,7 +141,7 @@ describe('watchers of an object', () => {
       [...shown].map(([client, { isRefused }]) => [client, isRefused]),
       [[50_000, true]]
     )
-    for (let client = 0; client < 50_000; client++) watchers.gone(client, 0)
+    for (let client = 0; client < 50_000; client++) watchers.gone(client)
     assert.equal(watchers.size, 0)
   })
 })

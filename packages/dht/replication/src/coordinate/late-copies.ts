@@ -16,22 +16,17 @@ import {
   type ObjectRecord,
   TransitMap
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
 import type { Handoff } from '../hints/handoff.ts'
-import type { RemoteCopies } from '../rpc.ts'
+import type { Parts } from '../parts.ts'
 
-export interface LateCopiesInit {
-  readonly remote: RemoteCopies
+export interface LateCopiesInit extends Parts {
   readonly handoff: Pick<Handoff, 'keepForUnserved'>
-  readonly counts: ReplicationCounts
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
 }
 
 /** Homes that lack the latest version of an object. */
 interface LaggingHomes {
-  record: ObjectRecord
-  homes: readonly NodeId[]
+  readonly record: ObjectRecord
+  readonly homes: readonly NodeId[]
 }
 
 /** A home gets its copy within this many milliseconds. */
@@ -63,16 +58,11 @@ export class LateCopies {
 
   /** The version is durable at enough homes, and is still owed to `homes`. */
   owe(key: Key, record: ObjectRecord, homes: readonly NodeId[]): void {
-    const lagging = this.#lagging.get(key)
+    const now = this.#init.now()
     this.#init.counts.add('copiesPostponed', homes.length)
-    if (lagging === undefined) {
-      this.#lagging.set(key, { record, homes })
-      const now = this.#init.now()
+    if (!this.#lagging.has(key))
       this.#deadlines.set(now + LATE_MS - (now % BATCH_MS), 'homes get the latest version', key)
-    } else {
-      lagging.record = record
-      lagging.homes = homes
-    }
+    this.#lagging.set(key, { record, homes })
   }
 
   /** Nothing is owed any more, because all homes were sent a later version. */

@@ -389,8 +389,7 @@ export class QuorumRead {
   }
 
   #askSpares(): NodeId[] {
-    const spare = this.#spareHomes
-    this.#spareHomes = []
+    const spare = this.#spareHomes.splice(0)
     for (const home of spare) this.#asked.add(home)
     return spare
   }

@@ -36,13 +36,14 @@ export interface Recipient {
 
 export class QuorumWrite {
   phase: WritePhase = 'replicating'
+  /** If the coordinator is not a home itself: the home, which is down, that its own copy stands in for. */
+  readonly ownHint: NodeId | undefined
   /** Whether the coordinator's own store is over: it has succeeded, or the write does without it (`unstoredHere`). */
   #isStoredHere = false
   readonly #plan: WritePlan
   readonly #fallbacks: Fallbacks
   /** Homes that the coordinator's own copy does not cover. */
   readonly #homes: readonly NodeId[]
-  readonly #ownHint: NodeId | undefined
   /** Whether the coordinator's own copy is one of the N: it is a home, or stands in for one. Readers ask no other node. */
   readonly #ownCounts: boolean
   readonly #pending = new Map<NodeId, Recipient>()
@@ -56,16 +57,11 @@ export class QuorumWrite {
     const homes = plan.list.slice(0, plan.quorum.n)
     const isHome = homes.includes(plan.self)
     const mayStandIn = !isHome && plan.list.includes(plan.self)
-    this.#ownHint = mayStandIn ? homes.find((home) => plan.isDown(home) && plan.hasRoom(home)) : undefined
-    this.#ownCounts = isHome || this.#ownHint !== undefined
-    this.#homes = homes.filter((home) => home !== plan.self && home !== this.#ownHint)
+    this.ownHint = mayStandIn ? homes.find((home) => plan.isDown(home) && plan.hasRoom(home)) : undefined
+    this.#ownCounts = isHome || this.ownHint !== undefined
+    this.#homes = homes.filter((home) => home !== plan.self && home !== this.ownHint)
     const isExcluded = (node: NodeId): boolean => node === plan.self || plan.isDown(node)
     this.#fallbacks = new Fallbacks(plan.list, plan.quorum.n, isExcluded)
-  }
-
-  /** If the coordinator is not a home itself: the home, which is down, that its own copy stands in for. */
-  get ownHint(): NodeId | undefined {
-    return this.#ownHint
   }
 
   /** Homes that got no copy and that no fallback stands in for. The coordinator keeps a copy for them. */
@@ -79,7 +75,7 @@ export class QuorumWrite {
    */
   get bypassed(): NodeId[] {
     if (this.phase !== 'done' || this.#homes.some((home) => this.#stored.has(home))) return []
-    const others = this.#homes.length + (this.#ownHint === undefined ? 0 : 1)
+    const others = this.#homes.length + (this.ownHint === undefined ? 0 : 1)
     return others < WITNESSES ? [] : this.#homes.filter((home) => !this.#unserved.has(home))
   }
 
@@ -114,7 +110,7 @@ export class QuorumWrite {
   unstoredHere(): Recipient[] {
     const { self } = this.#plan
     this.#isStoredHere = true
-    this.#pending.set(self, { node: self, ...(this.#ownHint === undefined ? {} : { hint: this.#ownHint }) })
+    this.#pending.set(self, { node: self, ...(this.ownHint === undefined ? {} : { hint: this.ownHint }) })
     return this.unstored(self)
   }
 

@@ -21,36 +21,19 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  type PeerRules,
   type Quorum,
   type ReadObject,
   type ReadScope
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { ReplicationEffect } from '../effects.ts'
-import type { PreferenceList, PreferenceLists, Standings } from '../preference-lists.ts'
+import type { Parts } from '../parts.ts'
+import type { PreferenceList } from '../preference-lists.ts'
 import { HOMES_MISSING } from '../repair/inheritance.ts'
 import type { Copy } from '../replica/copy.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies } from '../rpc.ts'
 import { QuorumRead } from './quorum-read.ts'
 import { DEFAULT_LATE_MS, Hedging, ResponseTimes } from './response-times.ts'
 import { Screening } from './screening.ts'
 
-export interface ReadsInit {
-  readonly self: NodeId
-  /** (N, R, W) of objects that do not choose their own. */
-  readonly quorum: Quorum
-  readonly strict: boolean
-  readonly options: PeerRules
-  /** The minimum delay before a read is hedged, in milliseconds. */
-  readonly hedgeLeastMs: number
-  readonly replica: Replica
-  readonly remote: RemoteCopies
-  readonly preferences: PreferenceLists
-  readonly counts: ReplicationCounts
-  readonly isDown: (node: NodeId) => boolean
-  readonly standings: Standings
+export interface ReadsInit extends Parts {
   /** Homes that lack the latest version, and are about to get it. */
   readonly behind: (key: Key) => readonly NodeId[]
   /** Nodes that are known to keep a leased copy of the key. */
@@ -61,9 +44,6 @@ export interface ReadsInit {
   readonly isLate: (node: NodeId, key: Key, known: ObjectRecord) => boolean
   /** Whether the key may exist at nodes that this one misses. */
   readonly doubtsAbsence: (key: Key) => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  readonly emit: (effect: ReplicationEffect) => void
 }
 
 /** The versions that were durable at the request's origin (`by`), read after the request had begun. */
@@ -107,7 +87,7 @@ export class Reads {
 
   constructor(init: ReadsInit) {
     this.#init = init
-    this.#hedging = new Hedging(init.hedgeLeastMs)
+    this.#hedging = new Hedging(init.options.hedgeLeastMs)
   }
 
   /** Reads the object from a quorum. Answered by the effect `reconciled` or `unread`. */
@@ -145,7 +125,7 @@ export class Reads {
     const { replica, preferences, now, emit } = this.#init
     const onCopy = ({ record: own, local }: Copy, list: PreferenceList): void => {
       const record = mergeToFit(known, own)
-      const quorum = ownQuorum(record) ?? this.#init.quorum
+      const quorum = ownQuorum(record) ?? this.#init.options.quorum
       emit({ type: 'reconciled', turn, reconciled: { record, local, quorum, list, answers: NO_ANSWERS } })
     }
     replica.read(key, {
@@ -200,8 +180,8 @@ export class Reads {
 
   #located(read: Read, list: PreferenceList, isNarrow: boolean): void {
     if (read.isOver) return
-    const { self, strict, standings, isDown, now } = this.#init
-    const { everyone, maybeNew, mayDecline, quorum = this.#init.quorum } = read.scope
+    const { self, options, replica, standings, isDown, now } = this.#init
+    const { everyone, maybeNew, mayDecline, quorum = options.quorum } = read.scope
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
       const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
       const behind = this.#init.behind(read.key)
@@ -210,14 +190,14 @@ export class Reads {
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
     read.list = list
-    if (this.#init.options.isOpenNetwork && !isOwned(read.key))
+    if (options.isOpenNetwork && !isOwned(read.key))
       read.screening = new Screening(list, isDown, (node, known) => this.#init.isLate(node, read.key, known))
-    if (this.#init.replica.isFull) read.screening?.readerIsFull(self)
+    if (replica.isFull) read.screening?.readerIsFull(self)
     read.quorumRead = new QuorumRead({
       self,
       list,
       quorum,
-      strict,
+      strict: options.strict,
       isDown,
       standings,
       leaving: standings.leaving,
@@ -228,7 +208,7 @@ export class Reads {
       mayDecline,
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })
-    if (standings.isEarly(self) && !this.#init.replica.isFull) read.quorumRead.early.add(self)
+    if (standings.isEarly(self) && !replica.isFull) read.quorumRead.early.add(self)
     this.#ask(read, read.quorumRead.start())
     this.#answerFromOwnCopy(read)
     this.#advance(read)

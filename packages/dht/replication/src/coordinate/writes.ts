@@ -21,35 +21,19 @@ import {
   type NodeId,
   type ObjectRecord
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { ReplicationEffect } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
-import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
+import type { Parts } from '../parts.ts'
+import type { PreferenceList } from '../preference-lists.ts'
 import type { Change } from '../replica/copy.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies } from '../rpc.ts'
 import { LateCopies } from './late-copies.ts'
 import { QuorumWrite, quorumUnmet, type Recipient } from './quorum-write.ts'
 import { DEFAULT_LATE_MS, Hedging } from './response-times.ts'
 
-export interface WritesInit {
-  readonly self: NodeId
-  readonly strict: boolean
-  /** The minimum delay before a home counts as late, in milliseconds. */
-  readonly hedgeLeastMs: number
-  readonly graceMs: Millis
-  readonly replica: Replica
-  readonly remote: RemoteCopies
-  readonly preferences: PreferenceLists
+export interface WritesInit extends Parts {
   readonly handoff: Handoff
-  readonly counts: ReplicationCounts
-  readonly isDown: (node: NodeId) => boolean
   readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  readonly emit: (effect: ReplicationEffect) => void
 }
 
 interface Write {
@@ -74,16 +58,16 @@ interface Write {
 }
 
 export class Writes {
+  readonly lateCopies: LateCopies
   readonly #init: WritesInit
-  readonly #lateCopies: LateCopies
   readonly #deadlines = new Deadlines<Write>()
   readonly #hedging: Hedging
   #inFlight = 0
 
   constructor(init: WritesInit) {
     this.#init = init
-    this.#lateCopies = new LateCopies(init)
-    this.#hedging = new Hedging(init.hedgeLeastMs)
+    this.lateCopies = new LateCopies(init)
+    this.#hedging = new Hedging(init.options.hedgeLeastMs)
   }
 
   /** Writes to a quorum. Answered by the effect `committed` or `uncommitted`. */
@@ -98,27 +82,17 @@ export class Writes {
     return this.#inFlight
   }
 
-  /** The number of objects whose latest version is still owed to some homes (late-copies.ts). */
-  get late(): number {
-    return this.#lateCopies.size
-  }
-
-  /** Homes that lack the object's latest version, because they get a later one soon. */
-  behind(key: Key): readonly NodeId[] {
-    return this.#lateCopies.of(key)
-  }
-
   deadline(): Deadline | undefined {
-    return earliest(this.#deadlines.next(), this.#lateCopies.deadline())
+    return earliest(this.#deadlines.next(), this.lateCopies.deadline())
   }
 
   tick(now: Millis): void {
     for (const write of this.#deadlines.due(now)) this.#sendPostponed(write)
-    this.#lateCopies.tick(now)
+    this.lateCopies.tick(now)
   }
 
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
-    const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
+    const { self, options, isDown, handoff, replica, counts, emit } = this.#init
     const { key, base, edits, firstDot, local, quorum, visitor } = commit
     if (this.#wasPausedTooLong(commit)) {
       this.#inFlight--
@@ -126,17 +100,18 @@ export class Writes {
     }
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
     const outsider = this.#init.outsiderOf(quorum.n, key)
-    const quorumWrite = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom, outsider })
+    const quorumWrite = new QuorumWrite({
+      self,
+      list,
+      quorum,
+      strict: options.strict,
+      isDown,
+      hasRoom,
+      outsider
+    })
     const hint = edits.length === 0 ? undefined : quorumWrite.ownHint
     if (hint !== undefined) counts.add('standIns')
-    const change: Change = {
-      record: base,
-      edits,
-      ...(firstDot === undefined ? {} : { firstDot }),
-      ...(visitor === undefined ? {} : { visitor }),
-      ...(local === undefined ? {} : { local }),
-      ...(hint === undefined ? {} : { hint })
-    }
+    const change: Change = { record: base, edits, firstDot, visitor, local, hint }
     // The other nodes get their copies as soon as the versions have dots (`made`). The replica may skip that call, and then they get them at `stored`.
     let write: Write | undefined
     const begin = (record: ObjectRecord, dots: readonly Dot[]): Write => {
@@ -184,8 +159,8 @@ export class Writes {
    * because the monotonic clock may stop while the node is paused.
    */
   #wasPausedTooLong({ at, edits }: Commit): boolean {
-    const { graceMs, wall } = this.#init
-    return edits.length > 0 && wall() - at > graceMs / 4
+    const { options, wall } = this.#init
+    return edits.length > 0 && wall() - at > options.graceMs / 4
   }
 
   #begin(write: Write, recipients: readonly Recipient[]): void {
@@ -207,7 +182,7 @@ export class Writes {
   #mayPostpone({ commit, list }: Write, recipients: readonly Recipient[]): boolean {
     const { key, byGet, edits, quorum } = commit
     if (byGet !== true || edits.some(({ content }) => content?.kind !== 'value')) return false
-    const isFrequent = this.#lateCopies.changes(key)
+    const isFrequent = this.lateCopies.changes(key)
     const homes = list.slice(0, quorum.n)
     return (
       isFrequent && homes.includes(this.#init.self) && recipients.every(({ node }) => homes.includes(node))
@@ -281,9 +256,9 @@ export class Writes {
   }
 
   #scheduleLateCopies({ commit, record, postponed, quorumWrite }: Write): void {
-    if (postponed.length === 0) return this.#lateCopies.settle(commit.key)
+    if (postponed.length === 0) return this.lateCopies.settle(commit.key)
     const homes = postponed.map(({ node }) => node)
-    this.#lateCopies.owe(commit.key, record, homes)
+    this.lateCopies.owe(commit.key, record, homes)
     quorumWrite.spare(postponed)
   }
 

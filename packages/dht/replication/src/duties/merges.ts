@@ -24,19 +24,12 @@ import {
   needsMerge,
   type Prng
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { ReplicationEffect } from '../effects.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { Throttle } from '../throttle.ts'
-import { countHomesBefore, type PrecedenceInit } from './precedence.ts'
+import type { BackgroundParts } from '../parts.ts'
+import { jittered } from '../throttle.ts'
+import { countHomesBefore } from './precedence.ts'
 
-export interface MergesInit extends PrecedenceInit {
+export interface MergesInit extends BackgroundParts {
   readonly prng: Prng
-  readonly throttle: Throttle
-  readonly replica: Replica
-  readonly counts: ReplicationCounts
-  readonly wall: () => Millis
-  readonly emit: (effect: ReplicationEffect & { type: 'merge' }) => void
 }
 
 /** Maximum number of waiting keys: a megabyte or two. */
@@ -134,14 +127,13 @@ export class Merges {
     this.advance()
   }
 
-  /** Checks the key after `ms` on average. The jitter keeps the homes from all checking at the same moment. */
+  /** Checks the key after `ms` on average. */
   #wait(pending: Pending, ms: Millis): void {
     const { prng, now } = this.#init
     pending.cancel()
     pending.phase = 'waiting'
     pending.hasMore = false
-    const at = now() + Math.ceil(ms * (0.5 + prng.next()))
-    pending.cancel = this.#deadlines.set(at, 'versions that met are merged', pending)
+    pending.cancel = this.#deadlines.set(now() + jittered(ms, prng), 'versions that met are merged', pending)
   }
 
   #check(pending: Pending): void {

@@ -6,17 +6,10 @@
 //   takes over if there is still something to do.
 //
 // Two homes may still both act, for example during a partition. They then write concurrent versions, as two clients would.
-import { type Key, type Millis, type NodeId, type ObjectRecord, ownQuorum } from '@halley/model'
-import type { PreferenceLists } from '../preference-lists.ts'
+import { type Key, type ObjectRecord, ownQuorum } from '@halley/model'
+import type { Parts } from '../parts.ts'
 
-export interface PrecedenceInit {
-  readonly self: NodeId
-  readonly preferences: PreferenceLists
-  /** The default N, for objects that do not set their own. */
-  readonly n: number
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
-}
+export type PrecedenceInit = Pick<Parts, 'self' | 'preferences' | 'n' | 'isDown' | 'now'>
 
 /** Counts the homes that are up and come before this node. Undefined if this node is not a home of the object. */
 export function countHomesBefore(

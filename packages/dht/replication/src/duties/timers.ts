@@ -31,26 +31,16 @@ import {
   type Timer,
   type TimerEntry
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
+import type { ReplicationOptions } from '../options.ts'
+import type { Parts } from '../parts.ts'
 import type { Copy } from '../replica/copy.ts'
-import type { Replica } from '../replica/replica.ts'
 import { countHomesBefore, type PrecedenceInit } from './precedence.ts'
-
-export interface TimersOptions {
-  /** Timers that run at a time at this node. */
-  readonly timersAtOnce: number
-  /** Milliseconds that a home waits for each home before it to run a timer of the object, before it takes over. */
-  readonly timerPatienceMs: number
-}
 
 export type TimersEffect = ReplicationEffect & { type: 'timer' | 'storage.timers' }
 
-export interface TimersInit extends PrecedenceInit {
-  readonly options: TimersOptions
-  readonly replica: Replica
-  readonly counts: ReplicationCounts
-  readonly wall: () => Millis
+export interface TimersInit extends PrecedenceInit, Pick<Parts, 'replica' | 'counts' | 'wall'> {
+  readonly options: Pick<ReplicationOptions, 'timersAtOnce' | 'timerPatienceMs'>
   readonly emit: (effect: TimersEffect) => void
 }
 

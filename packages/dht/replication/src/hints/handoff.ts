@@ -30,30 +30,15 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  ownQuorum,
-  type Quorum
+  ownQuorum
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { PreferenceLists } from '../preference-lists.ts'
+import type { BackgroundParts } from '../parts.ts'
 import { isOld } from '../replica/grace.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies } from '../rpc.ts'
-import type { Throttle } from '../throttle.ts'
-import { type Delivery, Hints, type HintsOptions, type HomeHints } from './hints.ts'
+import { type Delivery, Hints, type HomeHints } from './hints.ts'
 
-export interface HandoffInit {
-  readonly self: NodeId
-  readonly options: HintsOptions & { readonly quorum: Quorum; readonly graceMs: number }
-  readonly counts: ReplicationCounts
-  readonly replica: Replica
-  readonly remote: RemoteCopies
-  readonly preferences: PreferenceLists
-  readonly throttle: Throttle
-  readonly isDown: (node: NodeId) => boolean
+export interface HandoffInit extends BackgroundParts {
   /** Whether this node has lately heard from another one. */
   readonly hearsOthers: () => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
 }
 
 /** The homes for which this node keeps copies: for operators. */
@@ -83,8 +68,9 @@ const REFUSED_KEYS = 1_024
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
 
 export class Handoff {
+  /** Other parts only read this table. */
+  readonly hints: Hints
   readonly #init: HandoffInit
-  readonly #hints: Hints
   /** For each home with hints: when to try again. */
   readonly #retries = new Deadlines<NodeId>()
   readonly #retryAt = new Map<NodeId, Millis>()
@@ -94,7 +80,7 @@ export class Handoff {
 
   constructor(init: HandoffInit) {
     this.#init = init
-    this.#hints = new Hints(init.options)
+    this.hints = new Hints(init.options)
   }
 
   /** A copy is durable here, with a hint for `home`. It is handed over at once if the home is up after all. */
@@ -114,13 +100,13 @@ export class Handoff {
 
   /** A hint that was stored before this start. */
   restore(home: NodeId, key: Key): void {
-    this.#hints.add(home, key, this.#init.now())
+    this.hints.add(home, key, this.#init.now())
     this.#scheduleRetry(home)
   }
 
   /** Sends the home what is kept for it, a few copies at a time. */
   homeIsUp(home: NodeId): void {
-    for (const delivery of this.#hints.deliver(home))
+    for (const delivery of this.hints.deliver(home))
       this.#waiting.push(() =>
         this.#read(delivery, (record) => this.#send([home], delivery, record, 'hintsDelivered'))
       )
@@ -139,15 +125,10 @@ export class Handoff {
   tick(now: Millis): void {
     for (const home of this.#retries.due(now)) {
       this.#retryAt.delete(home)
-      if (!this.#hints.has(home)) continue
+      if (!this.hints.has(home)) continue
       this.#scheduleRetry(home)
       this.#sendNext(home)
     }
-  }
-
-  /** Whether a copy of this key is kept for any home. */
-  keeps(key: Key): boolean {
-    return this.#hints.keeps(key)
   }
 
   /** Whether a home has refused to take the kept copy from this node (../replica/senders.ts), since this was last asked. */
@@ -155,14 +136,9 @@ export class Handoff {
     return this.#refused.take(key) === true
   }
 
-  /** Whether a copy of this key is kept for this home. */
-  keepsFor(home: NodeId, key: Key): boolean {
-    return this.#hints.keepsFor(home, key)
-  }
-
   /** Whether there is room to keep a copy of this key for `home`. If not, that is counted. */
   hasRoom(home: NodeId, key: Key): boolean {
-    const hasRoom = this.#hints.hasRoom(home, key)
+    const hasRoom = this.hints.hasRoom(home, key)
     if (!hasRoom) this.#init.counts.add('hintsRefused')
     return hasRoom
   }
@@ -171,21 +147,16 @@ export class Handoff {
   refusal(home: NodeId, key: Key): Failure | undefined {
     if (this.hasRoom(home, key)) return undefined
     const { hintsAtMost, hintsOfOneHomeAtMost } = this.#init.options
-    const message = `this node keeps ${this.size} copies for others; ${hintsAtMost} are allowed, and ${hintsOfOneHomeAtMost} for one of them`
-    return { code: 'BUSY', message, details: { used: this.size, allowed: hintsAtMost } }
-  }
-
-  /** Hints in all. */
-  get size(): number {
-    return this.#hints.size
+    const message = `this node keeps ${this.hints.size} copies for others; ${hintsAtMost} are allowed, and ${hintsOfOneHomeAtMost} for one of them`
+    return { code: 'BUSY', message, details: { used: this.hints.size, allowed: hintsAtMost } }
   }
 
   /** @param isDown given by the caller, because `HandoffInit.isDown` would report each home that is down as missed */
   state(isDown: (node: NodeId) => boolean): HintsState {
     const { options, now } = this.#init
-    const all = this.#hints.all().sort((a, b) => b.copies - a.copies)
+    const all = this.hints.all().sort((a, b) => b.copies - a.copies)
     return {
-      copies: this.size,
+      copies: this.hints.size,
       homes: all.length,
       allowed: { copies: options.hintsAtMost, copiesOfOneHome: options.hintsOfOneHomeAtMost },
       kept: all.slice(0, MAX_SHOWN).map(({ home, copies, since, sending }) => ({
@@ -200,7 +171,7 @@ export class Handoff {
   }
 
   #add(home: NodeId, key: Key): void {
-    if (this.#hints.add(home, key, this.#init.now())) this.#init.counts.add('hintsKept')
+    if (this.hints.add(home, key, this.#init.now())) this.#init.counts.add('hintsKept')
     this.#scheduleRetry(home)
   }
 
@@ -212,14 +183,11 @@ export class Handoff {
     this.#retries.set(at, 'hand off again', home)
   }
 
+  /** While the home is down, copies of keys that it is no longer a home of go to the current homes. */
   #sendNext(home: NodeId): void {
-    if (this.#init.isDown(home)) this.#findOtherHomes(home, this.#init.now())
-    else this.homeIsUp(home)
-  }
-
-  /** The home is down. Copies of keys that it is no longer a home of go to the current homes. */
-  #findOtherHomes(home: NodeId, now: Millis): void {
-    for (const delivery of this.#hints.deliver(home)) this.#waiting.push(() => this.#rehome(delivery, now))
+    if (!this.#init.isDown(home)) return this.homeIsUp(home)
+    const now = this.#init.now()
+    for (const delivery of this.hints.deliver(home)) this.#waiting.push(() => this.#rehome(delivery, now))
     this.advance()
   }
 
@@ -234,8 +202,8 @@ export class Handoff {
         if (homes.includes(delivery.home)) {
           if (this.#isStranded(homes, record))
             for (const home of homes)
-              if (!this.keepsFor(home, delivery.key)) this.keepForUnserved(home, delivery.key)
-          this.#hints.failed(delivery)
+              if (!this.hints.keepsFor(home, delivery.key)) this.keepForUnserved(home, delivery.key)
+          this.hints.failed(delivery)
           throttle.ended()
         } else {
           const others = homes.filter((node) => node !== self)
@@ -260,7 +228,7 @@ export class Handoff {
         if (!isOld(record, options.graceMs, wall())) return handOver(record)
         preferences.find(key, now(), (list) => {
           const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n).filter((node) => node !== self)
-          if (homes.every((home) => this.keepsFor(home, key))) handOver(record)
+          if (homes.every((home) => this.hints.keepsFor(home, key))) handOver(record)
           else this.#end(delivery, 'hintsGivenUp')
         })
       },
@@ -298,7 +266,7 @@ export class Handoff {
 
   #end(delivery: Delivery, reason: HintEnd): void {
     const { home, key } = delivery
-    if (this.#hints.delivered(delivery)) {
+    if (this.hints.delivered(delivery)) {
       this.#init.counts.add(reason)
       const restoreHint = (): void => this.restore(home, key)
       this.#init.replica.write(key, { unhint: home }, { stored: () => {}, refused: restoreHint })
@@ -309,6 +277,6 @@ export class Handoff {
 
   #failed(delivery: Delivery): void {
     this.#init.counts.add('handoffsFailed')
-    this.#hints.failed(delivery)
+    this.hints.failed(delivery)
   }
 }

@@ -4,6 +4,7 @@
 //
 // The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
 import type { Key, Millis, NodeId } from '@halley/model'
+import type { ReplicationOptions } from '../options.ts'
 
 /** One attempt to hand a copy over. */
 export interface Delivery {
@@ -11,17 +12,6 @@ export interface Delivery {
   readonly key: Key
   /** Numbers the attempts, so that a late answer to an earlier one is not mistaken for an answer to this one. */
   readonly attempt: number
-}
-
-export interface HintsOptions {
-  /** The limit on hinted copies in flight to one home, so that handoff does not overload a node that has just returned. */
-  readonly handoffsAtOnce: number
-  /** Milliseconds after which a copy that did not arrive is sent again to a home that is up. */
-  readonly handoffRetryMs: number
-  /** The limit on hints for all homes together. Further hinted copies are refused. */
-  readonly hintsAtMost: number
-  /** Hints kept for one home at most. */
-  readonly hintsOfOneHomeAtMost: number
 }
 
 /** What is kept for one home. */
@@ -41,14 +31,14 @@ interface Sending {
 }
 
 export class Hints {
-  readonly #options: HintsOptions
+  readonly #options: ReplicationOptions
   /** For each home its keys, each with the time at which the first undelivered copy was kept. */
   readonly #waiting = new Map<NodeId, Map<Key, Millis>>()
   readonly #sending = new Map<NodeId, Map<Key, Sending>>()
   #size = 0
   #attempts = 0
 
-  constructor(options: HintsOptions) {
+  constructor(options: ReplicationOptions) {
     this.#options = options
   }
 

@@ -17,6 +17,7 @@ import {
   type Key,
   LruMap,
   liveSiblings,
+  type Message,
   type Millis,
   type NodeId,
   type ObjectRecord,
@@ -24,25 +25,7 @@ import {
   RECORD_BYTES,
   siblingBytes
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { ReplicationOptions } from '../options.ts'
-import type { PreferenceLists } from '../preference-lists.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies, Rpcs } from '../rpc.ts'
-
-export interface ExtraCopiesInit {
-  readonly self: NodeId
-  readonly options: ReplicationOptions
-  readonly replica: Replica
-  readonly preferences: PreferenceLists
-  readonly rpcs: Rpcs
-  /** Sends copies as background work, which no request waits for. */
-  readonly remote: RemoteCopies
-  readonly counts: ReplicationCounts
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
-}
+import type { Parts } from '../parts.ts'
 
 /** A node's answer to a request to keep a copy. Without a failure it keeps one, as a home or under a lease. */
 export interface LeaseAnswer {
@@ -61,10 +44,10 @@ interface Holder {
 const OBJECTS_REMEMBERED = 10_000
 
 export class ExtraCopies {
-  readonly #init: ExtraCopiesInit
+  readonly #init: Parts
   readonly #holders = new LruMap<Key, Map<NodeId, Holder>>(OBJECTS_REMEMBERED)
 
-  constructor(init: ExtraCopiesInit) {
+  constructor(init: Parts) {
     this.#init = init
   }
 
@@ -76,12 +59,11 @@ export class ExtraCopies {
     answered: (response: ClientResponse) => void
   ): void {
     const { rpcs, now, options } = this.#init
-    const unanswered = (): void =>
-      answered({ ok: false, failure: { code: 'TIMEOUT', message: `no answer from ${node}` } })
-    rpcs.ask(node, now() + 2 * options.replicaTimeoutMs, (id) => ({ type: 'request', id, request, caller }), {
-      answered: (answer) => (answer.type === 'response' ? answered(answer.response) : unanswered()),
-      unanswered
-    })
+    const done = (answer?: Message): void => {
+      if (answer?.type === 'response') answered(answer.response)
+      else answered({ ok: false, failure: { code: 'TIMEOUT', message: `no answer from ${node}` } })
+    }
+    rpcs.query(node, now() + 2 * options.replicaTimeoutMs, { type: 'request', request, caller }, done, false)
   }
 
   /**
@@ -192,20 +174,13 @@ export class ExtraCopies {
     const forMs = options.leaseMs
     const until = now() + forMs
     counts.add('leasesAsked')
-    rpcs.ask(
-      node,
-      now() + options.replicaTimeoutMs,
-      (id) => ({ type: 'lease', id, key, forMs, bytes: Math.min(RECORD_BYTES, bytesOf(record)) }),
-      {
-        background,
-        answered: (answer) => {
-          if (answer.type === 'leased') this.#remember(key, node, { until, digest: hexOf(answer.digest) })
-          if (answer.type === 'failed') onAnswer({ node, failure: answer.failure })
-          else onAnswer({ node })
-        },
-        unanswered
-      }
-    )
+    const done = (answer?: Message): void => {
+      if (answer === undefined) return unanswered()
+      if (answer.type === 'leased') this.#remember(key, node, { until, digest: hexOf(answer.digest) })
+      onAnswer(answer.type === 'failed' ? { node, failure: answer.failure } : { node })
+    }
+    const bytes = Math.min(RECORD_BYTES, bytesOf(record))
+    rpcs.query(node, now() + options.replicaTimeoutMs, { type: 'lease', key, forMs, bytes }, done, background)
   }
 
   #remember(key: Key, node: NodeId, holder: Holder): void {

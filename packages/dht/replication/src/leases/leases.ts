@@ -26,20 +26,12 @@ import {
   siblingBytes
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
-
-export interface LeasesOptions {
-  /** The longest lease, in milliseconds, that this node grants for an extra copy. It requests leases of the same length. */
-  readonly leaseMs: number
-  /** The limit on leased copies at this node. One requester may use a quarter of it. */
-  readonly leasesAtMost: number
-  /** The limit on the total bytes of leased copies at this node. */
-  readonly leaseBytes: number
-}
+import type { ReplicationOptions } from '../options.ts'
 
 export interface LeasesInit {
   /** Whether this node is leaving, or is a visiting node: no lease holds then, and none is granted. */
   readonly isClosed: () => boolean
-  readonly options: LeasesOptions
+  readonly options: ReplicationOptions
   readonly counts: ReplicationCounts
   readonly now: () => Millis
   readonly wall: () => Millis

@@ -15,7 +15,6 @@ import {
   type NodeId,
   type ObjectRecord,
   type PutRequest,
-  type Quorum,
   type ReadObject,
   type ReadScope,
   type SignedEntry,
@@ -24,32 +23,20 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
-import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
+import type { Parts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
-import type { Replica } from '../replica/replica.ts'
-import { difference, type StoredBytes } from '../replica/stored-bytes.ts'
-import type { RemoteCopies } from '../rpc.ts'
+import { difference } from '../replica/stored-bytes.ts'
 import { refusalForRoom, SUPERSEDED } from './admission.ts'
 import { type EntryVerifier, entriesOfPut, type Joined } from './verifier.ts'
 
-export interface OwnedRequestsInit {
-  readonly self: NodeId
-  readonly quorum: Quorum
-  readonly strict: boolean
-  readonly options: { readonly requestTimeoutMs: Millis }
+export interface OwnedRequestsInit extends Parts {
   readonly verifier: EntryVerifier
-  readonly replica: Replica
-  readonly storage: Pick<StoredBytes, 'chargeVisitor'>
-  readonly remote: RemoteCopies
   readonly handoff: Handoff
-  readonly counts: ReplicationCounts
-  readonly isDown: (node: NodeId) => boolean
   readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
   /** Begins a quorum read. Answered by `onRead`. */
   readonly read: (turn: number, key: Key, scope: ReadScope) => void
-  readonly now: () => Millis
 }
 
 type Answer = (response: ClientResponse) => void
@@ -168,7 +155,7 @@ export class OwnedRequests {
   #charge(address: string | undefined, before: ObjectRecord, after: ObjectRecord): Failure | undefined {
     if (address === undefined) return undefined
     const growth = difference({ record: before, local: null }, { record: after, local: null })
-    return this.#init.storage.chargeVisitor(sourceOf(address), growth)
+    return this.#init.trees.storage.chargeVisitor(sourceOf(address), growth)
   }
 
   /** Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or stands in for one. */
@@ -179,7 +166,8 @@ export class OwnedRequests {
     until: Millis,
     done: (failure?: Failure) => void
   ): void {
-    const { self, quorum, strict, isDown, handoff, replica, remote, counts, now } = this.#init
+    const { self, options, isDown, handoff, replica, remote, counts, now } = this.#init
+    const { quorum, strict } = options
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
     const outsider = this.#init.outsiderOf(quorum.n, key)
     const write = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom, outsider })
@@ -226,7 +214,7 @@ export class OwnedRequests {
       advance()
     }
     send(recipients)
-    if (keepsCopy) replica.write(key, { record, ...(hint && { hint }) }, { stored, refused })
+    if (keepsCopy) replica.write(key, { record, hint }, { stored, refused })
     else stored()
   }
 

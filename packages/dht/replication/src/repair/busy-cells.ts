@@ -8,32 +8,22 @@ import {
   COMPARED_REGIONS,
   type Key,
   LISTED_KEYS,
-  type Millis,
   type NodeId,
   positionOf,
   type Region,
   regionBits,
   regionOf
 } from '@halley/model'
-import type { Page } from '../effects.ts'
-import { type Listings, pageIn } from '../replica/listings.ts'
-import type { Rpcs } from '../rpc.ts'
+import type { BackgroundParts } from '../parts.ts'
 import type { Cell, Differing } from './copy-count.ts'
-
-export interface BusyCellsInit {
-  readonly self: NodeId
-  readonly listings: Listings
-  readonly rpcs: Rpcs
-  /** The deadline for an RPC that is sent now. */
-  readonly rpcDeadline: () => Millis
-}
+import { listKeys } from './queries.ts'
 
 /** A count lists cells with at most this many objects in all, so that it stays cheap during a large repair. */
 const MAX_OBJECTS = 50_000
 
 /** Lists the keys of the cells at all their homes. @param done gets the differing keys of each cell that all its homes have listed */
 export function listBusyCells(
-  init: BusyCellsInit,
+  init: BackgroundParts,
   cells: readonly Cell[],
   done: (listed: ReadonlyMap<Cell, Differing>) => void
 ): void {
@@ -79,7 +69,7 @@ function objectsIn(cells: readonly Cell[]): number {
 
 /** Lists cells of one N at a home, a page at a time. @param done gets the digests by cell and key, and nothing if the listing fails */
 function listAt(
-  { self, listings, rpcs, rpcDeadline }: BusyCellsInit,
+  init: BackgroundParts,
   home: NodeId,
   cells: readonly Cell[],
   done: (found: ReadonlyMap<Region, ReadonlyMap<Key, string>>) => void
@@ -92,20 +82,13 @@ function listAt(
   const listFrom = (at: number, after?: Key): void => {
     const regions = cells.slice(at, at + COMPARED_REGIONS).map((cell) => cell.region)
     if (regions.length === 0) return done(found)
-    const listed = (page: Page | undefined): void => {
+    listKeys(init, home, { n, regions, after }, (page) => {
       if (page === undefined || pagesLeft-- === 0) return done(new Map())
       for (const { key, digest } of page.keys) {
         const cell = regionOf(positionOf(key).high >>> (32 - bits), bits)
         found.set(cell, (found.get(cell) ?? new Map()).set(key, `${digest.high} ${digest.low}`))
       }
       listFrom(page.more === undefined ? at + COMPARED_REGIONS : at, page.more)
-    }
-    const listing = { n, regions, ...(after === undefined ? {} : { after }) }
-    if (home === self) return listings.ask({ ...listing, max: LISTED_KEYS }, listed)
-    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'list', id, ...listing }), {
-      background: true,
-      answered: (answer) => listed(pageIn(answer)),
-      unanswered: () => listed(undefined)
     })
   }
   listFrom(0)

@@ -11,8 +11,6 @@ import {
   isEmptyRecord,
   isOwned,
   type Key,
-  LISTED_KEYS,
-  type Millis,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
@@ -20,18 +18,9 @@ import {
   siblingBytes
 } from '@halley/model'
 import type { Collected, Collection, Page } from '../effects.ts'
-import { type Listings, pageIn } from '../replica/listings.ts'
-import type { Replica } from '../replica/replica.ts'
-import { type OwnedRecords, RemoteCopies, type Rpcs } from '../rpc.ts'
-
-export interface CollectInit {
-  readonly self: NodeId
-  readonly replica: Replica
-  readonly listings: Listings
-  readonly rpcs: Rpcs
-  readonly owned: OwnedRecords
-  readonly rpcDeadline: () => Millis
-}
+import type { BackgroundParts } from '../parts.ts'
+import { RemoteCopies } from '../rpc.ts'
+import { listKeys } from './queries.ts'
 
 /** Keys that are read at the same time. */
 const CONCURRENCY = 16
@@ -46,7 +35,7 @@ interface FoundKey {
   readonly holders: Map<string, NodeId[]>
 }
 
-export function collect(init: CollectInit, wanted: Collection, done: (page: Collected) => void): void {
+export function collect(init: BackgroundParts, wanted: Collection, done: (page: Collected) => void): void {
   if (wanted.only !== undefined) return collectOne(init, wanted.only, wanted.nodes, done)
   const nodes = [init.self, ...wanted.nodes.filter((node) => node !== init.self)]
   const silent = new Set<NodeId>()
@@ -54,11 +43,12 @@ export function collect(init: CollectInit, wanted: Collection, done: (page: Coll
   let pending = nodes.length * wanted.ns.length
   for (const node of nodes) {
     for (const n of wanted.ns) {
-      listKeys(init, node, n, wanted.after, (page) => {
+      const listed = (page: Page | undefined): void => {
         if (page === undefined || !isInOrder(page, wanted.after)) silent.add(node)
         else pages.push({ node, n, page })
         if (--pending === 0) readPage()
-      })
+      }
+      listKeys(init, node, { n, regions: [EVERYWHERE], after: wanted.after }, listed, false)
     }
   }
 
@@ -80,7 +70,7 @@ export function collect(init: CollectInit, wanted: Collection, done: (page: Coll
 }
 
 function collectOne(
-  init: CollectInit,
+  init: BackgroundParts,
   key: Key,
   nodes: readonly NodeId[],
   done: (page: Collected) => void
@@ -90,21 +80,6 @@ function collectOne(
   readAll(init, [{ key, position: positionOf(key), holders }], (objects, unread) =>
     done({ objects, unread, silent: [], ns: [] })
   )
-}
-
-function listKeys(
-  { self, listings, rpcs, rpcDeadline }: CollectInit,
-  node: NodeId,
-  n: number,
-  after: Key | undefined,
-  done: (page: Page | undefined) => void
-): void {
-  const listing = { n, regions: [EVERYWHERE], ...(after === undefined ? {} : { after }) }
-  if (node === self) return listings.ask({ ...listing, max: LISTED_KEYS }, done)
-  rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'list', id, ...listing }), {
-    answered: (answer) => done(pageIn(answer)),
-    unanswered: () => done(undefined)
-  })
 }
 
 /** Whether a node's page is sorted and follows `after`. Paging by a faulty list that is out of order would skip objects. */
@@ -134,7 +109,7 @@ function findKeys(
 
 /** Reads the keys in their order, until they are all read or the page is full. */
 function readAll(
-  init: CollectInit,
+  init: BackgroundParts,
   keys: readonly FoundKey[],
   done: (objects: Collected['objects'], unread: readonly Key[]) => void
 ): void {
@@ -164,7 +139,7 @@ function readAll(
 
 /** Reads one copy of each digest, and merges them. Undefined if one of them could not be read at any node that has it. */
 function readMerged(
-  init: CollectInit,
+  init: BackgroundParts,
   { key, holders }: FoundKey,
   done: (record: ObjectRecord | undefined) => void
 ): void {
@@ -185,7 +160,7 @@ function readMerged(
 
 /** Tries the nodes in order, until one of them has answered. */
 function readOne(
-  init: CollectInit,
+  init: BackgroundParts,
   key: Key,
   [node, ...others]: readonly NodeId[],
   done: (record: ObjectRecord | undefined) => void

@@ -10,17 +10,11 @@
 // Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing is counted. If the
 // lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
 import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
-import { packSums, partsOf, type Sum, sameSum, unpackSums } from '../replica/hash-tree.ts'
-import type { Trees } from '../replica/trees.ts'
-import { type BusyCellsInit, countStuck, listBusyCells } from './busy-cells.ts'
+import type { BackgroundParts } from '../parts.ts'
+import { partsOf, type Sum, sameSum } from '../replica/hash-tree.ts'
+import { countStuck, listBusyCells } from './busy-cells.ts'
 import type { Cell, CopyCount, ShortCell } from './copy-count.ts'
-
-export interface CountCopiesInit extends BusyCellsInit {
-  readonly trees: Trees
-  /** The default N, for objects that do not set their own. */
-  readonly n: number
-  readonly isDown: (node: NodeId) => boolean
-}
+import { compareSums } from './queries.ts'
 
 /** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
 const CELL_BITS = 12
@@ -39,21 +33,13 @@ const NO_DIFFERENCES: Sums = new Map()
 
 /** @param before the cells of the last count */
 export function countCopies(
-  init: CountCopiesInit,
+  init: BackgroundParts,
   ranges: Ranges | undefined,
   before: CopyCount['cells'] | undefined,
   done: (count: CopyCount) => void
 ): void {
   const { self, trees, n, isDown } = init
-  if (!trees.ready || ranges === undefined)
-    return done({
-      objects: 0,
-      short: [],
-      unknown: 1,
-      cells: new Map(),
-      lacking: new Set(),
-      lacksHomes: false
-    })
+  if (!trees.ready || ranges === undefined) return done({ objects: 0, unknown: 1, ...tallyMissing([]) })
   const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
   // The regions to ask each other home about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
@@ -102,31 +88,25 @@ function regionsIn({ prefix, bits: own }: Range, bits: number): Region[] {
 
 /** Asks a node for its sums in all cells of these regions, some regions at a time. Undefined if it does not answer. */
 function sumsAt(
-  init: CountCopiesInit,
+  init: BackgroundParts,
   node: NodeId,
   n: number,
   regions: readonly Region[],
   done: (sums: Sums | undefined) => void
 ): void {
-  const { trees, rpcs, rpcDeadline } = init
   const sums = new Map<Region, Sum>()
   const askFrom = (at: number): void => {
     const batch = regions.slice(at, at + COMPARED_REGIONS)
     if (batch.length === 0) return done(sums)
-    const here = packSums(batch.map((region) => trees.tree(n).sum(region)))
-    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions: batch, sums: here }), {
-      background: true,
-      unanswered: () => done(undefined),
-      answered: (answer) => {
-        if (answer.type !== 'sums' || answer.parts.length !== batch.length) return done(undefined)
-        for (const [index, region] of batch.entries()) {
-          const theirs = unpackSums(answer.parts[index] as Uint8Array)
-          // No sums means that they equal this node's.
-          if (theirs.length === 0) continue
-          for (const [part, cell] of partsOf(region).entries()) sums.set(cell, theirs[part] as Sum)
-        }
-        askFrom(at + COMPARED_REGIONS)
+    compareSums(init, node, { n, regions: batch }, (parts) => {
+      if (parts?.length !== batch.length) return done(undefined)
+      for (const [index, region] of batch.entries()) {
+        const theirs = parts[index] as Sum[]
+        // No sums means that they equal this node's.
+        if (theirs.length === 0) continue
+        for (const [part, cell] of partsOf(region).entries()) sums.set(cell, theirs[part] as Sum)
       }
+      askFrom(at + COMPARED_REGIONS)
     })
   }
   askFrom(0)
@@ -134,7 +114,7 @@ function sumsAt(
 
 /** Finds the cells in which a home lacks copies. A home without an entry in `answers` is down or silent. */
 function compareCells(
-  { self, trees }: CountCopiesInit,
+  { self, trees }: BackgroundParts,
   parts: readonly RangeForN[],
   answers: ReadonlyMap<string, Sums>,
   down: ReadonlySet<NodeId>

@@ -14,20 +14,12 @@ import {
   type NodeId,
   type ObjectRecord,
   type Prng,
-  type Ranges,
-  type Region
+  type Ranges
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { Listing, Page } from '../effects.ts'
-import type { PreferenceLists } from '../preference-lists.ts'
-import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
-import { type Listings, pageIn } from '../replica/listings.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { BackgroundParts } from '../parts.ts'
 import type { Roles } from '../replica/roles.ts'
 import type { Senders } from '../replica/senders.ts'
-import type { Trees } from '../replica/trees.ts'
-import type { RemoteCopies, Rpcs } from '../rpc.ts'
-import type { Throttle } from '../throttle.ts'
+import { jittered } from '../throttle.ts'
 import {
   type Difference,
   Exchange,
@@ -37,32 +29,12 @@ import {
   type Transfer
 } from './exchange.ts'
 import { ExchangeQueue, plansOf } from './exchange-queue.ts'
+import { askVersions, compareSums, listKeys } from './queries.ts'
 
-export interface ExchangesOptions {
-  /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
-  readonly exchangeEveryMs: number
-}
-
-export interface ExchangesInit {
-  readonly self: NodeId
-  readonly options: ExchangesOptions
-  readonly trees: Trees
-  readonly listings: Listings
-  readonly replica: Replica
-  readonly preferences: PreferenceLists
-  readonly remote: RemoteCopies
+export interface ExchangesInit extends BackgroundParts {
   readonly roles: Roles
   readonly senders: Senders
-  readonly throttle: Throttle
-  readonly rpcs: Rpcs
-  readonly counts: ReplicationCounts
   readonly prng: Prng
-  /** The default N, for objects that do not set their own. It is compared even where this node holds nothing. */
-  readonly n: number
-  readonly isDown: (node: NodeId) => boolean
-  /** The deadline for an RPC that is sent now. */
-  readonly rpcDeadline: () => Millis
-  readonly now: () => Millis
   /** Every exchange of a round has run, and none failed. */
   readonly roundCompleted: () => void
 }
@@ -148,12 +120,12 @@ export class Exchanges {
     else this.#endRound()
   }
 
-  /** The next exchange comes soon if one is urgent. Jitter keeps the nodes from all beginning at the same moment. */
+  /** The next exchange comes soon if one is urgent. */
   #schedule(): void {
     const { options, prng, now, trees } = this.#init
     if (!trees.ready || this.#ranges === undefined) return
     const period = options.exchangeEveryMs * (this.#queue.isUrgent ? URGENT_SHARE : 1)
-    const at = now() + Math.ceil(period * (0.5 + prng.next()))
+    const at = now() + jittered(period, prng)
     this.#nextAt = Math.min(this.#nextAt ?? at, at)
   }
 
@@ -169,6 +141,7 @@ export class Exchanges {
   }
 
   #plans(): readonly ExchangePlan[] {
+    // The default N is compared even where this node holds nothing.
     const nValues = new Set([this.#init.n, ...this.#init.trees.nValues])
     if (this.#cachedPlans?.nCount !== nValues.size)
       this.#cachedPlans = { nCount: nValues.size, plans: this.#plan([...nValues]) }
@@ -203,9 +176,16 @@ export class Exchanges {
       begin: () => throttle.begin(),
       ended: () => throttle.ended(),
       sum: (region) => trees.tree(n).sum(region),
-      compare: (regions, done) => this.#compare(peer, n, regions, done),
+      compare: (regions, done) => {
+        counts.add('sumsCompared', regions.length)
+        compareSums(this.#init, peer, { n, regions }, done)
+      },
       listLocal: (listing, done) => listings.ask(listing, done),
-      listRemote: (listing, done) => this.#listRemote(peer, listing, done),
+      listRemote: (listing, done) =>
+        listKeys(this.#init, peer, listing, (page) => {
+          counts.add('keysCompared', page?.keys.length ?? 0)
+          done(page)
+        }),
       transfer: (difference, done) =>
         this.#transfer(plan, difference, (outcome) => {
           counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
@@ -214,36 +194,6 @@ export class Exchanges {
       isPeerDown: () => isDown(peer),
       over: (end) => this.#ended(plan, end)
     }
-  }
-
-  #compare(
-    peer: NodeId,
-    n: number,
-    regions: readonly Region[],
-    done: (parts: readonly (readonly Sum[])[] | undefined) => void
-  ): void {
-    const { trees, rpcs, rpcDeadline, counts } = this.#init
-    const sums = packSums(regions.map((region) => trees.tree(n).sum(region)))
-    counts.add('sumsCompared', regions.length)
-    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions, sums }), {
-      background: true,
-      answered: (answer) => done(answer.type === 'sums' ? answer.parts.map(unpackSums) : undefined),
-      unanswered: () => done(undefined)
-    })
-  }
-
-  #listRemote(peer: NodeId, { n, regions, after }: Listing, done: (page: Page | undefined) => void): void {
-    const { rpcs, rpcDeadline, counts } = this.#init
-    const from = after === undefined ? {} : { after }
-    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'list', id, n, regions, ...from }), {
-      background: true,
-      answered: (answer) => {
-        const page = pageIn(answer)
-        counts.add('keysCompared', page?.keys.length ?? 0)
-        done(page)
-      },
-      unanswered: () => done(undefined)
-    })
   }
 
   /**
@@ -305,7 +255,7 @@ export class Exchanges {
     record: ObjectRecord,
     done: (outcome: Transfer) => void
   ): void {
-    const { self, replica, preferences, rpcs, rpcDeadline, now } = this.#init
+    const { self, replica, preferences, now } = this.#init
     const { key } = difference
     const given = (): void => done('given')
     const drop = (): void =>
@@ -313,15 +263,10 @@ export class Exchanges {
         if (!list.slice(0, n).includes(self)) given()
         else replica.write(key, { forget: record }, { stored: given, refused: given })
       })
-    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
-      background: true,
-      answered: (answer) => {
-        if (answer.type !== 'known') return given()
-        const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
-        if (includes(known, record) && !includes(record, known)) this.#fetch(peer, difference, done, drop)
-        else given()
-      },
-      unanswered: given
+    askVersions(this.#init, peer, { n, key }, (known) => {
+      const isLater = known !== undefined && includes(known, record) && !includes(record, known)
+      if (isLater) this.#fetch(peer, difference, done, drop)
+      else given()
     })
   }
 

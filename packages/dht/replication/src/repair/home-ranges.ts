@@ -24,6 +24,7 @@ import {
   regionStart,
   SURVEYED_NODES
 } from '@halley/model'
+import type { ReplicationOptions } from '../options.ts'
 
 /** A node of the overlay, and its position. */
 export interface Neighbour {
@@ -36,10 +37,7 @@ export interface Neighbour {
   readonly metAs?: 'empty' | 'late' | undefined
 }
 
-export interface HomeRangesOptions {
-  /** Milliseconds for which a home has to be down before the next node counts as a home instead. */
-  readonly standInAfterMs: number
-}
+type HomeRangesOptions = Pick<ReplicationOptions, 'standInAfterMs'>
 
 /**
  * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good (`mayVanish`), and is the interval of its pings (vigil.ts).

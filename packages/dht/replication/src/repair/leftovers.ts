@@ -32,49 +32,18 @@ import {
   type Region,
   regionOf
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
 import type { Listing } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
-import type { Leases } from '../leases/leases.ts'
-import type { PreferenceList, PreferenceLists, PreferencesOptions, Standings } from '../preference-lists.ts'
-import type { Listings } from '../replica/listings.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { Trees } from '../replica/trees.ts'
-import type { Throttle } from '../throttle.ts'
+import type { BackgroundParts } from '../parts.ts'
+import type { PreferenceList } from '../preference-lists.ts'
+import { jittered } from '../throttle.ts'
 import { gapsBetween } from './home-ranges.ts'
 import type { Vouching } from './vouching.ts'
 
-export interface LeftoversOptions {
-  /** Milliseconds between two sweeps for copies of keys that have other homes now. */
-  readonly sweepEveryMs: number
-  /** Milliseconds between two sweeps for copies of deleted and expired objects; reads the whole index. */
-  readonly reclaimEveryMs: number
-  /** The grace time: the minimum milliseconds for which a tombstone or an expired object is kept. */
-  readonly graceMs: number
-}
-
-export interface LeftoversInit {
-  readonly self: NodeId
-  readonly options: LeftoversOptions & PreferencesOptions
-  readonly trees: Trees
-  readonly listings: Listings
-  readonly throttle: Throttle
-  readonly replica: Replica
-  readonly preferences: PreferenceLists
+export interface LeftoversInit extends BackgroundParts {
   readonly handoff: Handoff
-  readonly leases: Leases
   readonly vouching: Vouching
-  readonly counts: ReplicationCounts
   readonly prng: Prng
-  /** The default N, for objects that do not set their own. */
-  readonly n: number
-  readonly isDown: (node: NodeId) => boolean
-  readonly standings: Standings
-  /** Whether this node is a visiting node of the overlay. It holds copies only if it is leaving. */
-  readonly isVisitor: () => boolean
-  readonly isPurgeable: (record: ObjectRecord) => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
 }
 
 /** Keys of one page of a listing, which is all that a sweep keeps in memory. */
@@ -91,8 +60,9 @@ interface Candidate {
 export class Leftovers {
   readonly #init: LeftoversInit
   #ranges: Ranges | undefined
-  #sweepAt: Millis | undefined
-  #reclaimAt: Millis | undefined
+  /** No sweep is due until the ranges are known. */
+  #sweepAt: Millis = Number.POSITIVE_INFINITY
+  #reclaimAt: Millis = Number.POSITIVE_INFINITY
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []
   #isListing = false
@@ -108,9 +78,9 @@ export class Leftovers {
    */
   rangesChanged(ranges: Ranges): void {
     const { now, options, prng } = this.#init
-    this.#ranges = ranges
     this.#sweepAt = now() + Math.ceil(options.sweepEveryMs * (0.25 + prng.next() / 4))
-    this.#reclaimAt ??= now() + Math.ceil(options.reclaimEveryMs * (0.5 + prng.next()))
+    if (this.#ranges === undefined) this.#reclaimAt = now() + jittered(options.reclaimEveryMs, prng)
+    this.#ranges = ranges
   }
 
   /** Looks for leftovers as soon as possible. */
@@ -127,10 +97,7 @@ export class Leftovers {
   }
 
   deadline(): Deadline | undefined {
-    const at = Math.min(
-      this.#sweepAt ?? Number.POSITIVE_INFINITY,
-      this.#reclaimAt ?? Number.POSITIVE_INFINITY
-    )
+    const at = Math.min(this.#sweepAt, this.#reclaimAt)
     if (at === Number.POSITIVE_INFINITY || this.#isSweeping) return undefined
     return { at, reason: 'the next look at leftovers' }
   }
@@ -139,12 +106,12 @@ export class Leftovers {
     if (this.#isSweeping) return
     const { options, prng, trees } = this.#init
     if (!trees.ready) return this.#postpone(now)
-    if (this.#sweepAt !== undefined && now >= this.#sweepAt) {
-      this.#sweepAt = now + Math.ceil(options.sweepEveryMs * (0.5 + prng.next()))
+    if (now >= this.#sweepAt) {
+      this.#sweepAt = now + jittered(options.sweepEveryMs, prng)
       this.#findLeftovers()
     }
-    if (this.#reclaimAt !== undefined && now >= this.#reclaimAt) {
-      this.#reclaimAt = now + Math.ceil(options.reclaimEveryMs * (0.5 + prng.next()))
+    if (now >= this.#reclaimAt) {
+      this.#reclaimAt = now + jittered(options.reclaimEveryMs, prng)
       this.#findPurgeable()
     }
     this.advance()
@@ -169,8 +136,8 @@ export class Leftovers {
   // The index is still being read after the start, so it is not known yet what is here.
   #postpone(now: Millis): void {
     const later = now + this.#init.options.sweepEveryMs
-    if (this.#sweepAt !== undefined) this.#sweepAt = Math.max(this.#sweepAt, later)
-    if (this.#reclaimAt !== undefined) this.#reclaimAt = Math.max(this.#reclaimAt, later)
+    this.#sweepAt = Math.max(this.#sweepAt, later)
+    this.#reclaimAt = Math.max(this.#reclaimAt, later)
   }
 
   // ── finding candidates ──
@@ -258,7 +225,7 @@ export class Leftovers {
 
   #isProtected(key: Key): boolean {
     const { handoff, leases, isVisitor } = this.#init
-    return !isVisitor() && (handoff.keeps(key) || leases.holds(key))
+    return !isVisitor() && (handoff.hints.keeps(key) || leases.holds(key))
   }
 
   // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it.
@@ -270,7 +237,7 @@ export class Leftovers {
       onCopy: ({ record }) => {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
-        vouching.askAll(up, down, n, key, record, (confirmation) => {
+        vouching.askAll(up, down, { n, key, record }, (confirmation) => {
           if (confirmation === 'no' || down > 0) return this.#done()
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()

@@ -14,12 +14,9 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  ownQuorum,
-  type Quorum
+  ownQuorum
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
 import type { Doubt, ReplicationEffect, UptimeRecord } from '../effects.ts'
-import type { PreferenceLists } from '../preference-lists.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
@@ -239,17 +236,9 @@ export class Absence {
 }
 
 export interface QuarantineInit extends SurveyInit {
-  readonly self: NodeId
-  readonly preferences: PreferenceLists
-  readonly counts: ReplicationCounts
-  /** The quorum of objects that do not choose their own. */
-  readonly quorum: Quorum
-  readonly graceMs: Millis
   readonly absence: Pick<Absence, 'doubt' | 'isCutOff' | 'knowsHomes'>
   /** Whether this node may have acknowledged a version of the record that no other node has received. */
   readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
 }
 
 /** The verdict on a doubted copy. One of the three is called, once. */
@@ -309,7 +298,7 @@ export class Quarantine {
     if (this.#init.mayBeOnlyCopy(record)) return false
     // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
     // absence, too.
-    const cutoff = doubt.since + this.#init.graceMs / 2
+    const cutoff = doubt.since + this.#init.options.graceMs / 2
     return endOfLife(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < cutoff)
   }
 
@@ -319,10 +308,10 @@ export class Quarantine {
   }
 
   examine(key: Key, { record }: Copy, verdict: Verdict): void {
-    const { self, preferences, now, quorum, absence, isDown } = this.#init
+    const { self, preferences, now, n, absence, isDown } = this.#init
     this.#doubted.set(key, record)
     preferences.find(key, now(), (list) => {
-      const others = list.slice(0, (ownQuorum(record) ?? quorum).n).filter((home) => home !== self)
+      const others = list.slice(0, ownQuorum(record)?.n ?? n).filter((home) => home !== self)
       // A node that has just returned may know too few homes only because it has not met them yet. It then asks again at the next load.
       if (others.length < WITNESSES) this.#trust(key, verdict, absence.knowsHomes(now()))
       else if (absence.isCutOff && others.every(isDown)) this.#trust(key, verdict, false)
@@ -331,9 +320,9 @@ export class Quarantine {
   }
 
   #ask(key: Key, record: ObjectRecord, homes: readonly NodeId[], verdict: Verdict): void {
-    const { quorum, absence, now } = this.#init
+    const { n, absence, now } = this.#init
     const knowsHomes = absence.knowsHomes(now())
-    const subject = { homes, n: quorum.n, key, record, awaySince: () => absence.doubt?.since ?? 0 }
+    const subject = { homes, n, key, record, awaySince: () => absence.doubt?.since ?? 0 }
     surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
       if (isKnown) this.#trust(key, verdict, !isSuperseded)
       else if (witnesses >= WITNESSES) {

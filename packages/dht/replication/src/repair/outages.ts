@@ -39,6 +39,7 @@ import {
   type Quorum,
   REPLICAS
 } from '@halley/model'
+import type { ReplicationOptions } from '../options.ts'
 import type { Standings } from '../preference-lists.ts'
 import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
 import {
@@ -58,11 +59,6 @@ import {
   type Word
 } from './inheritance.ts'
 
-export interface OutagesOptions {
-  /** Milliseconds for which the keys of homes that went away together are not reported as free. */
-  readonly outageMs: number
-}
-
 type Fate = 'stayed' | 'missing' | 'returned' | 'replaced'
 
 /** What a node keeps on its disk. */
@@ -79,7 +75,7 @@ export interface StoredOutages {
 
 export interface OutagesInit {
   readonly self: NodeId
-  readonly options: OutagesOptions & PeerRules & { readonly quorum: Quorum }
+  readonly options: PeerRules & Pick<ReplicationOptions, 'quorum' | 'outageMs'>
   /** Whether this node's copies end with its process. */
   readonly isVolatile?: boolean | undefined
   readonly standings: InheritanceInit['standings'] & Pick<Standings, 'largerQuorum'>

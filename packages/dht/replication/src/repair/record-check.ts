@@ -4,27 +4,11 @@
 // The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are many requests. The scrub goes round the
 // key space cell by cell. It begins at a random cell, so a node that is often restarted still reads all of its copies.
 import { type Deadline, type Key, type Millis, type Prng, regionOf } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
 import type { Listing } from '../effects.ts'
-import type { Listings } from '../replica/listings.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { Trees } from '../replica/trees.ts'
-import type { Throttle } from '../throttle.ts'
+import type { BackgroundParts } from '../parts.ts'
 
-export interface RecordCheckOptions {
-  /** Milliseconds in which each stored copy is read once, so that disk corruption is found. */
-  readonly checkEveryMs: number
-}
-
-export interface RecordCheckInit {
-  readonly options: RecordCheckOptions
-  readonly trees: Trees
-  readonly listings: Listings
-  readonly throttle: Throttle
-  readonly replica: Replica
-  readonly counts: ReplicationCounts
+export interface RecordCheckInit extends BackgroundParts {
   readonly prng: Prng
-  readonly now: () => Millis
 }
 
 /** A cell is one of 4,096 equal parts of the key space. */

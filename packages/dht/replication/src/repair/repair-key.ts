@@ -4,7 +4,6 @@ import {
   EMPTY_RECORD,
   isEmptyRecord,
   type Key,
-  type Millis,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
@@ -12,24 +11,12 @@ import {
   sameRecord
 } from '@halley/model'
 import type { KeyRepair } from '../effects.ts'
-import type { PreferenceLists } from '../preference-lists.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies } from '../rpc.ts'
-
-export interface RepairInit {
-  readonly self: NodeId
-  readonly replica: Replica
-  readonly remote: RemoteCopies
-  readonly preferences: PreferenceLists
-  /** The default N, for objects that do not set their own. */
-  readonly n: number
-  readonly now: () => Millis
-}
+import type { Parts } from '../parts.ts'
 
 /** The record of each home, or undefined if it did not answer. */
 type Answers = ReadonlyMap<NodeId, ObjectRecord | undefined>
 
-export function repairKey(init: RepairInit, key: Key, done: (report: KeyRepair) => void): void {
+export function repairKey(init: Parts, key: Key, done: (report: KeyRepair) => void): void {
   const { preferences, n, now } = init
   preferences.find(key, now(), (list) => {
     readAll(init, list.slice(0, n), key, (first) => {
@@ -41,7 +28,7 @@ export function repairKey(init: RepairInit, key: Key, done: (report: KeyRepair) 
 }
 
 function readAll(
-  { self, replica, remote }: RepairInit,
+  { self, replica, remote }: Parts,
   nodes: readonly NodeId[],
   key: Key,
   done: (answers: Answers) => void
@@ -53,37 +40,28 @@ function readAll(
       answers.set(node, record)
       if (answers.size === nodes.length) done(answers)
     }
-    const reader = {
-      onCopy: ({ record }: { record: ObjectRecord }) => answered(record),
-      refused: () => answered()
-    }
-    if (node === self) replica.read(key, reader, true)
-    else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed: () => answered() })
+    const failed = (): void => answered()
+    if (node === self) replica.read(key, { onCopy: ({ record }) => answered(record), refused: failed }, true)
+    else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed })
   }
 }
 
 function writeAll(
-  { self, replica, remote }: RepairInit,
+  { self, replica, remote }: Parts,
   key: Key,
   answers: Answers,
   done: (report: KeyRepair) => void
 ): void {
   const record = merged(answers)
+  const report = { homes: answers.size, repaired: 0, failed: 0 }
   let pending = answers.size
-  let repaired = 0
-  let failed = 0
-  const settled = (): void => {
-    if (--pending === 0) done({ homes: answers.size, repaired, failed })
+  const settled = (outcome?: 'repaired' | 'failed'): void => {
+    if (outcome !== undefined) report[outcome]++
+    if (--pending === 0) done(report)
   }
-  const stored = (): void => {
-    repaired++
-    settled()
-  }
-  const refused = (): void => {
-    failed++
-    settled()
-  }
-  if (pending === 0) return done({ homes: 0, repaired, failed })
+  const stored = (): void => settled('repaired')
+  const refused = (): void => settled('failed')
+  if (pending === 0) return done(report)
   for (const [node, copy] of answers) {
     if (copy === undefined) refused()
     else if (isEmptyRecord(record) || sameRecord(copy, record)) settled()

@@ -11,14 +11,15 @@
 import {
   covers,
   type Dot,
-  includesDot,
   type Key,
   type Millis,
   type NodeId,
   type ObjectRecord,
+  sameDot,
   type VersionVector
 } from '@halley/model'
-import type { Rpcs } from '../rpc.ts'
+import type { Parts } from '../parts.ts'
+import { askVersions, type Known } from './queries.ts'
 
 /** This many witnesses prove that the object was deleted. */
 export const WITNESSES = 2
@@ -33,27 +34,27 @@ export interface Survey {
   readonly silent: number
 }
 
-export interface SurveyInit {
-  readonly rpcs: Rpcs
-  /** The deadline for an RPC that is sent now. */
-  readonly rpcDeadline: () => Millis
+export interface SurveyInit extends Parts {
   /** Whether the home may never have received this node's copy of the key, which was written at that time. */
   readonly mayHaveMissed: (home: NodeId, key: Key, writtenAt: Millis) => boolean
 }
 
-export interface SurveySubject {
-  readonly homes: readonly NodeId[]
+/** This node's copy of a key, which has `n` homes. */
+export interface HeldCopy {
   readonly n: number
   readonly key: Key
-  /** The record of the copy in doubt. */
   readonly record: ObjectRecord
+}
+
+export interface SurveySubject extends HeldCopy {
+  readonly homes: readonly NodeId[]
   /** Since when this node was away, if it was. Called when an answer comes. */
   readonly awaySince?: () => Millis
 }
 
 /** Calls `done` when all of the homes have answered, or their time is up. */
 export function surveyHomes(
-  { rpcs, rpcDeadline, mayHaveMissed }: SurveyInit,
+  init: SurveyInit,
   { homes, n, key, record, awaySince = () => 0 }: SurveySubject,
   done: (survey: Survey) => void
 ): void {
@@ -63,39 +64,25 @@ export function surveyHomes(
   const witnesses: NodeId[] = []
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(({ writtenAt }) => writtenAt))
-  const reached = homes.filter((home) => !mayHaveMissed(home, key, writtenAt))
+  const reached = homes.filter((home) => !init.mayHaveMissed(home, key, writtenAt))
   const end = (): void => {
     const wasDelivered = witnesses.some((home) => reached.includes(home))
     done({ isKnown, isSuperseded, witnesses: wasDelivered ? witnesses.length : 0, silent })
   }
-  const onAnswer = (): void => {
-    if (--pending === 0) end()
-  }
   if (pending === 0) end()
-  for (const home of homes) {
-    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
-      background: true,
-      answered: (answer) => {
-        if (answer.type !== 'known') silent++
-        else if (knowsVersionOf(answer.context, record)) {
-          isKnown = true
-          isSuperseded ||= record.siblings.some(({ dot }) => wasSuperseded(answer, dot))
-        } else if (answer.since < Math.max(writtenAt, awaySince())) witnesses.push(home)
-        onAnswer()
-      },
-      unanswered: () => {
-        silent++
-        onAnswer()
-      }
+  for (const home of homes)
+    askVersions(init, home, { n, key }, (known) => {
+      if (known === undefined) silent++
+      else if (knowsVersionOf(known.context, record)) {
+        isKnown = true
+        isSuperseded ||= record.siblings.some(({ dot }) => wasSuperseded(known, dot))
+      } else if (known.since < Math.max(writtenAt, awaySince())) witnesses.push(home)
+      if (--pending === 0) end()
     })
-  }
 }
 
-function wasSuperseded(
-  { context, dots }: { context: VersionVector; dots: readonly Dot[] },
-  dot: Dot
-): boolean {
-  return covers(context, dot) && !includesDot(dots, dot)
+function wasSuperseded({ context, siblings }: Known, dot: Dot): boolean {
+  return covers(context, dot) && !siblings.some((sibling) => sameDot(sibling.dot, dot))
 }
 
 /** A copy without versions counts as known: there is nothing in it that could come back. */

@@ -4,19 +4,12 @@
 //
 // On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch the node's copies. The node does not count
 // as down, which would fail the requests that wait for it.
-import type { Deadline, Message, Millis, NodeId, Ranges } from '@halley/model'
-import type { Standings } from '../preference-lists.ts'
-import { type HomeRanges, type HomeRangesOptions, quickly } from './home-ranges.ts'
+import type { Deadline, Millis, NodeId, Ranges } from '@halley/model'
+import type { Parts } from '../parts.ts'
+import { type HomeRanges, quickly } from './home-ranges.ts'
 
-export interface VigilInit {
-  readonly self: NodeId
-  /** The default N. */
-  readonly n: number
-  readonly options: HomeRangesOptions
-  readonly standings: Standings
+export interface VigilInit extends Parts {
   readonly homeRanges: HomeRanges
-  readonly isDown: (node: NodeId) => boolean
-  readonly send: (to: NodeId, message: Message) => void
 }
 
 export class Vigil {

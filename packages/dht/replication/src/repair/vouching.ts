@@ -38,24 +38,14 @@ import {
   type Key,
   type NodeId,
   type ObjectRecord,
-  type PeerRules,
   sha256,
   type VersionVector
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { Replica } from '../replica/replica.ts'
 import { isRefusedAsLate } from '../replica/senders.ts'
-import type { RemoteCopies } from '../rpc.ts'
-import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
+import { askVersions } from './queries.ts'
+import { type HeldCopy, type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 export interface VouchingInit extends SurveyInit {
-  readonly options: PeerRules
-  /** The default N. */
-  readonly n: number
-  readonly replica: Replica
-  readonly counts: ReplicationCounts
-  readonly remote: RemoteCopies
-  readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly isOld: (record: ObjectRecord) => boolean
 }
 
@@ -85,20 +75,14 @@ export class Vouching {
    *
    * @param down how many more homes there are, which are down
    */
-  askAll(
-    homes: readonly NodeId[],
-    down: number,
-    n: number,
-    key: Key,
-    record: ObjectRecord,
-    done: (confirmation: Confirmation) => void
-  ): void {
+  askAll(homes: readonly NodeId[], down: number, copy: HeldCopy, done: (all: Confirmation) => void): void {
+    const { key, record } = copy
     const { isOld, isPurgeable } = this.#init
     const askEach = (sendTo: SendTo): void => {
       const answers: Answer[] = []
       if (homes.length === 0) return done('yes')
       for (const [rank, home] of homes.entries())
-        this.#ask(home, n, key, record, sendTo, (answer) => {
+        this.#ask(home, copy, sendTo, (answer) => {
           const mustVouch = rank < this.#init.n
           answers.push(answer === 'refused' && mustVouch ? 'no' : answer)
           if (answers.length < homes.length) return
@@ -110,7 +94,7 @@ export class Vouching {
         })
     }
     if (!isOld(record) || isPurgeable(record)) return askEach('all')
-    surveyHomes(this.#init, { homes, n, key, record }, ({ isKnown, witnesses, silent }) => {
+    surveyHomes(this.#init, { ...copy, homes }, ({ isKnown, witnesses, silent }) => {
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
       if (isKnown) askEach('knowing')
       else if (!mayBeDeleted) askEach('all')
@@ -131,39 +115,28 @@ export class Vouching {
     replica.write(key, { insteadOf: record, edits, local: null }, { stored: done, refused: done })
   }
 
-  #ask(
-    home: NodeId,
-    n: number,
-    key: Key,
-    record: ObjectRecord,
-    sendTo: SendTo,
-    done: (answer: Answer) => void
-  ): void {
-    const { rpcs, remote, rpcDeadline, isPurgeable } = this.#init
-    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
-      background: true,
-      unanswered: () => done('no'),
-      answered: (answer) => {
-        if (answer.type !== 'known' || !answer.home) return done('no')
-        const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
-        const vouches = (): void => done(includes(record, known) ? 'yes' : 'ahead')
-        const compare = (): void => {
-          if (includes(known, record)) return vouches()
-          if (isEmptyRecord(known) && isPurgeable(record)) return done('ahead')
-          if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done('yes'))
-          if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
-          remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
-            stored: () => this.#ask(home, n, key, record, 'none', done),
-            failed: (failure) => {
-              if (failure?.code === 'NOT_A_HOME' && lacksOnlyPruned(known, record)) vouches()
-              else if (isRefusedAsLate(failure)) done(known.context)
-              else done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
-            }
-          })
-        }
-        if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
-        else compare()
+  #ask(home: NodeId, copy: HeldCopy, sendTo: SendTo, done: (answer: Answer) => void): void {
+    const { key, record } = copy
+    const { remote, isPurgeable } = this.#init
+    askVersions(this.#init, home, copy, (known) => {
+      if (!known?.isHome) return done('no')
+      const vouches = (): void => done(includes(record, known) ? 'yes' : 'ahead')
+      const compare = (): void => {
+        if (includes(known, record)) return vouches()
+        if (isEmptyRecord(known) && isPurgeable(record)) return done('ahead')
+        if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done('yes'))
+        if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
+        remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
+          stored: () => this.#ask(home, copy, 'none', done),
+          failed: (failure) => {
+            if (failure?.code === 'NOT_A_HOME' && lacksOnlyPruned(known, record)) vouches()
+            else if (isRefusedAsLate(failure)) done(known.context)
+            else done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
+          }
+        })
       }
+      if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
+      else compare()
     })
   }
 

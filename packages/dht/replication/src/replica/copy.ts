@@ -37,7 +37,7 @@ export interface Change {
   /** The node that `record` comes from, unless a request of this node has read it. It is charged for the bytes. */
   readonly from?: NodeId
   /** The visitor who is charged for the bytes of `edits`. */
-  readonly visitor?: string
+  readonly visitor?: string | undefined
   /** For an owned key, instead of `record`: takes the place of the copy's record. Only owned/copies.ts, which has verified it, sets this. */
   readonly replacement?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */
@@ -45,10 +45,10 @@ export interface Change {
   /** The copy begins afresh with `edits`, in a new epoch, if its record is still this one. */
   readonly insteadOf?: ObjectRecord
   /** The change is refused if its first new version would get another dot. */
-  readonly firstDot?: Dot
-  readonly local?: EncodedValue | null
+  readonly firstDot?: Dot | undefined
+  readonly local?: EncodedValue | null | undefined
   /** Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it. */
-  readonly hint?: NodeId
+  readonly hint?: NodeId | undefined
   /** Drops the hint for this replica, which has the copy now. */
   readonly unhint?: NodeId
   /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */

@@ -1,7 +1,6 @@
 // Queries the disk's index for the keys that this node holds in some regions of the key space, a page at a time. Anti-entropy, garbage
 // collection and exports use it.
-import { type Message, unpackBits64 } from '@halley/model'
-import type { ListedKey, Listing, Page, ReplicationEffect } from '../effects.ts'
+import type { Listing, Page, ReplicationEffect } from '../effects.ts'
 
 export class Listings {
   readonly #emit: (effect: ReplicationEffect & { type: 'storage.list' }) => void
@@ -24,14 +23,4 @@ export class Listings {
     this.#pending.delete(id)
     answered?.(page)
   }
-}
-
-/** The page in another node's answer. Undefined if the answer is not a listing. */
-export function pageIn(answer: Message): Page | undefined {
-  if (answer.type !== 'listing') return undefined
-  const digests = unpackBits64(answer.digests)
-  const keys = answer.keys.map((key, at) => ({ key, digest: digests[at] as ListedKey['digest'] }))
-  const last = answer.keys.at(-1)
-  if (!answer.more) return { keys }
-  return last === undefined ? undefined : { keys, more: last }
 }

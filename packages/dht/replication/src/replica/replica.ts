@@ -398,11 +398,8 @@ export class Replica {
 
   /** Stores a copy again that may be gone, and then reads it. */
   #storeAndRead(key: Key, reader: Reader): void {
-    const writer: Writer = {
-      stored: () => this.read(key, reader, true),
-      refused: (failure) => reader.refused(failure)
-    }
-    this.write(key, {}, writer)
+    const refused = (failure: Failure): void => reader.refused(failure)
+    this.write(key, {}, { stored: () => this.read(key, reader, true), refused })
   }
 
   #store(entry: Entry): void {

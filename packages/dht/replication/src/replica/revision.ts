@@ -19,18 +19,10 @@ import {
   sameRecord,
   withoutState
 } from '@halley/model'
+import type { ReplicationOptions } from '../options.ts'
 import type { Change, Copy } from './copy.ts'
 
-export interface VectorOptions {
-  /** Entries of an object's version vector that are kept however old they are. The same at all nodes. */
-  readonly vectorKeep: number
-  /**
-   * Milliseconds by which a version vector's entry must be older than the latest one to be pruned. A copy that is away for longer can
-   * bring superseded versions back as siblings. Use the same value at all nodes, and at least the grace time, within which hints are
-   * handed off without asking the homes. A clock that is ahead shortens it by as much.
-   */
-  readonly vectorGraceMs: number
-}
+export type VectorOptions = Pick<ReplicationOptions, 'vectorKeep' | 'vectorGraceMs'>
 
 export interface RevisionRules {
   /** The actor that issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */

@@ -14,12 +14,10 @@ import {
   isEmptyRecord,
   isOwned,
   type Key,
-  type Millis,
   mayExport,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  type PeerRules,
   positionOf,
   type Range,
   type Ranges,
@@ -27,33 +25,18 @@ import {
   regionBits,
   regionOf
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { Leases } from '../leases/leases.ts'
-import { isAmongFirst, type PreferenceLists, type Standings } from '../preference-lists.ts'
+import type { BackgroundParts } from '../parts.ts'
+import { isAmongFirst } from '../preference-lists.ts'
 import { plansOf } from '../repair/exchange-queue.ts'
 import type { SentCopy } from '../rpc.ts'
-import type { Replica } from './replica.ts'
-import type { Trees } from './trees.ts'
 
-export interface RolesInit {
-  readonly self: NodeId
-  readonly options: PeerRules
-  /** The default N, for objects that do not set their own. */
-  readonly n: number
-  readonly replica: Replica
-  readonly trees: Trees
-  readonly leases: Leases
-  readonly preferences: PreferenceLists
-  readonly standings: Standings
-  readonly counts: ReplicationCounts
+export interface RolesInit extends BackgroundParts {
   /** The keys that this node is a home of. */
   readonly ranges: () => Ranges | undefined
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
 }
 
 /** Gets the refusal, or nothing if the peer may proceed. */
-type Decided = (refusal?: Failure) => void
+export type Decided = (refusal?: Failure) => void
 
 /** A sender may not know of the latest nodes yet, so this node accepts copies as if there were this many times as many homes. */
 const SLACK = 2

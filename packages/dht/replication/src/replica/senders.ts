@@ -33,20 +33,13 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  type PeerRules,
   parseStub,
   type Range,
   sameDot
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import {
-  isAmongFirst,
-  type PreferenceList,
-  type PreferenceLists,
-  type Standings
-} from '../preference-lists.ts'
-import type { Rpcs } from '../rpc.ts'
-import type { Replica } from './replica.ts'
+import type { Parts } from '../parts.ts'
+import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
+import type { Decided } from './roles.ts'
 import type { Tenures } from './tenures.ts'
 
 export type Verdict = 'unguarded' | 'proved' | 'beside' | 'forged'
@@ -72,22 +65,10 @@ function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
   return instancesIn(offered).some(({ born }) => !instancesIn(known).some((one) => one.born === born))
 }
 
-export interface SendersInit {
-  readonly self: NodeId
-  readonly options: PeerRules & { readonly replicaTimeoutMs: Millis }
-  /** The default N. */
-  readonly n: number
-  readonly replica: Replica
-  readonly rpcs: Rpcs
-  readonly preferences: PreferenceLists
-  readonly standings: Standings
+export interface SendersInit extends Parts {
   readonly tenures: Tenures
-  readonly counts: ReplicationCounts
   /** The range that the key lies in, if this node is one of its `n` homes. */
   readonly rangeOf: (n: number, key: Key) => Range | undefined
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
 }
 
 export interface Offer {
@@ -105,9 +86,6 @@ interface Findings {
   readonly absent: Set<NodeId>
   isWithheld: boolean
 }
-
-/** Gets the refusal, or nothing if the record may be merged. */
-type Decided = (refusal?: Failure) => void
 
 /** Nodes that are remembered as having stored, and as having been down. */
 const PEERS = 4_096
@@ -225,20 +203,13 @@ export class Senders {
     }
     const until = now() + options.replicaTimeoutMs / (background ? 1 : 2)
     for (const node of asked)
-      rpcs.ask(node, until, (id) => ({ type: 'read', id, key }), {
-        background: true,
-        answered: (answer) => {
-          const isOfHome = up.indexOf(node) < n
-          if (answer.type === 'record' && isOfHome) findings.known = mergeToFit(findings.known, answer.record)
-          if (answer.type === 'failed' && answer.failure.code === 'NOT_A_HOME')
-            findings.isWithheld ||= isOfHome
-          else if (answer.type !== 'record' || answer.full) findings.absent.add(node)
-          answered()
-        },
-        unanswered: () => {
-          findings.absent.add(node)
-          answered()
-        }
+      rpcs.query(node, until, { type: 'read', key }, (answer) => {
+        const isOfHome = up.indexOf(node) < n
+        if (answer?.type === 'record' && isOfHome) findings.known = mergeToFit(findings.known, answer.record)
+        if (answer?.type === 'failed' && answer.failure.code === 'NOT_A_HOME')
+          findings.isWithheld ||= isOfHome
+        else if (answer?.type !== 'record' || answer.full) findings.absent.add(node)
+        answered()
       })
     answered()
   }

@@ -13,31 +13,18 @@ import {
   packBits64
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
-import type { Leases } from '../leases/leases.ts'
-import type { Standings } from '../preference-lists.ts'
+import type { BackgroundParts } from '../parts.ts'
 import { HOMES_MISSING } from '../repair/inheritance.ts'
-import { BackgroundQueue, type BackgroundQueueInit } from '../throttle.ts'
+import { BackgroundQueue, type ThrottleInit } from '../throttle.ts'
 import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
-import type { Listings } from './listings.ts'
-import type { Replica } from './replica.ts'
 import type { Roles } from './roles.ts'
 import type { Senders } from './senders.ts'
-import type { Trees } from './trees.ts'
 
-export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
-  readonly self: NodeId
-  readonly standings: Pick<Standings, 'isEarly'>
+export interface ServingInit extends BackgroundParts, Pick<ThrottleInit, 'inFlight'> {
   readonly roles: Roles
   readonly senders: Senders
-  readonly replica: Replica
-  readonly trees: Trees
-  readonly listings: Listings
   readonly handoff: Handoff
-  /** Whether this node is leaving, or is a visiting node: it still serves reads, but accepts no copies. */
-  readonly isClosed: () => boolean
-  readonly isVisitor: () => boolean
-  readonly leases: Leases
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
@@ -146,7 +133,7 @@ export class Serving {
     const refusal = keptFor === undefined ? undefined : handoff.refusal(keptFor, key)
     const failure = this.#init.isClosed() ? CLOSED : refusal
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
-    const change: Change = { record, from, ...(keptFor === undefined ? {} : { hint: keptFor }) }
+    const change: Change = { record, from, hint: keptFor }
     replica.write(key, change, {
       stored: (merged) => {
         this.#answer(from, { type: 'stored', id })

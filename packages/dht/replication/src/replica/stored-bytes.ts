@@ -20,14 +20,10 @@ import {
   type Visitor
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
+import type { ReplicationOptions } from '../options.ts'
 import type { Change, Copy } from './copy.ts'
 
-export interface StorageOptions extends PeerRules {
-  /** Bytes that the objects of one owner may take up at this node. Writes beyond that are refused. */
-  readonly ownerStorageBytes: number
-  /** Bytes that all objects may take up at this node. Writes beyond that are refused. */
-  readonly storageBytes: number
-}
+export type StorageOptions = PeerRules & Pick<ReplicationOptions, 'ownerStorageBytes' | 'storageBytes'>
 
 /** How much of the room for objects is used. */
 export interface StorageState {

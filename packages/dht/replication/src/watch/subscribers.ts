@@ -18,17 +18,11 @@ import {
   type PeerRules,
   sentBytes
 } from '@halley/model'
-import type { ReplicationCounts } from '../counts.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { Parts } from '../parts.ts'
 import { summarize } from './copy-summary.ts'
 
-export interface SubscribersInit {
+export interface SubscribersInit extends Pick<Parts, 'replica' | 'counts' | 'now' | 'wall' | 'send'> {
   readonly options?: PeerRules
-  readonly replica: Replica
-  readonly counts: ReplicationCounts
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  readonly send: (to: NodeId, message: Message) => void
 }
 
 interface Subscription {

@@ -23,27 +23,11 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  ownQuorum,
-  type Quorum
+  ownQuorum
 } from '@halley/model'
-import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { Rpcs } from '../rpc.ts'
+import type { Parts } from '../parts.ts'
+import type { PreferenceList } from '../preference-lists.ts'
 import { isNewer, isSameSummary, type SeenVersions, summarize } from './copy-summary.ts'
-
-export interface WatchedKeysInit {
-  readonly self: NodeId
-  readonly options: { readonly quorum: Quorum; readonly strict: boolean }
-  readonly replica: Replica
-  readonly preferences: PreferenceLists
-  readonly rpcs: Rpcs
-  readonly rpcDeadline: () => Millis
-  readonly isDown: (node: NodeId) => boolean
-  readonly now: () => Millis
-  readonly wall: () => Millis
-  /** A home has reported a change. */
-  readonly onChange: (key: Key) => void
-}
 
 interface WatchedKey {
   readonly key: Key
@@ -68,11 +52,11 @@ const RENEWAL_SPACING_MS = 10
 const EXPIRY_RETRY_MS = 1_000
 
 export class WatchedKeys {
-  readonly #init: WatchedKeysInit
+  readonly #init: Parts
   readonly #keys = new Map<Key, WatchedKey>()
   readonly #deadlines = new Deadlines<WatchedKey>()
 
-  constructor(init: WatchedKeysInit) {
+  constructor(init: Parts) {
     this.#init = init
   }
 
@@ -198,8 +182,7 @@ export class WatchedKeys {
     if (node === self) return replica.read(key, { onCopy: ({ record }) => onCopy(record), refused: () => {} })
     const forMs = 3 * this.#renewMs
     // The answer comes to `onReport`, like the notices.
-    const caller = { background: true, answered: () => {}, unanswered: () => {} }
-    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
+    rpcs.query(node, rpcDeadline(), { type: 'watch', key, forMs }, () => {})
   }
 
   #recordReport(from: NodeId, key: Key, summary: CopySummary, copy?: ObjectRecord): void {
@@ -209,7 +192,7 @@ export class WatchedKeys {
     watched.reports.set(from, summary)
     watched.copy = copy ?? watched.copy
     this.#awaitExpiry(watched, summary)
-    if (before === undefined || !isSameSummary(before, summary)) this.#init.onChange(key)
+    if (before === undefined || !isSameSummary(before, summary)) this.#init.emit({ type: 'news', key })
   }
 
   // A home sends no notice when a version expires. It is asked at that time.

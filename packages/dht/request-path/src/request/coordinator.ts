@@ -177,7 +177,7 @@ export class Coordinator {
     if (object === undefined || mayExport(options, id)) return proceed()
     replication.nodesOf(object, now(), (cached) => {
       if (cached.includes(id) || standings.leaving.includes(id)) return proceed()
-      replication.relocate(object, (list) =>
+      replication.shared.preferences.findAnew(object, (list) =>
         list.includes(id) ? proceed() : this.respond(turn, { ok: false, failure: NOT_ITS_NODE })
       )
     })
@@ -229,14 +229,11 @@ export class Coordinator {
   /** The turn reads its object. If the origin has sent the versions of its copy along, that copy need not be read. */
   read({ turn, key, scope }: ObjectsEffect & { type: 'read' }): void {
     const requester = this.#turns.get(turn)?.requester
-    const sent =
-      requester !== undefined && 'peer' in requester && requester.knows !== undefined
-        ? { by: requester.peer, knows: requester.knows }
-        : undefined
+    const origin = requester !== undefined && 'peer' in requester ? requester : undefined
+    const sent = origin?.knows && { by: origin.peer, knows: origin.knows }
     const wanted = this.locks.followsAnother(turn) ? { ...scope, everyone: true } : scope
     // The write takes its quorum from the read: that of the put or of the object, or else the higher of this node's and the origin's.
-    const theirs = requester !== undefined && 'peer' in requester ? requester.quorum : undefined
-    const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, theirs)
+    const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, origin?.quorum)
     const raised = quorum === undefined ? wanted : { ...wanted, quorum }
     this.#init.replication.read(turn, key, raised, this.#init.now(), sent)
   }

@@ -217,11 +217,8 @@ export class Locks {
 
   #ping(node: NodeId, done: (isUp: boolean) => void): void {
     const { replication, options, now } = this.#init
-    replication.shared.rpcs.ask(node, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
-      background: true,
-      answered: () => done(true),
-      unanswered: () => done(false)
-    })
+    const until = now() + options.replicaTimeoutMs
+    replication.shared.rpcs.query(node, until, { type: 'ping' }, (pong) => done(pong !== undefined))
   }
 
   // ── for peers ──

@@ -46,10 +46,7 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 export interface OriginInit {
   readonly self: NodeId
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
-  readonly replication: Pick<
-    Replication,
-    'shared' | 'counts' | 'nodesOf' | 'latestNodesOf' | 'relocate' | 'expire'
-  >
+  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   readonly hints: KeyHints
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
@@ -254,7 +251,7 @@ export class Origin {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
-    if (after !== undefined) route.list = replication.latestNodesOf(request.key) ?? route.list
+    if (after !== undefined) route.list = replication.shared.preferences.latest(request.key) ?? route.list
     const delivery = plan(route, this.#view, after?.redirect)
     // After a decline, nodes that are down are not tried. The client gets the refusal instead.
     const isHopeless =
@@ -322,10 +319,8 @@ export class Origin {
       }
     )
     route.cancelPing()
-    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', {
-      id,
-      what: 'ping'
-    })
+    const due = { id, what: 'ping' } as const
+    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
   }
 
   // A node of 0.4.0 would show the fields that it does not know to its handlers.
@@ -352,10 +347,8 @@ export class Origin {
     if (route.state !== 'asking' || asked === undefined || asked === self) return
     if (!this.#pinged.has(asked)) replication.counts.add('coordinatorsChecked')
     this.#ping(route, asked)
-    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', {
-      id,
-      what: 'ping homes'
-    })
+    const due = { id, what: 'ping homes' } as const
+    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
   }
 
   // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
@@ -375,13 +368,9 @@ export class Origin {
     const { replication, options, now } = this.#init
     if (this.#pinged.has(to)) return
     this.#pinged.add(to)
-    replication.shared.rpcs.ask(to, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
-      background: true,
-      answered: () => this.#pinged.delete(to),
-      unanswered: () => {
-        this.#pinged.delete(to)
-        if (route.state !== 'permitted') this.#unanswered(route, to)
-      }
+    replication.shared.rpcs.query(to, now() + options.replicaTimeoutMs, { type: 'ping' }, (pong) => {
+      this.#pinged.delete(to)
+      if (pong === undefined && route.state !== 'permitted') this.#unanswered(route, to)
     })
   }
 
@@ -575,7 +564,7 @@ export class Origin {
       return true
     }
     route.wasRelocated = true
-    this.#init.replication.relocate(route.request.key, (list) => {
+    this.#init.replication.shared.preferences.findAnew(route.request.key, (list) => {
       if (route.state !== 'locating') return
       if (isSameList(list, route.list)) this.#fail(route, failure)
       else this.#restart(route, list)

@@ -690,7 +690,7 @@ const ABSENCE: readonly Mutation[] = [
     what: 'trusts copies that it wrote after its last note of being up',
     caughtBy: 'deleted-while-switched-off.txt',
     file: 'dht/replication/src/repair/long-absence.ts',
-    find: 'doubt.since + this.#init.graceMs / 2',
+    find: 'doubt.since + this.#init.options.graceMs / 2',
     replace: 'doubt.since'
   },
   {
@@ -879,8 +879,8 @@ const LEASES: readonly Mutation[] = [
     what: 'drops copies while their leases last',
     caughtBy: 'back-while-the-others-vouched.txt',
     file: 'dht/replication/src/repair/leftovers.ts',
-    find: 'handoff.keeps(key) || leases.holds(key)',
-    replace: 'handoff.keeps(key)'
+    find: 'handoff.hints.keeps(key) || leases.holds(key)',
+    replace: 'handoff.hints.keeps(key)'
   },
   {
     what: 'does not send the homes what only a leased copy knows',
