@@ -42,10 +42,6 @@ export interface Place {
 
 /** A mistake at a place in one of a bundle's files. */
 export function mistakeAt(place: Required<Place>, message: string, cause?: unknown): SourceError {
-  return new SourceError(
-    'CODE_INVALID',
-    `${place.file}:${place.line}:${place.column}: ${message}`,
-    place,
-    cause
-  )
+  const { file, line, column } = place
+  return new SourceError('CODE_INVALID', `${file}:${line}:${column}: ${message}`, place, cause)
 }

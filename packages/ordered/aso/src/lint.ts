@@ -161,16 +161,13 @@ function membersOf(members: readonly Node[]): Map<string, Node> {
 
 /** The parts of `object.method(…operands)`. */
 function methodCall(node: Node): { object: Node; method: string; operands: readonly Node[] } | undefined {
-  if (
-    (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') ||
-    !('object' in node.callee)
-  )
-    return undefined
+  if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return undefined
+  if (!('object' in node.callee)) return undefined
   const method = 'computed' in node.callee && node.callee.computed ? '' : propertyOf(node.callee)
   return { object: node.callee.object, method, operands: node.arguments }
 }
 
-const HANDLERS = [
+export const HANDLERS = [
   'onPut',
   'onUpdate',
   'onGet',

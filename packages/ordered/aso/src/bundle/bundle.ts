@@ -18,6 +18,7 @@ import {
   type BundleWarning,
   bundleHeader,
   FILTERS_LINE,
+  getOrInsert,
   globalsLine,
   limitsLine,
   linkScript,
@@ -45,7 +46,7 @@ import { sectionsOf } from './sections.ts'
 import { sloppyWarnings } from './sloppy.ts'
 import { inlineMap } from './source-map.ts'
 import { Sources } from './sources.ts'
-import { nearest } from './tsconfig.ts'
+import { nearest, tsconfigOf } from './tsconfig.ts'
 import { configured, IS_GENERATED, TARGET, verbatimImports } from './typescript.ts'
 
 /** The namespaces of the author's files, and of generated modules. */
@@ -97,15 +98,16 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let isWorkflow = false
   let rules: number = RULES.standards
   const setup = (bundler: PluginBuild) => {
+    sources.bundler = bundler
     const api = () =>
       readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
     generate(bundler, api, async () => {
-      const workflow = await compileWorkflow(sources, bundler)
+      const workflow = await compileWorkflow(sources)
       className = workflow?.name
       isWorkflow = workflow !== undefined
       rules = workflow?.rules ?? rules
       if (workflow !== undefined) return workflow.entry
-      const compiled = await compileClass(sources, bundler)
+      const compiled = await compileClass(sources)
       className = compiled?.name
       classLines = limitsLine(compiled?.limits ?? {})
       if (compiled?.hasFilters) classLines += FILTERS_LINE
@@ -116,7 +118,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     choosePackageBuilds(bundler, sources)
   }
   // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one refers to.
-  const tsconfig = (await sources.tsconfigs.of(sources.main))?.path
+  const tsconfig = (await tsconfigOf(sources, sources.main))?.path
   const { outputFiles } = await build({
     ...OUTPUT,
     ...(tsconfig === undefined || tsconfig === nearest(sources.main, 'tsconfig.json') ? {} : { tsconfig }),
@@ -134,8 +136,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const program = parseOutput(portable)
   checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
   const sections = sectionsOf(portable, program)
-  for (const message of sloppyWarnings(portable, program, sections, fileName))
-    sources.warnings.push({ kind: 'warning', message })
+  for (const message of sloppyWarnings(program, sections, fileName)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
   const isMarked = isWorkflow && rules === RULES.standards
   const hasStacks = isWorkflow && plain.includes('DisposableStack')
@@ -233,8 +234,7 @@ const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
 function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
     const name = packageOf(`node_modules/${path}`) ?? ''
-    if (importer !== '')
-      importers.set(name, (importers.get(name) ?? new Set<string>()).add(packageOf(importer) ?? ''))
+    if (importer !== '') getOrInsert(importers, name, () => new Set()).add(packageOf(importer) ?? '')
     return undefined
   })
 }
@@ -285,10 +285,10 @@ function explained(error: BuildFailure, sources?: Sources): never {
 function explain({ text, location, detail }: Message, sources: Sources | undefined): SourceError {
   if (detail instanceof SourceError) return detail
   if (location === null || location.file.startsWith(`${GENERATED}:`)) {
-    const lacksDefault = text.startsWith('No matching export')
+    if (!text.startsWith('No matching export')) return new SourceError('CODE_INVALID', text)
     return new SourceError(
       'CODE_INVALID',
-      lacksDefault ? 'the module has no default export; write: export default class { … }' : text
+      'the module has no default export; write: export default class { … }'
     )
   }
   const file = ownName(location.file) ?? location.file

@@ -25,11 +25,6 @@ const WEB =
   /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream|(?:ByteLength|Count)QueuingStrategy)$/
 const WEB_GROUPS = ['events', 'encoding', 'url', 'streams', 'blob', 'http', 'fetch']
 
-function webGroups(names: ReadonlySet<string>): string[] {
-  const isUsedByWorkflow = names.has('halley.run') && names.values().some((name) => WEB.test(name))
-  return isUsedByWorkflow || names.has('halley.http') ? WEB_GROUPS : []
-}
-
 /** Whether the code takes `object` or `queries` from `comet`. */
 export function takesReads(program: Node): boolean {
   return takes(program, READS)
@@ -94,5 +89,6 @@ export function groupsIn(program: Node): string[] {
   const groups = Object.entries(GROUPS).flatMap(([group, patterns]) =>
     patterns.some((pattern) => all.some((name) => pattern?.test(name))) ? group : []
   )
-  return [...new Set([...groups, ...webGroups(names)])]
+  const usesWeb = names.has('halley.http') || (names.has('halley.run') && all.some((name) => WEB.test(name)))
+  return [...new Set([...groups, ...(usesWeb ? WEB_GROUPS : [])])]
 }

@@ -1,9 +1,12 @@
 // A parsed source file of an object or class, and what its top level declares, imports and exports. The bundler and the class compiler use
 // it to follow names from file to file.
+
+import { basename } from 'node:path'
 import { type ParserPlugin, parse } from '@babel/parser'
 import type { Class, Identifier, Node, Statement, StringLiteral } from '@babel/types'
 import { mistakeAt, type SourceError } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
+import { withoutTypes } from '../syntax/tree.ts'
 
 /** What a name stands for: a class in this file, or an export of another. */
 export type Binding = { readonly node: Class } | { readonly from: string; readonly name: string }
@@ -48,10 +51,9 @@ export class Module {
   }
 
   /** The class or the import behind an expression at the top level. */
-  binding(node: Node, seen: ReadonlySet<Node> = new Set()): Binding | undefined {
+  binding(typed: Node, seen: ReadonlySet<Node> = new Set()): Binding | undefined {
+    const node = withoutTypes(typed)
     if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') return { node }
-    if (node.type === 'TSAsExpression' || node.type === 'TSSatisfiesExpression')
-      return this.binding(node.expression, seen)
     if (node.type === 'MemberExpression' && !node.computed && node.property.type === 'Identifier') {
       const namespace = this.binding(node.object, seen)
       const isNamespace = namespace !== undefined && 'from' in namespace && namespace.name === '*'
@@ -71,16 +73,20 @@ export class Module {
     return id?.type === 'Identifier' ? id.name : undefined
   }
 
+  /** The name for a workflow, or for a class without one: that of the file, up to its first dot. */
+  get defaultName(): string {
+    const stem = basename(this.path).replace(/(?<=.)\..*/, '')
+    return stem.replace(/\s/g, '-')
+  }
+
   /** The node's text, on one line. */
   textOf({ start, end }: Node): string {
     return this.text.slice(start ?? 0, end ?? 0).replace(/\s+/g, ' ')
   }
 
   mistake({ loc }: Node, message: string): SourceError {
-    return mistakeAt(
-      { file: this.name, line: loc?.start.line ?? 1, column: (loc?.start.column ?? 0) + 1 },
-      message
-    )
+    const place = { file: this.name, line: loc?.start.line ?? 1, column: (loc?.start.column ?? 0) + 1 }
+    return mistakeAt(place, message)
   }
 
   /** The export behind an imported name: `*` for a whole module. */

@@ -1,7 +1,7 @@
 // Decides whether an object's file has to be bundled (bundle.ts), or can be used as it is. It needs only the parser, so esbuild is not loaded for that.
 
 import type { Node, Statement } from '@babel/types'
-import { propertyOf, walk } from '../syntax/tree.ts'
+import { descendantsOf, propertyOf } from '../syntax/tree.ts'
 import { workflowIn } from '../workflows/compile.ts'
 import { LOCALE_METHODS } from './globals.ts'
 import { Module } from './module.ts'
@@ -16,7 +16,7 @@ export function needsBundling(text: string, path: string): boolean {
     return /^\s*(?:import\s+(?!type\b)|export\s+default\s+class\b)/m.test(text)
   }
   return (
-    module.statements.some((node) => importsValues(node) || needsGlobals(node)) ||
+    module.statements.some((node) => importsValues(node) || descendantsOf(node).some(needsGlobals)) ||
     (module.exported('default') ?? workflowIn(module)) !== undefined
   )
 }
@@ -27,19 +27,14 @@ function importsValues(node: Statement): boolean {
   return isExport && Boolean(node.source) && node.exportKind !== 'type'
 }
 
-/** Whether the statement would fail without `Intl` or `crypto.subtle`. */
-function needsGlobals(statement: Node): boolean {
-  let isNeeded = false
-  walk(statement, (node) => {
-    if (node.type === 'MemberExpression' && node.object.type === 'Identifier')
-      isNeeded ||=
-        node.object.name === 'Intl' || (node.object.name === 'crypto' && propertyOf(node) === 'subtle')
-    if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return
-    const method = propertyOf(node.callee)
-    if (!LOCALE_METHODS.test(method)) return
-    const [locale, options] = node.arguments.slice(method === 'localeCompare' ? 1 : 0)
-    const isEnglish = locale?.type === 'StringLiteral' && ['en', 'en-US', 'default'].includes(locale.value)
-    isNeeded ||= options !== undefined || (locale !== undefined && !isEnglish)
-  })
-  return isNeeded
+/** Whether the expression would fail without `Intl` or `crypto.subtle`. */
+function needsGlobals(node: Node): boolean {
+  if (node.type === 'MemberExpression' && node.object.type === 'Identifier')
+    return node.object.name === 'Intl' || (node.object.name === 'crypto' && propertyOf(node) === 'subtle')
+  if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return false
+  const method = propertyOf(node.callee)
+  if (!LOCALE_METHODS.test(method)) return false
+  const [locale, options] = node.arguments.slice(method === 'localeCompare' ? 1 : 0)
+  const isEnglish = locale?.type === 'StringLiteral' && ['en', 'en-US', 'default'].includes(locale.value)
+  return options !== undefined || (locale !== undefined && !isEnglish)
 }

@@ -13,6 +13,9 @@ import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
 /** The properties of `import.meta` that tell where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
 
+const PLACELESS =
+  'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
+
 /**
  * @param code ends with its source map
  * @param ownName the file name of a source, if it is the author's
@@ -24,11 +27,8 @@ export function checkOutput(
   ownName: (source: string) => string | undefined,
   isClass: boolean
 ): void {
-  if (
-    sources.lacksMetadata !== undefined &&
-    /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code)
-  )
-    sources.warn(sources.lacksMetadata)
+  if (sources.lacksMetadata && /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code))
+    sources.warn(sources.lacksMetadata.message)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
   const reads = isClass && /\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedReads(program) : []
   const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
@@ -44,18 +44,18 @@ export function checkOutput(
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
     return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
   }
-  const sendPlace = sends.map(ownPlace).find(Boolean)
-  if (sendPlace) sources.warn(mistakeAt(sendPlace, AWAITED_SEND))
-  for (const place of reads.map(ownPlace)) if (place) sources.warn(mistakeAt(place, UNAWAITED_READ))
-  const passedOn = unseen?.places.map(ownPlace).find(Boolean)
+  /** Warns at the first of these nodes that is the author's. */
+  const warnAt = (nodes: readonly Node[], message: string): void => {
+    const place = nodes.map(ownPlace).find(Boolean)
+    if (place) sources.warn(mistakeAt(place, message).message)
+  }
+  warnAt(sends, AWAITED_SEND)
+  for (const read of reads) warnAt([read], UNAWAITED_READ)
   for (const name of unseen?.names ?? [])
-    if (passedOn)
-      sources.warn(
-        mistakeAt(
-          passedOn,
-          `comet is passed on here, and comet.${name} ${name === 'cached' ? 'keeps nothing' : 'fails'} unless the code names it; if the class uses it, write comet.${name}(…) in the wrapper`
-        )
-      )
+    warnAt(
+      unseen?.places ?? [],
+      `comet is passed on here, and comet.${name} ${name === 'cached' ? 'keeps nothing' : 'fails'} unless the code names it; if the class uses it, write comet.${name}(…) in the wrapper`
+    )
   // esbuild turns a class A that refers to itself into `class _A`, and earlier releases of Halley showed that name in `constructor.name`.
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
@@ -68,21 +68,12 @@ export function checkOutput(
     )
       readsName ||= Boolean(ownPlace(node))
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
-    const place = (property === undefined || PLACES.includes(property)) && ownPlace(node)
-    if (place)
-      sources.warn(
-        mistakeAt(
-          place,
-          'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
-        )
-      )
+    if (property === undefined || PLACES.includes(property)) warnAt([node], PLACELESS)
   })
   if (readsName && hasRenamed)
-    sources.warnings.push({
-      kind: 'change',
-      message:
-        'the name of a class that refers to itself no longer begins with _; if instances have stored one, correct it in onUpgrade'
-    })
+    sources.warnOfChange(
+      'the name of a class that refers to itself no longer begins with _; if instances have stored one, correct it in onUpgrade'
+    )
 }
 
 /** The name in `node.name`. */

@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
+import { getOrInsert } from '@halley/model'
 import { type BuildOptions, build, type OnResolveArgs, type PluginBuild } from 'esbuild'
 import type { Sources } from './sources.ts'
 import { nearest } from './tsconfig.ts'
@@ -43,12 +44,11 @@ export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): voi
     const forWorkers = forBrowsers.errors.length > 0 || /"workerd?"\s*:/.test(manifest)
     if (!forWorkers && !/"browser"\s*:/.test(manifest)) return undefined
     const id = `${kind} ${forBrowsers.path || `${resolveDir} ${specifier}`}`
-    if (!choices.has(id))
-      choices.set(id, choose(request, forWorkers ? [WORKER, BROWSER] : [BROWSER, DEFAULT]))
-    const chosen = await choices.get(id)
+    const builds = forWorkers ? [WORKER, BROWSER] : [BROWSER, DEFAULT]
+    const chosen = await getOrInsert(choices, id, () => choose(request, builds))
     if (chosen === undefined || chosen.path === forBrowsers.path) return undefined
     const message = `"${specifier}" is no longer bundled in its build for web pages; check the methods that use it`
-    sources.warnings.push({ kind: 'change', message })
+    sources.warnOfChange(message)
     return { path: chosen.path, sideEffects: chosen.sideEffects }
   })
 }

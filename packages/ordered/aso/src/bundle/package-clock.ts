@@ -31,33 +31,29 @@ const IMPORT = /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\
 /** Keeps the lines of the code, and the columns of the author's, so that its source map still holds. */
 export function withPackageClock(code: string, program: Node, sections: readonly Section[]): string {
   const textOf = ({ start, end }: Node) => code.slice(start ?? 0, end ?? 0)
-  const ofPackages = new Set(
-    sections.filter(({ source }) => packageOf(source) !== undefined).map(({ statement }) => statement)
-  )
-  const withClock = [...ofPackages].filter((node) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(textOf(node)))
-  const withRandom = sections.flatMap(({ source, statement }) =>
-    NEEDS_NO_CHANCE.includes(packageOf(source) ?? '') && textOf(statement).includes('Math.random()')
-      ? statement
-      : []
+  const ofPackages = sections.filter(({ source }) => packageOf(source) !== undefined)
+  const withClock = ofPackages.filter(({ text }) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(text))
+  const withRandom = ofPackages.filter(
+    ({ source, text }) => NEEDS_NO_CHANCE.includes(packageOf(source) ?? '') && text.includes('Math.random()')
   )
   if (withClock.length === 0 && withRandom.length === 0) return code
 
   const result = new MagicString(code)
   // The switch replaces only `Date.now`, so `new Date()` becomes `new Date(Date.now())`.
   if (!declaredIn(program).has('Date'))
-    for (const statement of withClock)
+    for (const { statement } of withClock)
       walk(statement, (node) => {
         if (node.type === 'NewExpression' && textOf(node) === 'new Date()')
           result.appendLeft((node.end ?? 0) - 1, 'Date.now()')
       })
-  for (const statement of withRandom)
+  for (const { statement } of withRandom)
     walk(statement, (node) => {
       if (node.type === 'CallExpression' && textOf(node) === 'Math.random()')
         result.update(node.start ?? 0, node.end ?? 0, `(${SWITCH}.isOn?${FIXED_NUMBER}:Math.random())`)
     })
-  const wrappers = new Set([...ofPackages].flatMap((node) => WRAPPER.exec(textOf(node))?.[1] ?? []))
+  const wrappers = new Set(ofPackages.flatMap(({ text }) => WRAPPER.exec(text)?.[1] ?? []))
   const runsPackage = sections.map(
-    ({ statement }) => ofPackages.has(statement) || wrappers.has(IMPORT.exec(textOf(statement))?.[1] ?? '')
+    ({ source, text }) => packageOf(source) !== undefined || wrappers.has(IMPORT.exec(text)?.[1] ?? '')
   )
   // The switch is on during each stretch of statements that are a package's, or that make one run.
   for (const [at, { statement }] of sections.entries()) {

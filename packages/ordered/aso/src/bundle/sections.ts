@@ -5,6 +5,7 @@ export interface Section {
   /** The source file, as esbuild names it. Empty for its own helpers. */
   readonly source: string
   readonly statement: Node
+  readonly text: string
 }
 
 export function sectionsOf(code: string, program: Node): Section[] {
@@ -13,6 +14,6 @@ export function sectionsOf(code: string, program: Node): Section[] {
     const gap = code.slice(end, statement.start ?? 0)
     source = [...gap.matchAll(/^\/\/ (.+)$/gm)].at(-1)?.[1] ?? source
     end = statement.end ?? 0
-    return { source, statement }
+    return { source, statement, text: code.slice(statement.start ?? 0, end) }
   })
 }

@@ -18,14 +18,11 @@ interface Frame {
 
 /** One message for each file that is concerned. */
 export function sloppyWarnings(
-  code: string,
   program: Node,
   sections: readonly Section[],
   nameOf: (source: string) => string
 ): string[] {
-  const wrappers = sections.filter(({ statement: { start, end } }) =>
-    /^var [\w$]+ = __commonJS\(/.test(code.slice(start ?? 0, end ?? 0))
-  )
+  const wrappers = sections.filter(({ text }) => /^var [\w$]+ = __commonJS\(/.test(text))
   if (wrappers.length === 0) return []
   const declared = declaredIn(program)
   return wrappers.flatMap(({ source, statement }) => {

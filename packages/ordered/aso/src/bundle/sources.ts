@@ -1,13 +1,12 @@
 // The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at most once, and names it independently
 // of where the project is.
 import { basename, dirname, relative, resolve, sep } from 'node:path'
-import type { BundleWarning } from '@halley/model'
+import { type BundleWarning, getOrInsert } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'
 import type { SourceError } from '../errors.ts'
 import { packageOf, readSource } from '../files.ts'
 import { Module } from './module.ts'
-import { Tsconfigs } from './tsconfig.ts'
 
 export class Sources {
   /** The absolute path of the main file. */
@@ -17,7 +16,8 @@ export class Sources {
   readonly rewritten = new Map<string, MagicString>()
   /** What a deploy of the bundle reports. Each says what to do. */
   readonly warnings: BundleWarning[] = []
-  readonly tsconfigs = new Tsconfigs(this)
+  /** The running esbuild, which resolves imports. It is set when the build starts. */
+  bundler!: PluginBuild
   /** The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
   lacksMetadata: SourceError | undefined
   /** The imports that are there only because of `verbatimModuleSyntax`. */
@@ -36,8 +36,13 @@ export class Sources {
   }
 
   /** Reports a mistake that does not keep the code from running. */
-  warn({ message }: SourceError): void {
+  warn(message: string): void {
     this.warnings.push({ kind: 'warning', message })
+  }
+
+  /** Reports that an earlier release of Halley gave the code another meaning. */
+  warnOfChange(message: string): void {
+    this.warnings.push({ kind: 'change', message })
   }
 
   /** The path from the main file's folder, with forward slashes. */
@@ -55,12 +60,10 @@ export class Sources {
   }
 
   text(path: string): Promise<string> {
-    const known = this.#texts.get(path)
-    if (known !== undefined) return known
-    if (this.isOwn(path)) this.#onImport?.(path)
-    const text = readSource(path)
-    this.#texts.set(path, text)
-    return text
+    return getOrInsert(this.#texts, path, () => {
+      if (this.isOwn(path)) this.#onImport?.(path)
+      return readSource(path)
+    })
   }
 
   async module(path: string): Promise<Module> {
@@ -70,14 +73,10 @@ export class Sources {
   }
 
   /** The module that another one imports; undefined if there is no such script. @param onlyOwn leaves out packages */
-  async imported(
-    bundler: PluginBuild,
-    specifier: string,
-    { path: importer }: Module,
-    onlyOwn = false
-  ): Promise<Module | undefined> {
-    const options = { kind: 'import-statement', resolveDir: dirname(importer), namespace: 'file' } as const
-    const { path, namespace } = await bundler.resolve(specifier, options)
+  async imported(specifier: string, importer: Module, onlyOwn = false): Promise<Module | undefined> {
+    const resolveDir = dirname(importer.path)
+    const options = { kind: 'import-statement', resolveDir, namespace: 'file' } as const
+    const { path, namespace } = await this.bundler.resolve(specifier, options)
     const isScript = namespace === 'file' && /\.[cm]?[jt]s$/i.test(path)
     return isScript && (!onlyOwn || this.isOwn(path)) ? this.module(path) : undefined
   }

@@ -9,7 +9,7 @@ import { descendantsOf, parseOutput } from '../syntax/tree.ts'
 import type { Module } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import type { Sources } from './sources.ts'
-import { nearest, type Tsconfig } from './tsconfig.ts'
+import { nearest, type Tsconfig, tsconfigOf } from './tsconfig.ts'
 
 export const TARGET = 'es2023'
 
@@ -27,7 +27,7 @@ export async function configured(
   text: string,
   sourcefile: string
 ): Promise<string> {
-  const config = await sources.tsconfigs.of(path)
+  const config = await tsconfigOf(sources, path)
   if (config === undefined || !(isTypeScript(path) || (config.options.allowJs && /\.m?js$/i.test(path))))
     return text
   const { options } = config
@@ -40,13 +40,12 @@ export async function configured(
   const assigns = !defines && find(module, ({ type }) => type === 'ClassProperty') !== undefined
   if (decorator === undefined && !assigns) return text
 
-  const changed = (message: string) => sources.warnings.push({ kind: 'change', message })
   if (decorator !== undefined)
-    changed(
+    sources.warnOfChange(
       'decorators now follow experimentalDecorators in tsconfig.json; check that they do what you expect'
     )
   if (assigns && find(module, dependsOnDefinition) !== undefined)
-    changed(
+    sources.warnOfChange(
       `the fields in ${module.name} are now assigned, as tsconfig.json says; for the former meaning, set useDefineForClassFields`
     )
   if (decorator !== undefined && options.emitDecoratorMetadata)
@@ -92,7 +91,7 @@ export async function verbatimImports(
   sources: Sources,
   path: string
 ): Promise<{ from: string; at: number }[]> {
-  const options = (await sources.tsconfigs.of(path))?.options ?? {}
+  const options = (await tsconfigOf(sources, path))?.options ?? {}
   if (!options.verbatimModuleSyntax && !options.preserveValueImports) return []
   const { statements, text } = await sources.module(path)
   const imports = statements.filter((node) => node.type === 'ImportDeclaration')

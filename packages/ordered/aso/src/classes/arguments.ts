@@ -223,13 +223,7 @@ export class ArgumentChecks {
   /** Partial, Pick and Omit of an object type whose members are all known. */
   #mapped(name: string, of: Node | undefined, keys: Node | undefined, scope: Scope): string {
     const members = this.#membersOf(this.#names.alternatives(of, scope))
-    const listedKeys = this.#names
-      .alternatives(keys, scope)
-      .map(({ node }) =>
-        node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral'
-          ? node.literal.value
-          : undefined
-      )
+    const listedKeys = this.#names.alternatives(keys, scope).map(stringOfLiteral)
     if (members === undefined || listedKeys.includes(undefined)) return ANY
     const tests = members.map(({ node, scope }) => {
       const key = node.type === 'TSPropertySignature' ? keyOf(node) : undefined
@@ -237,11 +231,8 @@ export class ArgumentChecks {
       // Pick keeps the listed keys, and Omit the others. Partial lists none, so it keeps all.
       const isKept = name === 'Pick' ? listedKeys.includes(key) : !listedKeys.includes(key)
       if (!isKept) return ANY
-      return this.#member(
-        name === 'Partial' ? ({ ...node, optional: true } as TSTypeElement) : node,
-        'v',
-        scope
-      )
+      const member = name === 'Partial' ? ({ ...node, optional: true } as TSTypeElement) : node
+      return this.#member(member, 'v', scope)
     })
     return all(['isRecord(v)', ...tests])
   }
@@ -296,19 +287,14 @@ function parameterOf(node: Node, module: Module) {
   const target = node.type === 'AssignmentPattern' ? node.left : node
   const annotation = 'typeAnnotation' in target ? target.typeAnnotation : undefined
   const declared = annotation?.type === 'TSTypeAnnotation' ? annotation.typeAnnotation : undefined
-  const initial =
-    node.type === 'AssignmentPattern' && isTypeScriptLiteral(node.right, module) ? node.right : undefined
+  const initial = node.type === 'AssignmentPattern' && node.right.type in PRIMITIVES ? node.right : undefined
   return {
     text: module.textOf(node),
-    type: declared ?? initial,
+    // Only in TypeScript does a default value give the parameter a type.
+    type: declared ?? (isTypeScript(module.path) ? initial : undefined),
     isOptional: node.type === 'AssignmentPattern' || ('optional' in node && node.optional === true),
     isRest: node.type === 'RestElement'
   }
-}
-
-/** Whether a default value gives the parameter a type. It does only in TypeScript. */
-function isTypeScriptLiteral(node: Node, { path }: Module): boolean {
-  return node.type in PRIMITIVES && isTypeScript(path)
 }
 
 function all(tests: readonly string[]): string {
@@ -327,6 +313,12 @@ function enumTest({ members }: TSEnumDeclaration, module: Module): string {
   const isFlag = (value: string | number, at: number): boolean =>
     Boolean(members[at]?.initializer) && typeof value === 'number' && (value & (value - 1)) === 0
   return values.every(isFlag) ? "typeof v === 'number'" : `${JSON.stringify(values)}.includes(v)`
+}
+
+function stringOfLiteral({ node }: Scoped): string | undefined {
+  return node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral'
+    ? node.literal.value
+    : undefined
 }
 
 function isObjectType({ node: { type } }: Scoped): boolean {

@@ -5,10 +5,10 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import type { Class } from '@babel/types'
 import { Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { nearest } from '../bundle/tsconfig.ts'
+import { nearest, tsconfigOf } from '../bundle/tsconfig.ts'
 import { SourceError } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
-import type { Declared } from './fields.ts'
+import type { Declared } from './chain.ts'
 
 const SOURCE_MAP = /^\/\/# sourceMappingURL=(\S+)/m
 const OUTPUT_FOLDER = /^(?:dist(?:[-.].*)?|build|out)$/i
@@ -26,16 +26,12 @@ export async function isCompiled(
   if (!sources.isOwn(path) || manifest !== nearest(sources.main, 'package.json')) return true
   const folders = relative(dirname(manifest ?? sources.root), dirname(path)).split(sep)
   if (folders.some((folder) => OUTPUT_FOLDER.test(folder))) return true
-  const outDir = (await sources.tsconfigs.of(path))?.options.outDir
-  if (
-    typeof outDir === 'string' &&
-    path.startsWith(outDir + sep) &&
-    outDir !== dirname(manifest ?? sources.main)
-  )
-    return true
+  const outDir = (await tsconfigOf(sources, path))?.options.outDir
+  const projectDir = dirname(manifest ?? sources.main)
+  if (typeof outDir === 'string' && path.startsWith(outDir + sep) && outDir !== projectDir) return true
   // A project in TypeScript says `allowJs` if it has JavaScript of its own.
   const typed = subclasses.findLast((one) => isTypeScript(one.path))
-  return typed !== undefined && (await sources.tsconfigs.of(typed.path))?.options.allowJs !== true
+  return typed !== undefined && (await tsconfigOf(sources, typed.path))?.options.allowJs !== true
 }
 
 /** The class as TypeScript has it: in the files beside this one, else in its source map, else in the types of its package, else in its project. */
@@ -92,7 +88,7 @@ async function packageTypes(path: string, sources: Sources): Promise<string[]> {
 
 /** The file that `tsc` compiles to this path, as `src/cart.ts` to `dist/cart.js`. */
 async function projectSource(path: string, sources: Sources): Promise<string[]> {
-  const config = await sources.tsconfigs.of(path)
+  const config = await tsconfigOf(sources, path)
   const { outDir, rootDir } = config?.options ?? {}
   if (config === undefined || typeof outDir !== 'string' || !path.startsWith(outDir + sep)) return []
   // Without a rootDir, it is the folder that all sources share.

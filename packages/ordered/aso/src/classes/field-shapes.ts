@@ -4,7 +4,7 @@
 import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
 import type { IndexType } from '@halley/class-model'
 import { fieldOf, keyOf, walk } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import type { Declared } from './chain.ts'
 import { genericsOf, type Scope, type TypeNames } from './types.ts'
 
 /** One of the things that a field can hold. Null and undefined are left out, because every key may have them. */

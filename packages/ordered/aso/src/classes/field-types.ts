@@ -6,9 +6,11 @@
 
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
+import type { Sources } from '../bundle/sources.ts'
 import { SourceError } from '../errors.ts'
 import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
-import { type Declared, hasMore } from './fields.ts'
+import { type Declared, findClass, membersIn } from './chain.ts'
+import { hasMore } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** Global types that cannot be stored. */
@@ -20,34 +22,20 @@ const CONTAINERS = /^(?:(?:Readonly)?(?:Array|Map|Set)|Readonly|Required|NonNull
 
 const ABSENT = new Set<Node['type']>(['TSNullKeyword', 'TSUndefinedKeyword'])
 
-type FindClass = (module: Module, binding: Binding) => Promise<Declared | undefined>
-
-export async function unstorableFields(
-  chain: readonly Declared[],
-  names: TypeNames,
-  findClass: FindClass
-): Promise<SourceError[]> {
-  const doubts: SourceError[] = []
-  for (const { module, node } of chain) {
+export async function warnOfUnstorableFields(chain: readonly Declared[], names: TypeNames, sources: Sources) {
+  for (const { module, node, member } of membersIn(chain)) {
+    if (member.type !== 'ClassProperty' && member.type !== 'ClassPrivateProperty') continue
+    if (member.static || ('declare' in member && member.declare)) continue
+    const name = keyOf(member)
+    const search = new Search(names, sources, constructedFor(name, node, module))
+    // `new Map<string, Money>()` declares a type as well.
+    const { typeParameters } = member.value?.type === 'NewExpression' ? member.value : {}
     const scope = { module, generics: genericsOf(node) }
-    for (const member of node.body.body) {
-      if (member.type !== 'ClassProperty' && member.type !== 'ClassPrivateProperty') continue
-      if (member.static || ('declare' in member && member.declare)) continue
-      const name = keyOf(member)
-      const search = new Search(names, findClass, constructedFor(name, node, module))
-      // `new Map<string, Money>()` declares a type as well.
-      const { typeParameters } = member.value?.type === 'NewExpression' ? member.value : {}
-      const found = await search.first([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
-      if (found !== undefined)
-        doubts.push(
-          module.mistake(
-            member,
-            `the field ${name} is declared to hold ${found}, which cannot be stored as such; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
-          )
-        )
-    }
+    const found = await search.first([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
+    if (found === undefined) continue
+    const why = `the field ${name} is declared to hold ${found}, which cannot be stored as such; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
+    sources.warn(module.mistake(member, why).message)
   }
-  return doubts
 }
 
 /** The names after `new` in the assignments to a field. */
@@ -62,14 +50,14 @@ function constructedFor(field: string | undefined, node: Node, module: Module): 
 /** Searches a type for a part that cannot be stored. Each method returns a description of that part, such as 'a function', or undefined. */
 class Search {
   readonly #names: TypeNames
-  readonly #findClass: FindClass
+  readonly #sources: Sources
   readonly #constructed: readonly string[]
   /** The results for declarations. One that is still being searched has none yet, which ends recursive types. */
   readonly #found = new Map<Node, string | undefined>()
 
-  constructor(names: TypeNames, findClass: FindClass, constructed: readonly string[]) {
+  constructor(names: TypeNames, sources: Sources, constructed: readonly string[]) {
     this.#names = names
-    this.#findClass = findClass
+    this.#sources = sources
     this.#constructed = constructed
   }
 
@@ -115,10 +103,7 @@ class Search {
       case 'TSInterfaceDeclaration':
         return this.first(node.body.body, scope)
       case 'TSUnionType':
-        return this.#inAll(
-          node.types.filter(({ type }) => !ABSENT.has(type)),
-          scope
-        )
+        return this.#inUnion(node.types, scope)
       case 'TSTypeReference':
         return this.#reference(node, scope)
       case 'ClassDeclaration':
@@ -130,9 +115,9 @@ class Search {
   }
 
   /** A union counts only if none of its alternatives can be stored, because the class may use just the storable ones. */
-  async #inAll(alternatives: readonly Node[], scope: Scope): Promise<string | undefined> {
+  async #inUnion(alternatives: readonly Node[], scope: Scope): Promise<string | undefined> {
     const found: (string | undefined)[] = []
-    for (const one of alternatives) found.push(await this.#in(one, scope))
+    for (const one of alternatives) if (!ABSENT.has(one.type)) found.push(await this.#in(one, scope))
     return found.includes(undefined) ? undefined : found[0]
   }
 
@@ -144,12 +129,8 @@ class Search {
     const [root = '', member] = name.split('.')
     if (generics.includes(root)) return undefined
     const imported = module.imported(root)
-    if (imported !== undefined)
-      return this.#ofPackage(
-        name,
-        module,
-        imported.name === '*' ? { ...imported, name: member ?? '' } : imported
-      )
+    const binding = imported?.name === '*' ? { ...imported, name: member ?? '' } : imported
+    if (binding !== undefined) return this.#ofPackage(name, module, binding)
     const given = typeParameters?.params ?? []
     if (NOT_VALUES.test(name)) return `an instance of ${name}`
     return this.first(name === 'Record' ? given.slice(1) : CONTAINERS.test(name) ? given : [], scope)
@@ -168,7 +149,7 @@ class Search {
 
   /** A package may make its class with a function, or in CommonJS. Then only the author's `new` shows that it is one. */
   async #ofPackage(name: string, module: Module, binding: Binding): Promise<string | undefined> {
-    const found = await this.#findClass(module, binding).catch((error: unknown) => {
+    const found = await findClass(this.#sources, module, binding).catch((error: unknown) => {
       // The bundler reports a faulty file if the class needs more of it than types.
       if (!(error instanceof SourceError)) throw error
     })

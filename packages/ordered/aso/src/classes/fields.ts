@@ -4,36 +4,31 @@
 // their names: `this.#count` turns into `this['#count']`. Other classes keep their private members.
 
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
+import { getOrInsert } from '@halley/model'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
-import { childrenOf, descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
-
-/** A class, and the file that declares it. A `chain` of these is the author's class, followed by its base classes. */
-export interface Declared {
-  readonly module: Module
-  readonly node: Class
-}
+import { childrenOf, descendantsOf, fieldOf, keyOf, withoutTypes } from '../syntax/tree.ts'
+import { type Declared, membersIn } from './chain.ts'
 
 const STORABLE_CLASSES = new Set(['Array', 'Object', 'Uint8Array', 'Date', 'Map', 'Set'])
 
 /** Refuses the fields whose declaration shows that they cannot be stored. The sandbox refuses other values when they occur. */
 export function checkFields(chain: readonly Declared[]): void {
-  for (const { module, node } of chain)
-    for (const member of node.body.body) {
-      if (!('value' in member) || member.static) continue
-      const name = keyOf(member) ?? module.textOf(member.key)
-      const refuse = (why: string) => module.mistake(member, `the field ${name} ${why}`)
-      const value = member.value ? withoutTypes(member.value) : undefined
-      if (member.type === 'ClassAccessorProperty') throw refuse('cannot be stored; remove `accessor`')
-      if (keyOf(member) === undefined && member.key.type !== 'NumericLiteral')
-        throw refuse('has a computed name, and may not be storable; give it a plain name')
-      if (value?.type === 'ArrowFunctionExpression' || value?.type === 'FunctionExpression')
-        throw refuse(`holds a function, which cannot be stored; write it as a method: ${name}() { … }`)
-      if (value?.type === 'NewExpression' && !STORABLE_CLASSES.has(module.textOf(value.callee)))
-        throw refuse(
-          `holds an instance of ${module.textOf(value.callee)}, which cannot be stored; use plain objects, arrays, strings, numbers, Date, Map or Set`
-        )
-    }
+  for (const { module, member } of membersIn(chain)) {
+    if (!('value' in member) || member.static) continue
+    const name = keyOf(member) ?? module.textOf(member.key)
+    const refuse = (why: string) => module.mistake(member, `the field ${name} ${why}`)
+    const value = member.value ? withoutTypes(member.value) : undefined
+    if (member.type === 'ClassAccessorProperty') throw refuse('cannot be stored; remove `accessor`')
+    if (keyOf(member) === undefined && member.key.type !== 'NumericLiteral')
+      throw refuse('has a computed name, and may not be storable; give it a plain name')
+    if (value?.type === 'ArrowFunctionExpression' || value?.type === 'FunctionExpression')
+      throw refuse(`holds a function, which cannot be stored; write it as a method: ${name}() { … }`)
+    if (value?.type === 'NewExpression' && !STORABLE_CLASSES.has(module.textOf(value.callee)))
+      throw refuse(
+        `holds an instance of ${module.textOf(value.callee)}, which cannot be stored; use plain objects, arrays, strings, numbers, Date, Map or Set`
+      )
+  }
 }
 
 /** Whether the instances of a class have more than public fields. They would lose that if they were stored. */
@@ -47,21 +42,24 @@ export function hasMore({ body }: Class): boolean {
 
 /** What the source shows about the fields, for upgrades (../guest/upgrade.js). */
 export function declaredFields(chain: readonly Declared[]): { optional: string[]; initialised: string[] } {
-  return { optional: optionalFields(chain), initialised: [...new Set(chain.flatMap(initialisedFields))] }
+  const initialised = initialValuesIn(chain).flatMap(({ name, value }) =>
+    isUndefined(value) ? [] : (name ?? [])
+  )
+  return { optional: optionalFields(chain), initialised: [...new Set(initialised)] }
 }
 
-/** The fields with an initialiser, or with an assignment that the constructor always runs. */
-function initialisedFields({ node }: Declared): string[] {
-  return node.body.body.flatMap((member) => {
-    if ('value' in member)
-      return member.static || !member.value || isUndefined(withoutTypes(member.value))
-        ? []
-        : (keyOf(member) ?? [])
+/** The initialisers of the fields, and the assignments that a constructor always runs. */
+export function initialValuesIn(chain: readonly Declared[]) {
+  return membersIn(chain).flatMap(({ module, member }) => {
+    if (member.type === 'ClassProperty' || member.type === 'ClassPrivateProperty') {
+      const { value } = member
+      return member.static || !value ? [] : [{ name: keyOf(member), value, module, isInConstructor: false }]
+    }
     if (member.type !== 'ClassMethod' || member.kind !== 'constructor') return []
     return member.body.body.flatMap((statement) => {
       const one = statement.type === 'ExpressionStatement' ? statement.expression : undefined
-      const isSet = one?.type === 'AssignmentExpression' && !isUndefined(withoutTypes(one.right))
-      return (isSet && fieldOf(one.left)) || []
+      if (one?.type !== 'AssignmentExpression' || !fieldOf(one.left)) return []
+      return [{ name: fieldOf(one.left), value: one.right, module, isInConstructor: true }]
     })
   })
 }
@@ -73,8 +71,7 @@ function optionalFields(chain: readonly Declared[]): string[] {
     if ((node.type === 'ClassProperty' || node.type === 'ClassPrivateProperty') && isOptional(node))
       names.add(keyOf(node))
     if (node.type === 'UnaryExpression' && node.operator === 'delete') names.add(fieldOf(node.argument))
-    if (node.type === 'AssignmentExpression' && isUndefined(withoutTypes(node.right)))
-      names.add(fieldOf(node.left))
+    if (node.type === 'AssignmentExpression' && isUndefined(node.right)) names.add(fieldOf(node.left))
   }
   return [...names].filter((name) => name !== undefined)
 }
@@ -87,14 +84,9 @@ function isOptional({ optional, typeAnnotation }: ClassProperty | ClassPrivatePr
   )
 }
 
-function isUndefined(node: Node): boolean {
+function isUndefined(typed: Node): boolean {
+  const node = withoutTypes(typed)
   return node.type === 'Identifier' && node.name === 'undefined'
-}
-
-export function withoutTypes(node: Node): Node {
-  return node.type === 'TSAsExpression' || node.type === 'TSSatisfiesExpression'
-    ? withoutTypes(node.expression)
-    : node
 }
 
 /** The edited texts of the files in which a private member was renamed. @throws SourceError */
@@ -112,8 +104,7 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     if (members.length === 0) continue
     const names = new Set(members.map(({ key }) => key.id.name))
     for (const name of names) taken.add(name)
-    const text = edits.get(module) ?? new MagicString(module.text)
-    edits.set(module, text)
+    const text = getOrInsert(edits, module, () => new MagicString(module.text))
     rename(node.body, names, text)
   }
   return edits

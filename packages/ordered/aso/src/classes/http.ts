@@ -5,16 +5,14 @@
 
 import { isOurs } from '../bundle/typescript.ts'
 import { keyOf } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import { type Declared, membersIn } from './chain.ts'
 
 /** @throws SourceError */
 export function answersHttp(chain: readonly Declared[]): boolean {
-  return chain.some(({ module, node }) =>
-    node.body.body.some((member) => {
-      const value = 'value' in member ? member.value : undefined
-      if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'http')) return false
-      if (member.type === 'ClassProperty' && member.static && keyOf(member) === 'http') return true
-      throw module.mistake(member, 'http() has no effect here; write: static http = http()')
-    })
-  )
+  return membersIn(chain).some(({ module, member }) => {
+    const value = 'value' in member ? member.value : undefined
+    if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'http')) return false
+    if (member.type === 'ClassProperty' && member.static && keyOf(member) === 'http') return true
+    throw module.mistake(member, 'http() has no effect here; write: static http = http()')
+  })
 }

@@ -13,9 +13,9 @@ import {
 import { ModelError } from '@halley/model'
 import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/typescript.ts'
-import { keyOf, walk } from '../syntax/tree.ts'
+import { descendantsOf, keyOf, walk, withoutTypes } from '../syntax/tree.ts'
+import { type Declared, membersIn } from './chain.ts'
 import { fieldShapes, type Shape } from './field-shapes.ts'
-import { type Declared, withoutTypes } from './fields.ts'
 import type { TypeNames } from './types.ts'
 
 const USAGE = "static indexes = indexes({ best: { key: ['score'] } })"
@@ -28,20 +28,19 @@ type Fields = ReadonlyMap<string, Shape[]>
  */
 export function declaredIndexes(chain: readonly Declared[], names: TypeNames): IndexDefinitions | undefined {
   for (const module of new Set(chain.map((one) => one.module))) checkPlacement(module)
-  const { module, member } = staticMember(chain, 'indexes') ?? {}
-  const call = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
+  const { module, value: call } = staticMember(chain, 'indexes') ?? {}
   const definitions =
     module && isCallOf('indexes', module, call) ? read(call, module, chain, names) : undefined
   for (const declarer of chain) checkQueries(declarer, chain, definitions ?? {})
   return definitions
 }
 
+/** The nearest static member of this name, with its initial value if it has one. */
 function staticMember(chain: readonly Declared[], name: string) {
-  return chain.flatMap(({ module, node }) =>
-    node.body.body.flatMap((member) =>
-      'key' in member && member.static && keyOf(member) === name ? { module, member } : []
-    )
-  )[0]
+  for (const { module, member } of membersIn(chain))
+    if ('key' in member && member.static && keyOf(member) === name)
+      return { module, value: 'value' in member && member.value ? withoutTypes(member.value) : undefined }
+  return undefined
 }
 
 function isCallOf(name: string, module: Module, node: Node | undefined): node is CallExpression {
@@ -53,15 +52,19 @@ function mayImportOurs({ text }: Module): boolean {
   return text.includes('halley')
 }
 
+/** All nodes of a file that may call `indexes`, `query` or `count`, parents first. */
+function nodesOf(module: Module): Node[] {
+  return mayImportOurs(module) ? module.statements.flatMap(descendantsOf) : []
+}
+
 function checkPlacement(module: Module): void {
   const placed = new Set<Node>()
-  for (const statement of mayImportOurs(module) ? module.statements : [])
-    walk(statement, (node) => {
-      if (node.type === 'ClassProperty' && node.static && keyOf(node) === 'indexes' && node.value)
-        placed.add(withoutTypes(node.value))
-      if (isCallOf('indexes', module, node) && !placed.has(node))
-        throw module.mistake(node, `indexes() has no effect here; write: ${USAGE}`)
-    })
+  for (const node of nodesOf(module)) {
+    if (node.type === 'ClassProperty' && node.static && keyOf(node) === 'indexes' && node.value)
+      placed.add(withoutTypes(node.value))
+    if (isCallOf('indexes', module, node) && !placed.has(node))
+      throw module.mistake(node, `indexes() has no effect here; write: ${USAGE}`)
+  }
 }
 
 function read(
@@ -80,11 +83,8 @@ function read(
   for (const property of object.properties) {
     const [name, literal] = entryOf(property, module)
     const refuse = (why: string, field?: string): never => {
-      let place: Node = property
-      walk(property, (node) => {
-        if (node.type === 'StringLiteral' && node.value === field) place = node
-      })
-      throw module.mistake(place, `the index ${name} ${why}`)
+      const isField = (node: Node) => node.type === 'StringLiteral' && node.value === field
+      throw module.mistake(descendantsOf(property).findLast(isField) ?? property, `the index ${name} ${why}`)
     }
     if (Object.hasOwn(definitions, name)) refuse('is declared twice')
     if (Object.hasOwn(literal ?? {}, 'types')) refuse('has "types"; known are key, where, with and unique')
@@ -100,11 +100,10 @@ function read(
 
 /** Whether the source declares the class always-writable. The deploy checks that again by running the code. */
 function isAlwaysWritable(chain: readonly Declared[]): boolean {
-  const { member } = staticMember(chain, 'ordered') ?? {}
-  const value = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
-  if (member !== undefined) return value?.type === 'BooleanLiteral' && !value.value
-  return chain.some(({ node }) =>
-    node.body.body.some((one) => one.type === 'ClassMethod' && !one.static && keyOf(one) === 'onMerge')
+  const ordered = staticMember(chain, 'ordered')
+  if (ordered !== undefined) return ordered.value?.type === 'BooleanLiteral' && !ordered.value.value
+  return membersIn(chain).some(
+    ({ member }) => member.type === 'ClassMethod' && !member.static && keyOf(member) === 'onMerge'
   )
 }
 
@@ -269,16 +268,13 @@ function checkWhere(range: Node | undefined, module: Module, name: string, { key
 
 /** Whether a query in the files of the class has a filter or a list of values, as far as its literals show. */
 export function usesFilters(chain: readonly Declared[]): boolean {
-  let isFound = false
-  for (const { module } of chain)
-    for (const statement of mayImportOurs(module) ? module.statements : [])
-      walk(statement, (call) => {
-        if (!['query', 'count'].some((name) => isCallOf(name, module, call))) return
-        const range = (call as CallExpression).arguments[2]
-        const hasList = propertiesOf(valueIn(range, 'where')).some(({ value }) => valueIn(value, 'in'))
-        isFound ||= hasList || valueIn(range, 'filter') !== undefined
-      })
-  return isFound
+  const hasFilter = (module: Module, call: Node): boolean => {
+    if (!['query', 'count'].some((name) => isCallOf(name, module, call))) return false
+    const range = (call as CallExpression).arguments[2]
+    const hasList = propertiesOf(valueIn(range, 'where')).some(({ value }) => valueIn(value, 'in'))
+    return hasList || valueIn(range, 'filter') !== undefined
+  }
+  return chain.some(({ module }) => nodesOf(module).some((node) => hasFilter(module, node)))
 }
 
 function propertiesOf(node: Node | undefined) {

@@ -4,9 +4,10 @@
 
 import type { Node } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
-import { childrenOf, fieldOf, keyOf } from '../syntax/tree.ts'
+import { childrenOf, fieldOf, keyOf, withoutTypes } from '../syntax/tree.ts'
+import type { Declared } from './chain.ts'
 import { NOT_VALUES } from './field-types.ts'
-import { type Declared, withoutTypes } from './fields.ts'
+import { initialValuesIn } from './fields.ts'
 
 const NOT_FINITE = /^[+-]?(?:Infinity|NaN|Number\.(?:NaN|(?:POSI|NEGA)TIVE_INFINITY))$/
 
@@ -24,9 +25,7 @@ export function checkInitialValues(chain: readonly Declared[]): void {
   )
   // The object that onPut returns replaces the initial values.
   if (creators.some(returnsValue)) return
-  const initial = chain.flatMap(({ module, node }) =>
-    node.body.body.flatMap((one) => settingsIn(one, module))
-  )
+  const initial = initialValuesIn(chain)
   const inCreators = creators.flatMap(nodesOfThis)
   for (const { name, value, module, isInConstructor } of initial) {
     // Other code may replace the value before the instance is first stored.
@@ -46,20 +45,6 @@ function returnsValue(node: Node): boolean {
   return childrenOf(node).some(returnsValue)
 }
 
-/** The value that a member gives a field, or those that the constructor always assigns. */
-function settingsIn(member: Node, module: Module) {
-  if (member.type === 'ClassProperty' || member.type === 'ClassPrivateProperty') {
-    const { value } = member
-    return member.static || !value ? [] : [{ name: keyOf(member), value, module, isInConstructor: false }]
-  }
-  if (member.type !== 'ClassMethod' || member.kind !== 'constructor') return []
-  return member.body.body.flatMap((statement) => {
-    const one = statement.type === 'ExpressionStatement' ? statement.expression : undefined
-    if (one?.type !== 'AssignmentExpression' || fieldOf(one.left) === undefined) return []
-    return [{ name: fieldOf(one.left), value: one.right, module, isInConstructor: true }]
-  })
-}
-
 /** The expressions that have `this` as a direct part. */
 function nodesOfThis(node: Node): Node[] {
   const children = childrenOf(node)
@@ -72,11 +57,10 @@ function mayChange(use: Node, field: string | undefined): boolean {
   return (fieldOf(use) ?? field) === field
 }
 
-function constantsOf({ statements }: Module): Map<string, Node> {
+function constantsOf({ declarations }: Module): Map<string, Node> {
   const constants = new Map<string, Node>()
-  for (const statement of statements) {
-    const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement
-    if (node?.type !== 'VariableDeclaration' || node.kind !== 'const') continue
+  for (const node of declarations) {
+    if (node.type !== 'VariableDeclaration' || node.kind !== 'const') continue
     for (const { id, init } of node.declarations)
       if (id.type === 'Identifier' && init) constants.set(id.name, init)
   }

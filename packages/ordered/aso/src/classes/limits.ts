@@ -8,23 +8,21 @@ import { CLASS_LIMITS, type ClassLimits, HIGHEST_OBJECT_LIMITS } from '@halley/m
 import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/typescript.ts'
 import { keyOf } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import { type Declared, membersIn } from './chain.ts'
 
 /**
  * The limits that the class and its base classes set. A derived class replaces those that it names.
  * @throws SourceError
  */
 export function declaredLimits(chain: readonly Declared[]): ClassLimits {
-  const entries = chain.toReversed().flatMap(({ module, node }) =>
-    node.body.body.flatMap((member) => {
-      if (!('value' in member)) return []
-      const { value } = member
-      if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'limits')) return []
-      if (!member.static || keyOf(member) !== 'limits')
-        throw module.mistake(member, `limits() has no effect here; write: ${USAGE}`)
-      return entriesOf(module, value)
-    })
-  )
+  const entries = membersIn(chain.toReversed()).flatMap(({ module, member }) => {
+    if (!('value' in member)) return []
+    const { value } = member
+    if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'limits')) return []
+    if (!member.static || keyOf(member) !== 'limits')
+      throw module.mistake(member, `limits() has no effect here; write: ${USAGE}`)
+    return entriesOf(module, value)
+  })
   return Object.fromEntries(entries)
 }
 

@@ -4,7 +4,7 @@
 
 import type { Node } from '@babel/types'
 import { keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import type { Declared } from './chain.ts'
 
 /** Methods that change their object. `sort` and `reverse` are left out, because code often calls them only to read in another order. */
 const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
@@ -42,10 +42,8 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     const target = targetOf(node)
     isChanged ||= target !== undefined && 'object' in target && isInner(target.object)
     if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return
-    const {
-      callee,
-      arguments: [first]
-    } = node
+    const { callee } = node
+    const [first] = node.arguments
     isChanged ||= isOfObject(callee, 'assign') && isInner(first)
     if (!('object' in callee) || !isPart(callee.object)) return
     isChanged ||= CHANGING.test(propertyOf(callee))

@@ -2,13 +2,12 @@
 // only where that may be so, and the warnings are worded accordingly.
 
 import type { Node } from '@babel/types'
-import type { BundleWarning } from '@halley/model'
 import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
 import { descendantsOf, keyOf } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import type { Declared } from './chain.ts'
 
-export function surprisesIn(chain: readonly Declared[]): BundleWarning[] {
+export function surprisesIn(chain: readonly Declared[]): string[] {
   const members = chain.flatMap(({ node }) => node.body.body)
   const asynchronous = members.flatMap((member) =>
     'async' in member && member.async ? `this.${keyOf(member)}` : []
@@ -27,7 +26,7 @@ export function surprisesIn(chain: readonly Declared[]): BundleWarning[] {
           `nothing awaits ${dropped}; if it throws, the call now fails and changes nothing. To ignore the error, catch it`
         )
     }
-  return messages.map((message) => ({ kind: 'change', message }))
+  return messages
 }
 
 /** The methods with a default value for a parameter of any type. An argument of null passes the check there, and so does not select the default. */
@@ -35,14 +34,12 @@ function methodsWithUncheckedDefaults({ module, node }: Declared): string[] {
   const isUnchecked = (parameter: Node): boolean =>
     parameter.type === 'AssignmentPattern' &&
     (!isTypeScript(module.path) || /:\s*(?:any|unknown)$/.test(module.textOf(parameter.left)))
-  return node.body.body.flatMap((member) =>
-    member.type === 'ClassMethod' &&
-    member.kind === 'method' &&
-    !member.static &&
-    member.params.some(isUnchecked)
-      ? (keyOf(member) ?? [])
-      : []
-  )
+  return node.body.body
+    .filter((member) => member.type === 'ClassMethod')
+    .filter(
+      ({ kind, static: isStatic, params }) => kind === 'method' && !isStatic && params.some(isUnchecked)
+    )
+    .flatMap((method) => keyOf(method) ?? [])
 }
 
 /** The call, if this is a statement that starts async code and ignores its promise. */

@@ -1,7 +1,6 @@
 // Resolves the name of a TypeScript type to its declarations, so that the arguments of a class's methods can be checked at run time. It
 // follows imports among the author's own files. npm packages are not read: their types are mostly generic, and could not be checked anyway.
 import type { Node } from '@babel/types'
-import type { PluginBuild } from 'esbuild'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { SourceError } from '../errors.ts'
@@ -23,7 +22,7 @@ export class TypeNames {
   readonly #imports = new Map<Module, Map<string, Module>>()
 
   /** Reads the files that the module may take types from. */
-  async read(module: Module, sources: Sources, bundler: PluginBuild): Promise<void> {
+  async read(module: Module, sources: Sources): Promise<void> {
     if (this.#imports.has(module) || !isTypeScript(module.path)) return
     const imports = new Map<string, Module>()
     this.#imports.set(module, imports)
@@ -31,12 +30,12 @@ export class TypeNames {
       const from = 'source' in node ? node.source?.value : undefined
       if (from === undefined) continue
       // The bundler reports a faulty file if the class needs more of it than types.
-      const other = await sources.imported(bundler, from, module, true).catch((error: unknown) => {
+      const other = await sources.imported(from, module, true).catch((error: unknown) => {
         if (!(error instanceof SourceError)) throw error
       })
       if (other === undefined) continue
       imports.set(from, other)
-      await this.read(other, sources, bundler)
+      await this.read(other, sources)
     }
   }
 

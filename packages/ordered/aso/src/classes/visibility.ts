@@ -7,9 +7,10 @@ import type { Class, ClassMethod, Node } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript, packageOf } from '../files.ts'
+import { HANDLERS } from '../lint.ts'
 import { keyOf } from '../syntax/tree.ts'
+import type { Declared } from './chain.ts'
 import { isCompiled, originalsOf } from './compiled.ts'
-import type { Declared } from './fields.ts'
 
 export interface PublicMethod {
   readonly name: string
@@ -27,19 +28,6 @@ interface Level {
   readonly isUnmarked?: boolean
   visibilityOf(name: string): Visibility | undefined
 }
-
-const HANDLERS = [
-  'onPut',
-  'onUpdate',
-  'onUpgrade',
-  'onGet',
-  'onDelete',
-  'onTimer',
-  'onMerge',
-  'onMessage',
-  'onAnswer',
-  'selectReplicas'
-]
 
 const HIDING_TAG = /@(?:access\s+(?:private|protected|package)|private|protected)\b/
 const PUBLIC_TAG = /(?<![\w/])@(?:access\s+)?public\b/
@@ -88,7 +76,7 @@ export async function publicMethods(
     const advice =
       'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
     if (at === 0 && found.length === 0) throw declarer.module.mistake(declarer.node, `${why}; ${advice}`)
-    sources.warnings.push({ kind: 'warning', message: `${why}, so clients cannot call that; ${advice}` })
+    sources.warn(`${why}, so clients cannot call that; ${advice}`)
   }
   return found
 }
@@ -104,24 +92,20 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   const advice = isPublic
     ? 'and clients can call it; mark it protected, or public if they should'
     : 'so clients cannot call it; mark it with /** @public */ if they should'
-  sources.warnings.push({
-    kind: 'warning',
-    message: `${name} in ${file} overrides a method that is not public, ${advice}`
-  })
+  sources.warn(`${name} in ${file} overrides a method that is not public, ${advice}`)
   return isPublic
 }
 
 /** Warns of public methods that the class also calls itself, because their author may have meant them to be private. */
-function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], { warnings }: Sources): void {
+function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], sources: Sources): void {
   const text = declarer.module.textOf(declarer.node)
   const helpers = found.flatMap(({ name, declarer: its }) =>
     its === declarer && text.includes(`this.${name}(`) ? name : []
   )
   if (helpers.length === 0) return
-  warnings.push({
-    kind: 'warning',
-    message: `clients can call ${helpers.join(', ')}, which ${declarer.module.name} also calls itself; mark that /** @private */ or /** @public */. If the file is compiled, keep its .d.ts beside it`
-  })
+  sources.warn(
+    `clients can call ${helpers.join(', ')}, which ${declarer.module.name} also calls itself; mark that /** @private */ or /** @public */. If the file is compiled, keep its .d.ts beside it`
+  )
 }
 
 async function levelOf(

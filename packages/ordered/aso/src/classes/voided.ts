@@ -4,7 +4,7 @@
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { walk } from '../syntax/tree.ts'
-import type { Declared } from './fields.ts'
+import type { Declared } from './chain.ts'
 
 const HANDLER = '__warnOfVoided'
 const IMPORT = `\nimport { warnOfVoided as ${HANDLER} } from 'halley:guest/voided.js'`

@@ -42,6 +42,12 @@ export function targetOf(node: Node): Node | undefined {
   return isDelete || node.type === 'UpdateExpression' ? node.argument : undefined
 }
 
+/** The expression without `as` and `satisfies`. */
+export function withoutTypes(node: Node): Node {
+  const isTyped = node.type === 'TSAsExpression' || node.type === 'TSSatisfiesExpression'
+  return isTyped ? withoutTypes(node.expression) : node
+}
+
 export function isFunction(node: Node): node is FunctionNode {
   return 'params' in node
 }

@@ -1,15 +1,13 @@
 // Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
 // (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
 // `rules` is the revision of the engine's behaviour that a workflow asks for (docs/internals/workflows.md#rules).
-import { basename } from 'node:path'
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { rulesNamed, WORKFLOW_LINE } from '@halley/model'
-import type { PluginBuild } from 'esbuild'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { ArgumentChecks } from '../classes/arguments.ts'
-import { withoutTypes } from '../classes/fields.ts'
 import { TypeNames } from '../classes/types.ts'
+import { withoutTypes } from '../syntax/tree.ts'
 
 /** The expression by which a bundle reaches the workflow engine in the sandbox. */
 export const RUN = 'globalThis[Symbol.for("halley.run")]'
@@ -33,20 +31,15 @@ export interface CompiledWorkflow {
 }
 
 /** Undefined if the main file is not a workflow. @throws SourceError */
-export async function compileWorkflow(
-  sources: Sources,
-  bundler: PluginBuild
-): Promise<CompiledWorkflow | undefined> {
+export async function compileWorkflow(sources: Sources): Promise<CompiledWorkflow | undefined> {
   const module = await sources.module(sources.main)
   const node = workflowIn(module)
   if (node === undefined) return undefined
   const names = new TypeNames()
-  await names.read(module, sources, bundler)
+  await names.read(module, sources)
   const checks = new ArgumentChecks(names)
   const checked = checks.entryOf(node, { module, node })
-  const name = basename(module.path)
-    .replace(/(?<=.)\..*/, '')
-    .replace(/\s/g, '-')
+  const name = module.defaultName
   const entry = `import * as exported from 'halley:main'
     ${checks.source}
     export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
@@ -76,25 +69,18 @@ export function workflowIn(module: Module): FunctionNode | undefined {
   return undefined
 }
 
-function asyncFunctionOf(module: Module, node: Node | null | undefined): FunctionNode | undefined {
+function asyncFunctionOf(module: Module, typed: Node | null | undefined): FunctionNode | undefined {
+  const node = typed && withoutTypes(typed)
   switch (node?.type) {
     case 'FunctionDeclaration':
     case 'FunctionExpression':
     case 'ArrowFunctionExpression':
       return node.async && !node.generator ? node : undefined
-    case 'TSAsExpression':
-    case 'TSSatisfiesExpression':
-      return asyncFunctionOf(module, node.expression)
     case 'Identifier': {
       const declared = module.declarations
         .flatMap((one): Node[] => (one.type === 'VariableDeclaration' ? one.declarations : [one]))
-        .find(
-          (one) =>
-            one.type !== 'TSDeclareFunction' &&
-            'id' in one &&
-            one.id?.type === 'Identifier' &&
-            one.id.name === node.name
-        )
+        .filter(({ type }) => type !== 'TSDeclareFunction')
+        .find((one) => 'id' in one && one.id?.type === 'Identifier' && one.id.name === node.name)
       const value = declared?.type === 'VariableDeclarator' ? declared.init : declared
       return value?.type === 'Identifier' ? undefined : asyncFunctionOf(module, value)
     }
