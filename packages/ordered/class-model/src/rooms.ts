@@ -94,7 +94,7 @@ export function isConnectionName(name: string): boolean {
   return name[0] === CONNECTIONS_TABLE || name[0] === LEAVING_TABLE
 }
 
-type Read<T> = { readonly value: T } | Failure
+export type Read<T> = { readonly value: T } | Failure
 
 /**
  * The room as one run of a handler sees it, in the form of rows. A key is the letter of a table and the id of a connection. A put under any

@@ -22,7 +22,7 @@ import {
   textKey,
   type Value
 } from '@halley/model'
-import { RoomTransaction } from './rooms.ts'
+import { type Read, RoomTransaction } from './rooms.ts'
 
 /** Bytes of a row's encoded value. */
 export const ROW_BYTES = 65_536
@@ -65,8 +65,6 @@ export function rowsFull(used: number): Failure | undefined {
   const message = `the rows of the object would take ${used} bytes; ${OBJECT_ROWS_BYTES} are allowed`
   return { code: 'ROWS_FULL', message, details: { used, allowed: OBJECT_ROWS_BYTES } }
 }
-
-type Read<T> = { readonly value: T } | Failure
 
 /** The rows as one run of a handler sees them: with its own changes, which are stored nowhere else. */
 export class RowTransaction {

@@ -1,7 +1,7 @@
 // The conditions of an index query that go beyond one range of keys (keys.ts): a `where` with lists of values, and a `filter`.
 //
 // A filter compares the bytes of keys, so that it orders values exactly as an index does.
-import { contentOf, isPlainObject, type Span, type Value } from '@halley/model'
+import { contentOf, getOrInsert, isPlainObject, type Span, type Value } from '@halley/model'
 import {
   INDEX_LIMITS,
   type IndexDefinition,
@@ -115,11 +115,8 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
   const test = testOfFields(filter)
   return ({ fields }) => {
     const cached = new Map<string, Keys>()
-    return test((field) => {
-      const keys = cached.get(field) ?? keysOfValue(Object.hasOwn(fields, field) ? fields[field] : null)
-      cached.set(field, keys)
-      return keys
-    })
+    const valueIn = (field: string) => (Object.hasOwn(fields, field) ? fields[field] : null)
+    return test((field) => getOrInsert(cached, field, () => keysOfValue(valueIn(field))))
   }
 }
 

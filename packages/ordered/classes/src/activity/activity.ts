@@ -4,8 +4,7 @@
 
 import { checked, HalleyError, Logs } from '@halley/local-client'
 import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
-import { usable } from '../calls/calls.ts'
-import type { Catalog } from '../classes/catalog.ts'
+import { type Catalog, usable } from '../classes/catalog.ts'
 import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary, Disks } from './api.ts'
 import {
   encodeJson,

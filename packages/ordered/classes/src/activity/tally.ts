@@ -55,10 +55,8 @@ export class Tally {
 
   /** @param failure as the cores have it, with `details`, or as the sandbox has it, with the same fields at its top */
   failed(name: string, id: string, source: string, failure: Failure, at: number): void {
-    const { thrown, thrownMessage, file, line } = { ...failure, ...failure.details } as Record<
-      string,
-      unknown
-    >
+    const fields: Record<string, unknown> = { ...failure, ...failure.details }
+    const { thrown, thrownMessage, file, line } = fields
     const { failures } = this.#of(name)
     let latest: FailureGroup = {
       // The code that callers get.
@@ -113,19 +111,14 @@ function joined(one: FailureGroup | undefined, other: FailureGroup): FailureGrou
 }
 
 export function sumOf(all: readonly Counts[]): { methods: MethodSummary[]; failures: FailureGroup[] } {
-  const methods = Map.groupBy(
-    all.flatMap(({ methods }) => methods),
-    ({ name }) => name
-  )
-  const failures = Map.groupBy(
-    all.flatMap(({ failures }) => failures),
-    keyOf
-  )
+  const methods = all.flatMap((counts) => counts.methods)
+  const failures = all.flatMap((counts) => counts.failures)
+  const byName = Map.groupBy(methods, ({ name }) => name)
   return {
-    methods: Array.from(methods, ([name, counts]) => summaryOf(name, counts)).sort(
+    methods: Array.from(byName, ([name, counts]) => summaryOf(name, counts)).sort(
       (a, b) => b.calls - a.calls
     ),
-    failures: Array.from(failures.values(), (groups) => groups.reduce(joined))
+    failures: Array.from(Map.groupBy(failures, keyOf).values(), (groups) => groups.reduce(joined))
       .sort((a, b) => b.lastAt - a.lastAt)
       .slice(0, TALLY_LIMITS.groups)
       .sort((a, b) => b.count - a.count)

@@ -5,7 +5,6 @@
 
 import {
   abortable,
-  type Client,
   checked,
   countUnsentCall,
   encodeCall,
@@ -17,29 +16,27 @@ import {
   publicError
 } from '@halley/local-client'
 import {
-  CodedError,
   DECODER,
   decodeBoxed,
   decoderOf,
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
-  type Failure,
+  getOrInsert,
   HTTP_METHOD,
   instanceKey,
   LruMap,
   markUndefined,
   type Rate,
-  type ReadTarget,
   type Source,
   sourceOf,
   TokenBucket,
   type Value
 } from '@halley/model'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
-import type { Catalog, Records } from '../classes/catalog.ts'
-import type { ClassParts } from '../classes/parts.ts'
-import { beingUndone, type ClassRecord, latestOf, takesCalls, targetOf } from '../classes/record.ts'
+import { type Catalog, usable } from '../classes/catalog.ts'
+import { type ClassParts, clientOf } from '../classes/parts.ts'
+import { beingUndone, type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
 import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
@@ -70,7 +67,7 @@ export class Calls {
   constructor(parts: ClassParts, catalog: Catalog) {
     this.#parts = parts
     this.#catalog = catalog
-    this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
+    this.reads = new InstanceReads(parts, catalog)
   }
 
   /** Calls a method of an instance. @param room the connection that makes the call. Only ../rooms passes it */
@@ -90,7 +87,7 @@ export class Calls {
     let record: ClassRecord | undefined
     try {
       // The caller may change the arguments while the call waits for the catalog.
-      const payload = this.#payloadOf(method, args)
+      const payload = payloadOf(method, args)
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
@@ -156,7 +153,7 @@ export class Calls {
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
     // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
-    const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(this.#payloadOf(method, args))))
+    const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(payloadOf(method, args))))
     payload.catch(() => 'the watch may never be read')
     return abortable(
       (signal) => this.#results(name, id, method, payload, { ...options, signal }),
@@ -277,56 +274,16 @@ export class Calls {
     return undefined
   }
 
-  #payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
-    if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
-    if (!Array.isArray(args))
-      throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
-    return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
-  }
-
   #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
     const now = this.#parts.steady()
-    const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
-    this.#creations.set(source, bucket)
+    const bucket = getOrInsert(this.#creations, source, () => new TokenBucket(CREATIONS, now))
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
   }
 }
 
-/** The version that an instance should have when it gets a message. If the catalog is unreadable: CLASS_UNAVAILABLE, and the message is retried. */
-export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTarget | Failure> {
-  const name = key.slice(0, key.indexOf('/'))
-  try {
-    const record = usable(name, await catalog.find(name), catalog.records)
-    const [target, { version, hash }] = [targetOf(record, key), latestOf(record)]
-    if (record.ordered) return target.version === version ? target : { ...target, latest: { version, hash } }
-    return {
-      code: 'OUTBOX_UNSUPPORTED',
-      message: `the class ${name} is always-writable, so it takes no messages`
-    }
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error
-    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
-  }
-}
-
-export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Client {
-  return ordered ? clients.ordered : clients.plain
-}
-
-/** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
-export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
-  if (takesCalls(record)) return record
-  throw record === undefined
-    ? unknown(name, all)
-    : new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
-}
-
-function unknown(name: string, all: Records): HalleyError {
-  const similar = [...all].find(
-    ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
-  )
-  return new HalleyError(
-    'CLASS_UNKNOWN',
-    `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
-  )
+function payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
+  if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
+  if (!Array.isArray(args))
+    throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
+  return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
 }

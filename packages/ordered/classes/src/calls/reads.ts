@@ -5,6 +5,7 @@ import { HalleyError, type MethodChange, readsThrough } from '@halley/local-clie
 import {
   type Caller,
   type ClientResponse,
+  CodedError,
   type Failure,
   type InstanceRead,
   priceOfWork,
@@ -16,14 +17,12 @@ import {
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { READ_STEPS } from '@halley/objects'
-import type { Catalog } from '../classes/catalog.ts'
+import { type Catalog, usable } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
+import { latestOf, targetOf } from '../classes/record.ts'
 
 /** The key of the instance or the query functions that read, and the address of the watcher who pays for following. */
 export type Reader = Pick<Caller, 'address'> & { readonly object: string }
-
-/** The version that the instance should have, or why there is none. */
-type VersionOf = (key: string) => Promise<ReadTarget | Failure>
 
 /** The pause before the reader runs again if a read differs at once. It may do so each time, as when the node has no room for its watch. */
 const REPEAT_MS = 250
@@ -31,17 +30,15 @@ const REPEAT_MS = 250
 export class InstanceReads {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
-  readonly #versionOf: VersionOf
 
-  constructor(parts: ClassParts, catalog: Catalog, versionOf: VersionOf) {
-    this.#versionOf = versionOf
+  constructor(parts: ClassParts, catalog: Catalog) {
     this.#parts = parts
     this.#catalog = catalog
   }
 
   /** For a query function. The reads of a method begin at its leader (dht/request-path/src/ordered.ts). */
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
-    const found = await this.#versionOf(read.key)
+    const found = await receiverOf(this.#catalog, read.key)
     if ('code' in found) return { ok: false, failure: found }
     const reads = readsThrough(this.#parts.clients.ordered)
     const response = await reads.read(requestOfRead(read, found), object)
@@ -72,11 +69,8 @@ export class InstanceReads {
       const deployed = new AbortController()
       const unfollow = this.#catalog.follow(() => deployed.abort())
       try {
-        for await (const response of this.#responses(
-          seen,
-          reader,
-          AbortSignal.any([stop, deployed.signal])
-        )) {
+        const signal = AbortSignal.any([stop, deployed.signal])
+        for await (const response of this.#responses(seen, reader, signal)) {
           const { digest, revision } = seenRead(seen, response)
           let isSame = digest === seen.digest
           if (!isSame && isFirst) {
@@ -100,18 +94,35 @@ export class InstanceReads {
 
   /** The responses of a watch of the read. If its class cannot be found, that failure is the only one, and the watch idles until `signal` aborts. */
   async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
-    const found = await this.#versionOf(read.key)
-    if (!('code' in found)) {
-      const reads = readsThrough(this.#parts.clients.ordered)
-      for await (const response of reads.follow(requestOfRead(read, found), reader, signal)) {
-        const latest = versionToRetry(found, response)
-        if (latest !== undefined) return yield* reads.follow(requestOfRead(read, latest), reader, signal)
-        yield response
-      }
+    const found = await receiverOf(this.#catalog, read.key)
+    if ('code' in found) {
+      yield { ok: false, failure: found }
+      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return
     }
-    yield { ok: false, failure: found }
-    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+    const reads = readsThrough(this.#parts.clients.ordered)
+    for await (const response of reads.follow(requestOfRead(read, found), reader, signal)) {
+      const latest = versionToRetry(found, response)
+      if (latest !== undefined) return yield* reads.follow(requestOfRead(read, latest), reader, signal)
+      yield response
+    }
+  }
+}
+
+/** The version that an instance should have when it gets a message. If the catalog is unreadable: CLASS_UNAVAILABLE, and the message is retried. */
+export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTarget | Failure> {
+  const name = key.slice(0, key.indexOf('/'))
+  try {
+    const record = usable(name, await catalog.find(name), catalog.records)
+    const [target, { version, hash }] = [targetOf(record, key), latestOf(record)]
+    if (record.ordered) return target.version === version ? target : { ...target, latest: { version, hash } }
+    return {
+      code: 'OUTBOX_UNSUPPORTED',
+      message: `the class ${name} is always-writable, so it takes no messages`
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
   }
 }
 

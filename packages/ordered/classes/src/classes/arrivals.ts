@@ -5,7 +5,7 @@
 // instance. The importing node marks the class in the catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
-import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
+import { CodedError, getOrInsert, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
 import { migrationTimerOf } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
@@ -59,8 +59,7 @@ export class Arrivals {
     }
     if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
     if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
-    const records = (await this.#parts.hasGroups()) ? (await this.#catalog.read()).records : new Map()
-    merged(records, versions.at(-1)?.value ?? null, this.#asOwner(ownership))
+    merged(await this.#catalog.readIfAny(), versions.at(-1)?.value ?? null, this.#asOwner(ownership))
     return { versions }
   }
 
@@ -80,12 +79,10 @@ export class Arrivals {
     if (parts.open && (await parts.hasGroups()))
       checkOwner(parts, what, ownedRelease((await parts.clients.ordered.get(RELEASES_KEY)).value), ownership)
     const adopt = (one: Value) => (isPlainObject(one) ? adopted(parts, what, one, ownership) : one)
-    return {
-      versions: versions.map((one) =>
-        Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
-      ),
-      ownerProof: parts.open && proofOf(parts, ownership)
-    }
+    const owned = versions.map((one) =>
+      Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
+    )
+    return { versions: owned, ownerProof: parts.open && proofOf(parts, ownership) }
   }
 
   /** Runs one step of an import. @param key marked as ordered, if the object is */
@@ -124,30 +121,23 @@ export class Arrivals {
       const others = Object.entries(record?.importers ?? {}).filter(([, until]) => until > wall())
       return record && { ...record, importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]]) }
     }
-    const naming =
-      this.#naming.get(name) ??
+    return getOrInsert(this.#naming, name, () =>
       this.#catalog
         .update(name, change, ownership)
         .then(() => this.#catalog.spread())
         .finally(() => this.#naming.delete(name))
-    this.#naming.set(name, naming)
-    return naming
+    )
   }
 
   /** Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before their class, or its present version. */
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
-    return this.importing(() =>
-      this.#catalog.import(
-        value,
-        (name, ...records) => {
-          const record = this.#asOwner(ownership)(name, ...records)
-          if (latestOf(record).version === 1) return record
-          this.#add([name])
-          return reopened(record, true)
-        },
-        ownership
-      )
-    )
+    const change: Change = (name, ...records) => {
+      const record = this.#asOwner(ownership)(name, ...records)
+      if (latestOf(record).version === 1) return record
+      this.#add([name])
+      return reopened(record, true)
+    }
+    return this.importing(() => this.#catalog.import(value, change, ownership))
   }
 
   /** Restarts all sweeps after a recovery. A group may have lost an upgrade or a removal, and the catalog's group may be behind the instances. */

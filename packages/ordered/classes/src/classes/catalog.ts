@@ -5,8 +5,7 @@
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
 // Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
 
-import type { WriteResult } from '@halley/local-client'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, type WriteResult } from '@halley/local-client'
 import {
   bareKey,
   type ClassVersion,
@@ -32,6 +31,7 @@ import {
   takesCalls,
   targetOf
 } from './record.ts'
+import { unlessFails } from './unmet.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 
@@ -95,9 +95,8 @@ export class Catalog {
   classOf(key: Key): ClassVersion | undefined {
     if (this.#records.size === 0) return undefined
     const record = this.#records.get(this.nameOf(key))
-    return takesCalls(record) && record.ordered === isOrdered(key)
-      ? targetOf(record, bareKey(key))
-      : undefined
+    if (!takesCalls(record) || record.ordered !== isOrdered(key)) return undefined
+    return targetOf(record, bareKey(key))
   }
 
   /** @throws HalleyError BUSY while an undo holds the class of the key, by this node's copy */
@@ -191,6 +190,11 @@ export class Catalog {
     return this.#nextRead
   }
 
+  /** The current records. Unlike `read`, it does not create the Raft groups in a cluster that has none. */
+  async readIfAny(): Promise<Records> {
+    return (await this.#parts.hasGroups()) ? (await this.read()).records : new Map()
+  }
+
   /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
   async update<T extends ClassRecord | undefined>(
     name: string,
@@ -215,11 +219,8 @@ export class Catalog {
   async import(value: Value, change?: Change, ownership: Ownership = {}): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
-      const written = await this.#write(
-        merged(records, value, change),
-        context,
-        [...records.values()].some(isGuarded) ? ownership : {}
-      )
+      const needsProof = records.values().some(isGuarded)
+      const written = await this.#write(merged(records, value, change), context, needsProof ? ownership : {})
       if (written === undefined) continue
       if (records.size > 0) await this.spread()
       return written
@@ -228,16 +229,12 @@ export class Catalog {
 
   /** Undefined if another node has changed the catalog since the read with this context. */
   async #write(records: Records, context: string, ownership: Ownership): Promise<WriteResult | undefined> {
-    try {
-      const value = Object.fromEntries(records) as unknown as Value
-      const proof = proofOf(this.#parts, ownership)
-      const written = await this.#parts.clients.ordered.put(CATALOG_KEY, { value, context }, proof)
-      await this.read()
-      return written
-    } catch (error) {
-      if (error instanceof HalleyError && error.code === 'CONFLICT') return undefined
-      throw error
-    }
+    const value = Object.fromEntries(records) as unknown as Value
+    const proof = proofOf(this.#parts, ownership)
+    const write = this.#parts.clients.ordered.put(CATALOG_KEY, { value, context }, proof)
+    const written = await unlessFails('CONFLICT', write)
+    if (written !== undefined) await this.read()
+    return written
   }
 
   async #read(): Promise<Snapshot> {
@@ -263,6 +260,17 @@ export class Catalog {
         await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
     })
   }
+}
+
+/** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
+export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
+  if (takesCalls(record)) return record
+  if (record !== undefined) throw new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+  const similar = [...all].find(
+    ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
+  )
+  const hint = similar ? `, but there is ${similar[0]}` : ''
+  throw new HalleyError('CLASS_UNKNOWN', `there is no class or workflow ${name}${hint}`)
 }
 
 /** The records in a node's own copy of the catalog, if it has one. */

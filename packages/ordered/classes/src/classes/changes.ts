@@ -46,11 +46,9 @@ interface Tried {
   upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
 }
 
-type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate' | 'readByAll' | 'closedPaths'>
-
 /** @param former undefined for a new class */
 export async function changesOf(
-  parts: Parts,
+  parts: ClassParts,
   name: string,
   former: Version | undefined,
   next: Version & { readonly code: string }
@@ -100,14 +98,11 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   // The bundler's other kinds of notes apply only if an earlier release of Halley has bundled the former code, which then lacks TRIAL_PAYLOAD.
   const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false
   const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
-  return without(
-    [
-      ...applying.map(({ message }) => message),
-      ...localeWarnings(former ?? '', code),
-      ...streamWarnings(former ?? '', code)
-    ],
-    warningsIn(former ?? '').map(({ message }) => message)
-  )
+  const messages = applying.map(({ message }) => message)
+  if (changesLocales(former ?? '', code)) messages.push(NEW_LOCALES)
+  if (changesStreams(former ?? '', code)) messages.push(NEW_STREAMS)
+  const known = warningsIn(former ?? '').map(({ message }) => message)
+  return without(messages, known)
 }
 
 /** Signs that code would notice that streams and DOMException now follow the standards: it creates them, or may read the code of an abort. */
@@ -117,39 +112,25 @@ const ABORTS = /\bAbort(?:Signal|Controller)\b/
 const USES_STANDARDS = /\b(?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
 const MIXED_STREAMS =
   'a node of the cluster runs 0.3.0, whose streams and DOMException do not follow the standard; calls that it serves behave differently until it is upgraded'
+const NEW_STREAMS =
+  'streams and DOMException now follow the standard, as in Node.js: an abort or a timeout has a number as its code, and a stream refuses invalid calls'
+const NEW_LOCALES =
+  'localeCompare and toLocaleString now follow en-US, as in browsers: "a" sorts before "B", and 1000 is written 1,000'
 
-function streamWarnings(former: string, code: string): string[] {
+function changesStreams(former: string, code: string): boolean {
   const isRevised = declaredRules(former) < RULES.standards && declaredRules(code) >= RULES.standards
   return isRevised && (OWN_STREAMS.test(former) || (ABORTS.test(former) && /\.code\b/.test(former)))
-    ? [
-        'streams and DOMException now follow the standard, as in Node.js: an abort or a timeout has a number as its code, and a stream refuses invalid calls'
-      ]
-    : []
 }
 
-/** Warns that localeCompare and toLocaleString change, if the former code was bundled by a release of Halley without Intl. */
-function localeWarnings(former: string, code: string): string[] {
-  return hasIntl(code) &&
-    !hasIntl(former) &&
-    /\.(?:localeCompare|toLocale(?:Date|Time)?String)\b/.test(former)
-    ? [
-        'localeCompare and toLocaleString now follow en-US, as in browsers: "a" sorts before "B", and 1000 is written 1,000'
-      ]
-    : []
-}
-
-/** The fields of a version's class. Undefined if its code does not report them. */
-export async function fieldsOf(
-  parts: Parts,
-  name: string,
-  version: Version
-): Promise<ClassFields | undefined> {
-  return (await tried(parts, name, version))?.fields
+/** Whether localeCompare and toLocaleString change, because the former code was bundled by a release of Halley without Intl. */
+function changesLocales(former: string, code: string): boolean {
+  const gainsIntl = hasIntl(code) && !hasIntl(former)
+  return gainsIntl && /\.(?:localeCompare|toLocale(?:Date|Time)?String)\b/.test(former)
 }
 
 /** Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields. */
 export async function tried(
-  { self, wall, evaluate, isPrivate }: Parts,
+  { self, wall, evaluate, isPrivate }: ClassParts,
   name: string,
   { code, ordered }: Pick<Version, 'code' | 'ordered'>
 ): Promise<Tried | undefined> {
@@ -209,60 +190,44 @@ function removedMigrations(before: Succeeded, after: Succeeded): string[] {
 }
 
 async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
-  const { added } = planOf(before, after)
-  const deleted = await deletedFields(before, after)
-  const isDeclared = (field: string) => planOf(before, after).fields.includes(field)
+  const { plan } = planUpgrade(before.fields.valued, undefined, before.fields, after.fields)
+  const optional = plan.added.filter((field) => after.fields.optional.includes(field))
+  const deleted = await deletedFields(before, after, plan)
   return [
-    ...added
-      .filter((field) => after.fields.optional.includes(field))
-      .map(
-        (field) =>
-          `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
-      ),
+    ...optional.map(
+      (field) =>
+        `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
+    ),
     ...deleted.map((field) =>
-      isDeclared(field)
+      plan.fields.includes(field)
         ? `onUpgrade leaves instances without the field ${field}; if it should, declare the field as optional`
-        : `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail or reset it for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+        : `${causeOfLoss(field, plan, after.fields)}, so a rollback would fail or reset it for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
     )
   ]
 }
 
-function causeOfLoss(
-  field: string,
-  { renamed }: UpgradePlan,
-  { hasOnUpgrade, setters }: ClassFields
-): string {
-  return hasOnUpgrade && !setters?.includes(new Map(renamed).get(field) ?? field)
+function causeOfLoss(field: string, plan: UpgradePlan, { hasOnUpgrade, setters }: ClassFields): string {
+  return hasOnUpgrade && !setters?.includes(new Map(plan.renamed).get(field) ?? field)
     ? `onUpgrade deletes the field ${field}`
     : `the field ${field} is now an accessor`
 }
 
-function planOf(from: Tried, to: Tried) {
-  return planUpgrade(from.fields.valued, undefined, from.fields, to.fields).plan
-}
-
 /** The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is run only if the declarations leave some at risk. */
-async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
-  const plan = planOf(from, to)
-  const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name))
+async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise<string[]> {
+  const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name)).map(([field]) => field)
   // Only an onUpgrade can take a field that both versions declare.
   const safe = to.fields.hasOnUpgrade
     ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
     : plan.fields
-  const atRisk = without(from.fields.valued, [
-    ...safe,
-    ...moved.map(([field]) => field),
-    ...from.fields.optional
-  ])
+  const atRisk = without(from.fields.valued, [...safe, ...moved, ...from.fields.optional])
   if (atRisk.length === 0) return []
   const upgraded = await to.upgrade({
     incoming: from.outcome.state,
     state: upgradeInput({}, to.outcome.state, plan, to.fields),
     payload: encodeValue(plan)
   })
-  return upgraded
-    ? without(atRisk, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
-    : []
+  if (upgraded === undefined) return []
+  return without(atRisk, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
 }
 
 function without(names: readonly string[], others: readonly string[]): string[] {

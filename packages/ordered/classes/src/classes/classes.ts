@@ -15,16 +15,19 @@ import {
   FORMS,
   isWorkflow,
   LruMap,
+  mergeTimers,
   OWN_FORMS,
   parseClassName,
-  sha256
+  sha256,
+  type Timer
 } from '@halley/model'
 import { type ClassGuard, hasMigrations } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/request-path'
-import { Calls, receiverOf, usable } from '../calls/calls.ts'
+import { Calls } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
+import { receiverOf } from '../calls/reads.ts'
 import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
-import { TriedKeys } from '../dry-run/unique.ts'
+import { TriedKeys } from '../dry-run/indexes.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
@@ -36,6 +39,7 @@ import type {
   ClassStatus,
   ClassView,
   FailedUpgrade,
+  FailingTimer,
   InstancesOptions,
   InstancesPage,
   Ownership,
@@ -45,10 +49,9 @@ import type {
   VersionView
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
-import { Catalog, type Records } from './catalog.ts'
+import { Catalog, type Records, usable } from './catalog.ts'
 import { changesOf, shareWarnings, type Version } from './changes.ts'
 import { withDuplicates } from './duplicates.ts'
-import { FailingTimers } from './failing-timers.ts'
 import { guardOf } from './guard.ts'
 import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
@@ -56,13 +59,14 @@ import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
 import { refuseNewerFeatures } from './newer-features.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
-import type { ClassParts } from './parts.ts'
+import { type ClassParts, scan, scannerOf } from './parts.ts'
 import {
   type ClassRecord,
   type Description,
   deployed,
   lapsedHold,
   latestOf,
+  MAX_REPORTED_FAILURES,
   migratingOf,
   paused,
   resumed,
@@ -77,9 +81,9 @@ import {
 } from './record.ts'
 import { Seeds } from './seeds.ts'
 import { ShapeChecks } from './shape-checks.ts'
-import { Sources } from './sources.ts'
+import { type SourceParts, Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
-import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
+import { hashesIn, Sweeps } from './sweep.ts'
 import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflow-rules.ts'
 
 /** Between attempts to fetch the sources of a new catalog. */
@@ -99,7 +103,7 @@ export class NodeClasses {
   readonly indexes: Indexes
   readonly rooms: NodeRooms
   readonly api: Classes
-  readonly #parts: ClassParts
+  readonly #parts: SourceParts
   readonly #queries: Queries
   readonly #shapes: ShapeChecks
   readonly #sweeps: Sweeps
@@ -107,20 +111,18 @@ export class NodeClasses {
   readonly #triedKeys = new LruMap<string, TriedKeys>(2)
 
   constructor(parts: ClassParts) {
-    this.#parts = parts
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.sources = new Sources(parts, this.catalog)
+    this.#parts = { ...parts, sources: this.sources }
     this.guard = guardOf(parts, this.catalog)
-    this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
-    this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
+    this.#sweeps = new Sweeps(this.#parts, this.catalog)
+    this.arrivals = new Arrivals(parts, this.catalog, new Seeds(this.#parts, this.catalog))
     this.stragglers = new Stragglers(parts, this.catalog)
-    this.#shapes = new ShapeChecks(parts, this.sources)
-    this.indexes = new Indexes(parts, this.catalog, this.#shapes, this.sources)
+    this.#shapes = new ShapeChecks(this.#parts)
+    this.indexes = new Indexes(this.#parts, this.catalog, this.#shapes)
     const { call, watch, reads } = new Calls(parts, this.catalog)
-    this.rooms = new NodeRooms(
-      roomPartsOf(parts, { call, reads, catalog: this.catalog, sources: this.sources })
-    )
-    this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes, reads)
+    this.rooms = new NodeRooms(roomPartsOf(this.#parts, { call, reads, catalog: this.catalog }))
+    this.#queries = new Queries(this.#parts, this.catalog, this.indexes, reads)
     this.api = {
       ...this.indexes.api,
       join: this.rooms.join,
@@ -217,9 +219,8 @@ export class NodeClasses {
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
-    const trying = { parts: this.#parts, sources: this.sources, shapes: this.#shapes }
     const { trial, warnings: aboutQueries } = takesCalls(before)
-      ? await tryIndexes(trying, { name, before, after, code })
+      ? await tryIndexes(this.#parts, this.#shapes, { name, before, after, code })
       : { trial: undefined, warnings: [] }
     const publish = () => this.catalog.update(name, (now) => change(now, trial), options)
     const record = dryRun ? after : await this.sources.store(code, publish)
@@ -242,7 +243,7 @@ export class NodeClasses {
     const { hash, indexes } = latestOf(after)
     const run = `${name} ${hash}`
     const keys = (options.next && this.#triedKeys.get(run)) || new TriedKeys(indexes)
-    const tried = await tryUpgrade(this.#parts, this.sources, name, { before, after, keys }, options)
+    const tried = await tryUpgrade(this.#parts, name, { before, after, keys }, options)
     if (tried.next === undefined) this.#triedKeys.delete(run)
     else this.#triedKeys.set(run, keys)
     return { ...tried, ...partialMark(this.#parts, tried.silent) }
@@ -258,28 +259,22 @@ export class NodeClasses {
         `the share is ${percent}; a whole number from 1 to 100 is allowed`
       )
     const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
-    // Reading the catalog would create the Raft groups in a cluster that has none.
-    const isEmpty = dryRun && !(await this.#parts.hasGroups())
-    const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
-    const former =
-      description.isWorkflow && !rollback && takesCalls(before)
-        ? await this.#latestVersion(before)
-        : undefined
+    const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
+    const before = records.get(name)
+    const mayInherit = description.isWorkflow && !rollback && takesCalls(before)
+    const former = mayInherit ? await this.#latestVersion(before) : undefined
     const { code, warnings: aboutRules } = description.isWorkflow
       ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
       : { code: options.code, warnings: [] }
-    refuseNewerRules(code, this.#parts.readByAll?.() ?? OWN_FORMS)
-    if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
+    const readByAll = this.#parts.readByAll?.() ?? OWN_FORMS
+    refuseNewerRules(code, readByAll)
+    if (readByAll < FORMS.fields) refuseNewerFeatures(description, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined, trial?: UpgradeTrial): ClassRecord => {
       const existing = unlessRemoved(before)
       checkOwner(this.#parts, `the class ${name}`, existing, options)
-      const after = deployed(
-        rollback && before !== undefined ? rollback(before, version.hash) : before,
-        description,
-        { ...version, ...(trial && { trial }) },
-        percent
-      )
+      const base = rollback && before !== undefined ? rollback(before, version.hash) : before
+      const after = deployed(base, description, { ...version, ...(trial && { trial }) }, percent)
       // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
       const { owner } = existing ?? newOwner(this.#parts, options)
       return owner === undefined || after === before ? after : { ...after, owner, isGuarded: true }
@@ -364,15 +359,12 @@ export class NodeClasses {
     ownership?: Ownership
   ): Promise<ClassView> {
     await this.#findRecord(name)
-    const changed = await this.catalog.update(
-      name,
-      (found) => {
-        const record = usable(name, found, this.catalog.records)
-        checkOwner(this.#parts, `the class ${name}`, record, ownership)
-        return change(record)
-      },
-      ownership
-    )
+    const asOwner = (found: ClassRecord | undefined): ClassRecord => {
+      const record = usable(name, found, this.catalog.records)
+      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      return change(record)
+    }
+    const changed = await this.catalog.update(name, asOwner, ownership)
     await this.catalog.spread()
     return viewOf(name, changed)
   }
@@ -382,41 +374,30 @@ export class NodeClasses {
     if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_HOLD_MS)
       throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
     if (!(await this.#parts.hasGroups())) return
-    const changed = await this.catalog.update(
-      name,
-      (record) => {
-        if (record === undefined) return record
-        checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
-        const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
-        if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
-        return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
-      },
-      options
-    )
-    if (changed !== undefined) await this.catalog.spread()
+    const held = (record: ClassRecord | undefined): ClassRecord | undefined => {
+      if (record === undefined) return record
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
+      const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
+      if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
+      return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
+    }
+    if (await this.catalog.update(name, held, options)) await this.catalog.spread()
   }
 
   async #remove(name: string, ownership?: Ownership): Promise<void> {
     await this.#findRecord(name, true)
-    await this.catalog.update(
-      name,
-      (record): ClassRecord => {
-        checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
-        return record?.state === 'removing'
-          ? record
-          : { ...usable(name, record, this.catalog.records), state: 'removing' }
-      },
-      ownership
-    )
+    const removing = (record: ClassRecord | undefined): ClassRecord => {
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      if (record?.state === 'removing') return record
+      return { ...usable(name, record, this.catalog.records), state: 'removing' }
+    }
+    await this.catalog.update(name, removing, ownership)
     await this.catalog.spread()
   }
 
   async #list(): Promise<readonly ClassView[]> {
-    // Reading the catalog would create the Raft groups in a cluster that has none.
-    if (!(await this.#parts.hasGroups())) return []
-    const { records } = await this.catalog.read()
-    const present = [...records].filter(([, { state }]) => state !== 'removed')
-    return present
+    return [...(await this.catalog.readIfAny())]
+      .filter(([, { state }]) => state !== 'removed')
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, record]) => viewOf(name, record, this.#sweeps.stallOf(name)))
   }
@@ -425,12 +406,14 @@ export class NodeClasses {
     const record = await this.#findRecord(name, true)
     const counts = new Map<number, number>()
     const failures: FailedUpgrade[] = []
-    const failingTimers = new FailingTimers()
+    const failingTimers: FailingTimer[] = []
     const migrations = new UnfinishedMigrations()
     const silent = new Set<string>()
-    let [instances, outdated] = [0, 0]
+    let [instances, outdated, timersFailing] = [0, 0, 0]
     for await (const page of this.#instancePages(name, record, undefined, true)) {
-      failingTimers.add(name, page.objects)
+      for (const { key, timers = [] } of page.objects)
+        for (const timer of failingAmong(timers, key.slice(name.length + 1)))
+          if (timersFailing++ < MAX_REPORTED_FAILURES) failingTimers.push(timer)
       migrations.add(name, page.objects)
       for (const node of page.silent) silent.add(node)
       for (const { id, version, isOutdated } of page.instances) {
@@ -450,7 +433,8 @@ export class NodeClasses {
       instances,
       outdated,
       failures,
-      ...failingTimers.status,
+      timersFailing,
+      failingTimers,
       ...migrations.status,
       ...(indexes.length > 0 && { indexes }),
       silent: [...silent],
@@ -458,16 +442,13 @@ export class NodeClasses {
     }
   }
 
-  async #instances(
-    name: string,
-    { outdated = false, next: from }: InstancesOptions = {}
-  ): Promise<InstancesPage> {
+  async #instances(name: string, options: InstancesOptions = {}): Promise<InstancesPage> {
     const instances: { id: string; version: number }[] = []
     let silent: readonly string[] = []
     let next: string | undefined
-    for await (const page of this.#instancePages(name, await this.#findRecord(name, true), from)) {
+    for await (const page of this.#instancePages(name, await this.#findRecord(name, true), options.next)) {
       for (const { id, version, isOutdated } of page.instances)
-        if (isOutdated || !outdated) instances.push({ id, version })
+        if (isOutdated || !options.outdated) instances.push({ id, version })
       silent = [...new Set([...silent, ...page.silent])]
       next = page.next
       if (instances.length >= PAGE) break
@@ -477,22 +458,14 @@ export class NodeClasses {
 
   async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {
     const versionOf = versionReader(record)
-    for await (const { objects, silent, next } of scan(
-      scannerOf(this.#parts, record),
-      name,
-      from,
-      withTimers
-    )) {
-      const instances = objects.flatMap(({ key, codeHashes }) => {
+    for await (const page of scan(scannerOf(this.#parts, record), name, from, withTimers)) {
+      const instances = page.objects.flatMap(({ key, codeHashes }) => {
         const version = versionOf(codeHashes)
         if (version === undefined) return []
-        return {
-          id: key.slice(name.length + 1),
-          version,
-          isOutdated: !record.isWorkflow && version < targetOf(record, key).version
-        }
+        const isOutdated = !record.isWorkflow && version < targetOf(record, key).version
+        return { id: key.slice(name.length + 1), version, isOutdated }
       })
-      yield { instances, objects, silent, next }
+      yield { ...page, instances }
     }
   }
 
@@ -509,6 +482,13 @@ export class NodeClasses {
     const record = records.get(name)
     return mayBeRemoving && record?.state === 'removing' ? record : usable(name, record, records)
   }
+}
+
+/** The timers of an instance whose last tick has failed. */
+function failingAmong(timers: readonly Timer[], id: string): FailingTimer[] {
+  return mergeTimers([{ timers }]).flatMap(({ name, failures, due }) =>
+    failures === undefined ? [] : { id, name, failures, due }
+  )
 }
 
 /** A page of instances ends when it has this many. */

@@ -6,10 +6,9 @@
 import { isInSpan } from '@halley/class-model'
 import type { Attachment } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
-import type { ClassParts, ScannedPage } from './parts.ts'
+import { type ClassParts, type ScannedPage, scan } from './parts.ts'
 import type { Misfit, Verdict } from './shape-checks.ts'
 import { LARGE_CLASS } from './shapes.ts'
-import { scan } from './sweep.ts'
 
 export const LISTING = {
   /** How long queries wait for the listing of a large class. */
@@ -57,7 +56,10 @@ export interface Computed extends Correction {
 }
 
 /** Computes the rows of the instances among these objects, unless they are `known` and still valid. */
-type RowsOf = (objects: ScannedPage['objects'], known: (id: string) => Row | undefined) => Promise<Row[]>
+export type RowsOf = (
+  objects: ScannedPage['objects'],
+  known: (id: string) => Row | undefined
+) => Promise<Row[]>
 
 export class ComputedIndex {
   readonly #parts: ClassParts

@@ -4,7 +4,6 @@
 import {
   type Duplicates,
   INDEX_LIMITS,
-  type IndexDefinition,
   type IndexStatus,
   indexId,
   itemOfEntry,
@@ -13,15 +12,13 @@ import {
 } from '@halley/class-model'
 import { checked, errorOf } from '@halley/local-client'
 import type { Span } from '@halley/model'
+import type { Variant } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import { MAX_REPORTED_FAILURES } from './record.ts'
 
 type Ask = NonNullable<ClassParts['askIndex']>
 
-interface Index {
-  readonly id: string
-  readonly definition: IndexDefinition
-}
+type Index = Pick<Variant, 'id' | 'definition'>
 
 /** An index is searched only if all groups have built it, and show it to this node. */
 export function withDuplicates(

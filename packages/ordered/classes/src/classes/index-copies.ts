@@ -8,7 +8,14 @@
 // answer instead (queries/queries.ts), because these instances still run the newer code.
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError } from '@halley/local-client'
-import { type ClassVersion, type EncodedValue, type Failure, isTemporary, parseStub } from '@halley/model'
+import {
+  type ClassVersion,
+  type EncodedValue,
+  type Failure,
+  getOrInsert,
+  isTemporary,
+  parseStub
+} from '@halley/model'
 import { faultOf } from '../dry-run/indexes.ts'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { VersionView } from './api.ts'
@@ -18,10 +25,11 @@ import {
   type Correction,
   computedFrom,
   type Obstacle,
-  type Row
+  type Row,
+  type RowsOf
 } from './computed-index.ts'
 import { definitionsOf } from './index-variants.ts'
-import type { ClassParts, ScannedPage, StoredVersion } from './parts.ts'
+import { type ScannedPage, type StoredVersion, scan } from './parts.ts'
 import {
   type ClassRecord,
   isSwept,
@@ -33,8 +41,7 @@ import {
 } from './record.ts'
 import type { ShapeChecks, Verdict } from './shape-checks.ts'
 import { LARGE_CLASS } from './shapes.ts'
-import type { Sources } from './sources.ts'
-import { scan } from './sweep.ts'
+import type { SourceParts } from './sources.ts'
 
 /** The most failed upgrades that a query fetches. With more, the node computes the whole index. */
 const FETCHED_FAILURES = 1_000
@@ -63,32 +70,26 @@ export interface Reading {
 type Copy = EncodedValue | Failure | undefined
 
 /** What a node remembers of one class. */
-class Memory {
+interface Memory {
   /** The class's record at the first query. */
   readonly record: ClassRecord
-  readonly indexes = new Map<string, ComputedIndex>()
-  isLarge = false
+  readonly indexes: Map<string, ComputedIndex>
+  isLarge?: boolean
   /** The keys of the instances that the sweep of this rollout has failed to upgrade. */
-  failed: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
+  failed?: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
   /** The upgraded copies, by id. `name` has the hash of the new code and the instance's revision, and a copy is used only while both stay the same. */
-  readonly copies = new Map<string, { readonly name: string; readonly copy: Promise<Copy> }>()
+  readonly copies: Map<string, { readonly name: string; readonly copy: Promise<Copy> }>
   /** The size of the states that were copied since `copies` was empty. */
-  copiedBytes = 0
-
-  constructor(record: ClassRecord) {
-    this.record = record
-  }
+  copiedBytes: number
 }
 
 export class IndexCopies {
-  readonly #parts: ClassParts
-  readonly #sources: Sources
+  readonly #parts: SourceParts
   readonly #shapes: ShapeChecks
   readonly #classes = new Map<string, Memory>()
 
-  constructor(parts: ClassParts, sources: Sources, shapes: ShapeChecks) {
+  constructor(parts: SourceParts, shapes: ShapeChecks) {
     this.#parts = parts
-    this.#sources = sources
     this.#shapes = shapes
   }
 
@@ -146,21 +147,17 @@ export class IndexCopies {
   }
 
   #memoryOf({ className, record }: Reading): Memory {
-    const memory = this.#classes.get(className) ?? new Memory(record)
-    this.#classes.set(className, memory)
-    return memory
+    const empty = (): Memory => ({ record, indexes: new Map(), copies: new Map(), copiedBytes: 0 })
+    return getOrInsert(this.#classes, className, empty)
   }
 
   #computed(reading: Reading): Promise<Computed> {
     const { className } = reading
     const memory = this.#memoryOf(reading)
-    const index =
-      memory.indexes.get(nameOf(reading)) ??
-      new ComputedIndex(this.#parts, className, (objects, known) =>
-        this.#rowsOf(reading, instancesIn(className, objects), memory, known)
-      )
-    memory.indexes.set(nameOf(reading), index)
-    return index.read()
+    const rowsOf: RowsOf = (objects, known) =>
+      this.#rowsOf(reading, instancesIn(className, objects), memory, known)
+    const make = () => new ComputedIndex(this.#parts, className, rowsOf)
+    return getOrInsert(memory.indexes, nameOf(reading), make).read()
   }
 
   async #fetch(className: string, keys: readonly string[]): Promise<Instance[]> {
@@ -226,7 +223,7 @@ export class IndexCopies {
   ): Promise<Row[]> {
     const definition = definitionsOf(reader)[index] as IndexDefinition
     const indexer = new Indexer(definition)
-    const upgrade = new Upgrade(this.#parts, this.#sources, true, await this.#sources.get(reader.hash), 0)
+    const upgrade = new Upgrade(this.#parts, true, await this.#parts.sources.get(reader.hash), 0)
     const verdicts = new Map<number, Verdict>()
     const rowOf = async (instance: Instance): Promise<Row> => {
       const { id, stub, stored } = instance

@@ -13,12 +13,11 @@ import { Upgrade } from '../dry-run/upgrade.ts'
 import type { UpgradeTrial } from './api.ts'
 import { instancesIn, upgradedCopy } from './index-copies.ts'
 import { definitionsOf } from './index-variants.ts'
-import type { ClassParts } from './parts.ts'
+import { scan } from './parts.ts'
 import { type ClassRecord, latestOf } from './record.ts'
 import type { ShapeChecks } from './shape-checks.ts'
 import { fitOf, has, indexedFields, LARGE_CLASS, type Shape } from './shapes.ts'
-import type { Sources } from './sources.ts'
-import { scan } from './sweep.ts'
+import type { SourceParts } from './sources.ts'
 
 /** How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise `longest`. */
 const TRIAL_MS = { large: 3_000, longest: 10_000 }
@@ -34,29 +33,24 @@ export interface Deploy {
   readonly code: string
 }
 
-interface Parts {
-  readonly parts: ClassParts
-  readonly sources: Sources
-  readonly shapes: ShapeChecks
-}
-
 /** Runs the trial, and returns its result with warnings. There is no trial if queries can read all instances as they are stored. */
 export async function tryIndexes(
-  all: Parts,
+  parts: SourceParts,
+  shapes: ShapeChecks,
   deploy: Deploy
 ): Promise<{ readonly trial?: UpgradeTrial; readonly warnings: string[] }> {
   const { before, after, code } = deploy
   const next = latestOf(after)
   if (next.indexes === undefined || next.hash === latestOf(before).hash) return { warnings: [] }
   try {
-    const reader = await all.shapes.shapeOf(after, next, code)
+    const reader = await shapes.shapeOf(after, next, code)
     const versions = before.versions.filter(
       ({ version, hash }) => version >= before.stable && hash !== next.hash
     )
-    const replaced = await Promise.all(versions.map((version) => all.shapes.shapeOf(before, version)))
+    const replaced = await Promise.all(versions.map((version) => shapes.shapeOf(before, version)))
     const warnings = rollbackWarnings(reader, replaced)
     if (misfitsOf(reader, replaced).length === 0) return { warnings }
-    const { trial, failed, isComplete } = await observe(all, deploy, reader)
+    const { trial, failed, isComplete } = await observe(parts, shapes, deploy, reader)
     const misfits = misfitsOf({ ...reader, trial }, replaced)
     if (failed.length > 0)
       warnings.push(
@@ -81,12 +75,9 @@ export async function tryIndexes(
 }
 
 /** Upgrades copies until the class or the time ends, and notes which indexed fields change. A new field that gets its initial value counts as unchanged. */
-async function observe(
-  { parts, sources, shapes }: Parts,
-  { name, before, after, code }: Deploy,
-  reader: Shape
-) {
-  const upgrade = new Upgrade(parts, sources, true, code, 0)
+async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, reader: Shape) {
+  const { name, before, after, code } = deploy
+  const upgrade = new Upgrade(parts, true, code, 0)
   const fields = indexedFields(after.versions.flatMap((version) => Object.values(definitionsOf(version))))
   const bytesOf = new FieldReader(fields)
   const [from, changes, failed] = [new Set<string>(), new Set<string>(), [] as string[]]

@@ -16,21 +16,19 @@ import {
   indexId
 } from '@halley/class-model'
 import { checked, errorOf, HalleyError } from '@halley/local-client'
-import { CodedError, isPlainObject, parseClassName } from '@halley/model'
+import { CodedError, getOrInsert, isPlainObject, parseClassName } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
-import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
-import type { Catalog } from './catalog.ts'
+import { type Catalog, usable } from './catalog.ts'
 import { type Correction, corrected, type Obstacle } from './computed-index.ts'
 import { IndexCopies, type Reading } from './index-copies.ts'
 import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
 import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
-import type { ClassParts } from './parts.ts'
 import { type ClassRecord, isSameRollout, isSwept, latestOf, reopened } from './record.ts'
 import type { ShapeChecks, Verdict } from './shape-checks.ts'
-import type { Sources } from './sources.ts'
+import type { SourceParts } from './sources.ts'
 
 /** An index, and the code that asks for it. Without code, any definition that serves will do. */
 interface Asked {
@@ -71,7 +69,7 @@ const CHECK_MS = 1_000
 
 export class Indexes {
   readonly api: IndexReader
-  readonly #parts: ClassParts
+  readonly #parts: SourceParts
   readonly #catalog: Catalog
   readonly #shapes: ShapeChecks
   readonly #copies: IndexCopies
@@ -85,8 +83,8 @@ export class Indexes {
   /** When this node last began the sweep of a class again. */
   readonly #resweptAt = new Map<string, number>()
 
-  constructor(parts: ClassParts, catalog: Catalog, shapes: ShapeChecks, sources: Sources) {
-    this.#copies = new IndexCopies(parts, sources, shapes)
+  constructor(parts: SourceParts, catalog: Catalog, shapes: ShapeChecks) {
+    this.#copies = new IndexCopies(parts, shapes)
     this.#shapes = shapes
     this.#parts = parts
     this.#catalog = catalog
@@ -217,13 +215,11 @@ export class Indexes {
         effort.ranges += ranges
         effort.entries += found.answer.entries.length
         if (entriesOf === undefined) return found
-        return {
-          ...found,
-          entriesOf: (ids) => {
-            effort.ranges += ids.length
-            return entriesOf(ids)
-          }
+        const counted: typeof entriesOf = (ids) => {
+          effort.ranges += ids.length
+          return entriesOf(ids)
         }
+        return { ...found, entriesOf: counted }
       }
     }
   }
@@ -378,9 +374,7 @@ export class Indexes {
   }
 
   #variantsOf(className: string, record: ClassRecord): Variants {
-    const variants = this.#variants.get(record) ?? variantsOf(className, record)
-    this.#variants.set(record, variants)
-    return variants
+    return getOrInsert(this.#variants, record, () => variantsOf(className, record))
   }
 
   #current(className: string): Variants {
@@ -414,9 +408,7 @@ export class Indexes {
   #isReplacing(name: string): boolean {
     const record = this.#catalog.records.get(name)
     if (record === undefined || latestOf(record).isIndexed || this.#parts.stopping.aborted) return false
-    return this.#variantsOf(name, record)
-      .values()
-      .some(({ length }) => length > 1)
+    return [...this.#current(name).values()].some(({ length }) => length > 1)
   }
 
   async #finishReplacing(name: string): Promise<void> {

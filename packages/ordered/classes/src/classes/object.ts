@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto'
 import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
 import { HalleyError } from '@halley/local-client'
-import { isPlainObject, VALUE_DEPTH, type Value } from '@halley/model'
+import { getOrInsert, isPlainObject, VALUE_DEPTH, type Value } from '@halley/model'
 import type { CallOptions, Classes, QueryOptions } from './api.ts'
 
 type Callable = Pick<Classes, 'call' | 'watch'>
@@ -30,8 +30,7 @@ export function objectOf<T = AnyClass>(
   id: string,
   options: CallOptions = {}
 ): Remote<T> {
-  const ofNode = queues.get(classes) ?? new Map<string, Turn[]>()
-  queues.set(classes, ofNode)
+  const ofNode = getOrInsert(queues, classes, () => new Map())
   const key = `${name}/${id}`
 
   async function call(method: string, given: readonly unknown[]): Promise<Value> {

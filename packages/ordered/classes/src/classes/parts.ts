@@ -1,5 +1,5 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
-// real node and a simulated one (halley-dht/testing) each provide them.
+// real node and a simulated one (halley-dht/testing) each provide them. The functions at the end choose among them, and page through a scan.
 
 import type { Client, ListedRows, RowsOptions, SignIn } from '@halley/local-client'
 import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
@@ -111,4 +111,21 @@ export interface ScannedPage {
   readonly silent: readonly string[]
   /** The cursor of the next page, if there is one. */
   readonly next?: string | undefined
+}
+
+export function clientOf({ clients }: ClassParts, { ordered }: { readonly ordered: boolean }): Client {
+  return ordered ? clients.ordered : clients.plain
+}
+
+export function scannerOf(parts: ClassParts, { ordered }: { readonly ordered: boolean }): Scan {
+  return ordered ? parts.scanOrdered : parts.scanPlain
+}
+
+/** All pages of the objects whose keys begin with `name/`, as those of a class's instances do. */
+export async function* scan(list: Scan, name: string, cursor?: string, withTimers = false) {
+  do {
+    const page = await list(`${name}/`, cursor, withTimers)
+    yield page
+    cursor = page.next
+  } while (cursor !== undefined)
 }

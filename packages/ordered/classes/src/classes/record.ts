@@ -78,6 +78,11 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     Array.isArray(list) && list.every((item) => isItem({ ...item }))
   const isNumber = (number: unknown): boolean =>
     Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
+  const isVersion = ({ version, hash, trial }: Partial<VersionView>): boolean =>
+    isNumber(version) &&
+    typeof hash === 'string' &&
+    /^[0-9a-f]{64}$/.test(hash) &&
+    (trial === undefined || [trial?.from, trial?.changes].every(Array.isArray))
   return (
     typeof ordered === 'boolean' &&
     typeof owner === 'string' &&
@@ -87,14 +92,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     (!stall || typeof stall.reason === 'string') &&
     (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
     ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
-    isList(
-      versions,
-      ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
-    ) &&
-    isList(
-      versions,
-      ({ trial }) => trial === undefined || [trial?.from, trial?.changes].every(Array.isArray)
-    ) &&
+    isList(versions, isVersion) &&
     [methods, queries].every((list) =>
       isList(list, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters))
     ) &&
@@ -114,11 +112,8 @@ export function servingVersionsOf(record: ClassRecord): VersionView[] {
   return record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
 }
 
-export function runningOf({
-  versions,
-  stable,
-  percent
-}: Pick<ClassView, 'versions' | 'stable' | 'percent'>): Running {
+export function runningOf(view: Pick<ClassView, 'versions' | 'stable' | 'percent'>): Running {
+  const { versions, stable, percent } = view
   const hash = versions.find(({ version }) => version === stable)?.hash ?? ''
   return percent < 100 ? { hash, share: latestOf({ versions }).hash, percent } : { hash }
 }
@@ -165,10 +160,8 @@ export function targetOf(record: ClassRecord, key: string): ClassVersion {
 }
 
 /** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */
-export function versionReader({
-  versions
-}: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
-  const byStub = new Map(versions.map((version) => [sha256(stubOf(version)), version.version]))
+export function versionReader(record: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
+  const byStub = new Map(record.versions.map((version) => [sha256(stubOf(version)), version.version]))
   return (codeHashes) => {
     const found = codeHashes.flatMap((hash) => byStub.get(hash) ?? [])
     return found.length === 0 ? undefined : Math.min(...found)
@@ -304,10 +297,8 @@ export function imported(
   if (other.state === 'removed' || other.state === 'removing') return own
   if (own === undefined) return other
   const wasRemoved = own.state === 'removed'
-  if (
-    own.state === 'removing' ||
-    (!wasRemoved && (own.ordered !== other.ordered || own.isWorkflow !== other.isWorkflow))
-  ) {
+  const isOtherKind = own.ordered !== other.ordered || own.isWorkflow !== other.isWorkflow
+  if (own.state === 'removing' || (!wasRemoved && isOtherKind)) {
     const why = own.state === 'removing' ? 'is being removed' : 'is of the other kind here'
     throw new HalleyError('CONFLICT', `the class ${name} ${why}; import it when it is gone`)
   }

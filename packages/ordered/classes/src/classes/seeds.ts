@@ -4,8 +4,8 @@
 // Every version in an export has an `owner`, and a seed has none. So an object that had its key before the class was deployed comes back
 // as it was.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import type { ExportedVersion } from '@halley/local-client'
-import { checked, errorOf, HalleyError } from '@halley/local-client'
+import { decodedRow, encodedRow } from '@halley/class-model'
+import { checked, type ExportedVersion, errorOf, HalleyError } from '@halley/local-client'
 import {
   bareKey,
   decodeValue,
@@ -15,7 +15,6 @@ import {
   isOrdered,
   isPlainObject,
   type Key,
-  keyText,
   NO_ATTACHMENTS,
   PLAIN_VALUE_BYTES,
   parseStub,
@@ -37,9 +36,8 @@ import {
 import type { Ownership } from './api.ts'
 import type { Catalog } from './catalog.ts'
 import { checkOwner } from './owners.ts'
-import type { ClassParts } from './parts.ts'
 import { type ClassRecord, targetOf } from './record.ts'
-import type { Sources } from './sources.ts'
+import type { SourceParts } from './sources.ts'
 
 /** What to store for an entry of an import. */
 export interface Admitted {
@@ -53,16 +51,14 @@ export interface Admitted {
 type State = Record<string, Value>
 
 export class Seeds {
-  readonly #parts: ClassParts
+  readonly #parts: SourceParts
   readonly #catalog: Catalog
-  readonly #sources: Sources
   /** The lines of a batch share one read of the catalog. */
   #reading: Promise<unknown> | undefined
 
-  constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {
+  constructor(parts: SourceParts, catalog: Catalog) {
     this.#parts = parts
     this.#catalog = catalog
-    this.#sources = sources
   }
 
   /**
@@ -94,13 +90,9 @@ export class Seeds {
   }
 
   #readCatalog(): Promise<unknown> {
-    // Reading the catalog would create the Raft groups in a cluster that has none.
-    this.#reading ??= this.#parts
-      .hasGroups()
-      .then((hasGroups) => (hasGroups ? this.#catalog.read() : undefined))
-      .finally(() => {
-        this.#reading = undefined
-      })
+    this.#reading ??= this.#catalog.readIfAny().finally(() => {
+      this.#reading = undefined
+    })
     return this.#reading
   }
 
@@ -108,7 +100,7 @@ export class Seeds {
   async #instanceOf(name: string, record: ClassRecord, key: Key, seed: ExportedVersion): Promise<Admitted> {
     const { self, wall, evaluate, isPrivate } = this.#parts
     const target = targetOf(record, bareKey(key))
-    const code = await this.#sources.get(target.hash)
+    const code = await this.#parts.sources.get(target.hash)
     const now = wall()
     const run = (given: Pick<Invocation, 'event'> & Partial<Invocation>) =>
       evaluate({
@@ -227,12 +219,7 @@ const FORMS: readonly (readonly [abstract new (...args: never[]) => object, stri
 
 function rowsOf({ attached = [] }: Succeeded): ExportedRow[] {
   return [...new Map(attached)].flatMap(([name, value]) =>
-    name.startsWith(ROWS_TABLE) && value
-      ? {
-          key: keyText(name.slice(ROWS_TABLE.length)),
-          value: decodeValue(value, 'the row', PLAIN_VALUE_BYTES)
-        }
-      : []
+    name.startsWith(ROWS_TABLE) && value ? decodedRow(encodedRow([name, value])) : []
   )
 }
 

@@ -1,14 +1,13 @@
 // Checks whether a query's code can read the index entries of all versions that a class's instances have, by the rule of shapes.ts.
 // A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
 
-import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
+import { type ClassVersion, decodeValue, FieldReader, getOrInsert, LruMap, type Value } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'
 import { definitionsOf } from './index-variants.ts'
-import type { ClassParts } from './parts.ts'
 import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
-import { type Sources, sourceIfKept } from './sources.ts'
+import type { SourceParts } from './sources.ts'
 
 /** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
 export interface Misfit {
@@ -28,14 +27,12 @@ const CACHED_SHAPES = 256
 const TRIALS_APART_MS = 400 * 86_400_000 + 3_661_001
 
 export class ShapeChecks {
-  readonly #parts: ClassParts
-  readonly #sources: Sources
+  readonly #parts: SourceParts
   /** By the hash of the code. */
   readonly #shapes = new LruMap<string, Promise<CodeShape>>(CACHED_SHAPES)
 
-  constructor(parts: ClassParts, sources: Sources) {
+  constructor(parts: SourceParts) {
     this.#parts = parts
-    this.#sources = sources
   }
 
   /**
@@ -74,8 +71,7 @@ export class ShapeChecks {
   ): Promise<Shape> {
     const { version, hash } = given
     const first = record.versions.find((one) => one.hash === hash) ?? given
-    const reading = this.#shapes.get(hash) ?? this.#read(hash, code)
-    this.#shapes.set(hash, reading)
+    const reading = getOrInsert(this.#shapes, hash, () => this.#read(hash, code))
     let shape = UNKNOWN
     try {
       shape = await reading
@@ -88,7 +84,7 @@ export class ShapeChecks {
   }
 
   async #read(hash: string, given: string | undefined): Promise<CodeShape> {
-    const code = given ?? (await sourceIfKept(this.#sources, hash))
+    const code = given ?? (await this.#parts.sources.getIfKept(hash))
     if (code === undefined) return UNKNOWN
     const version = { code, ordered: true }
     const later = { ...this.#parts, wall: () => this.#parts.wall() + TRIALS_APART_MS }

@@ -13,6 +13,7 @@ import {
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
+  getOrInsert,
   interned,
   LruMap,
   NO_USAGE,
@@ -24,7 +25,10 @@ import {
 import type { ClassFields, Failed, Invocation } from '@halley/objects'
 import type { Catalog } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
-import { unlessUnmet } from './unmet.ts'
+import { unlessFails, unlessUnmet } from './unmet.ts'
+
+/** The services of a node, with the sources of its classes. */
+export type SourceParts = ClassParts & { readonly sources: Sources }
 
 /** How many sources are cached in memory. */
 const CACHED_SOURCES = 32
@@ -61,12 +65,9 @@ export class Sources {
       .catch(unavailable)
   }
 
-  #withSource(invocation: Invocation, hash: string, source: string): Invocation {
-    return {
-      ...invocation,
-      source: invocation.event === 'upgrade' ? this.#forUpgrade(hash, source) : source,
-      hash
-    }
+  #withSource(invocation: Invocation, hash: string, code: string): Invocation {
+    const source = invocation.event === 'upgrade' ? this.#forUpgrade(hash, code) : code
+    return { ...invocation, source, hash }
   }
 
   /** Gets code that is newer than this node's catalog. If it has a unique index, the catalog is read first: a leader enforces only those that it knows. */
@@ -79,12 +80,10 @@ export class Sources {
 
   /** The code that runs an upgrade. A bundle from an earlier release of Halley gets the current upgrade logic, if it stays within CLASS_BYTES. */
   #forUpgrade(hash: string, source: string): string {
-    const known = this.#upgrading.get(hash)
-    if (known !== undefined) return known
-    const current = withCurrentUpgrade(source)
-    const code = Buffer.byteLength(current) > CLASS_BYTES ? source : current
-    this.#upgrading.set(hash, code)
-    return code
+    return getOrInsert(this.#upgrading, hash, () => {
+      const current = withCurrentUpgrade(source)
+      return Buffer.byteLength(current) > CLASS_BYTES ? source : current
+    })
   }
 
   /** The source if it is in memory, as those of current versions are. */
@@ -104,6 +103,11 @@ export class Sources {
     const fetching = this.#fetch(hash).finally(() => this.#fetching.delete(hash))
     this.#fetching.set(hash, fetching)
     return fetching
+  }
+
+  /** Undefined if the cluster no longer has the source. */
+  getIfKept(hash: string): Promise<string | undefined> {
+    return unlessFails('CLASS_UNKNOWN', this.get(hash))
   }
 
   /**
@@ -175,16 +179,6 @@ export class Sources {
     this.#inMemory.set(hash, interned(value))
     await cache.write(hash, value)
     return value
-  }
-}
-
-/** Undefined if the cluster no longer has the source. */
-export async function sourceIfKept(sources: Sources, hash: string): Promise<string | undefined> {
-  try {
-    return await sources.get(hash)
-  } catch (error) {
-    if (error instanceof HalleyError && error.code === 'CLASS_UNKNOWN') return undefined
-    throw error
   }
 }
 

@@ -8,7 +8,7 @@
 // Ordered instances are listed once more some time after a sweep, because a call that began before the deploy may have created one.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
 import type { Catalog, Records } from './catalog.ts'
-import type { ClassParts, ScannedPage } from './parts.ts'
+import { type ClassParts, type ScannedPage, scan } from './parts.ts'
 import {
   type ClassRecord,
   isSameRollout,
@@ -18,7 +18,7 @@ import {
   versionReader,
   withFailure
 } from './record.ts'
-import { PAUSE_MS, scan, visit } from './sweep.ts'
+import { PAUSE_MS, visit } from './sweep.ts'
 
 /** Lets the writes in flight reach the disk. */
 const SETTLE_MS = 1_000
@@ -123,7 +123,7 @@ export class Stragglers {
   async #visit(name: string, record: ClassRecord, key: Key): Promise<void> {
     if (record.failures.some(({ id }) => key === `${name}/${id}`)) return
     const failure = await visit(this.#parts, name, record, key)
-    if (failure === undefined || failure.code === 'NOT_AN_INSTANCE') return
+    if (failure === undefined) return
     this.#failed.set(key, targetOf(record, key).version)
     if (withFailure(record, failure) === record) return
     await this.#catalog.update(name, (now) =>

@@ -8,12 +8,11 @@
 import { HalleyError } from '@halley/local-client'
 import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { hasMigrations } from '@halley/objects'
-import { clientOf } from '../calls/calls.ts'
 import type { FailedUpgrade, Migrating } from './api.ts'
 import type { Catalog } from './catalog.ts'
-import { fieldsOf } from './changes.ts'
+import { tried } from './changes.ts'
 import { UnfinishedMigrations } from './migrations.ts'
-import type { ClassParts, Scan, ScannedPage } from './parts.ts'
+import { type ClassParts, clientOf, type Scan, type ScannedPage, scan, scannerOf } from './parts.ts'
 import {
   type ClassRecord,
   isGuarded,
@@ -31,7 +30,7 @@ import {
   versionReader,
   withUnknownVersion
 } from './record.ts'
-import { type Sources, sourceIfKept } from './sources.ts'
+import type { SourceParts } from './sources.ts'
 import { unlessUnmet } from './unmet.ts'
 
 const LEASE_MS = 15_000
@@ -44,27 +43,9 @@ const NAMED = 3
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
 export const PAUSE_MS = { first: 2_000, longest: 300_000 }
 
-/** The objects under the keys of a class's instances. */
-export async function* scan(
-  list: Scan,
-  name: string,
-  from?: string,
-  withTimers = false
-): AsyncIterable<ScannedPage> {
-  let cursor = from
-  do {
-    const page: ScannedPage = await list(`${name}/`, cursor, withTimers)
-    yield page
-    cursor = page.next
-  } while (cursor !== undefined)
-}
-
-export function scannerOf(parts: ClassParts, { ordered }: ClassRecord): Scan {
-  return ordered ? parts.scanOrdered : parts.scanPlain
-}
-
 /**
  * Upgrades one instance, or deletes it if its class is removed. Resolves to the failure, if there is one that would only happen again.
+ * An object that is no instance is left alone.
  * @throws CodedError if a retry may succeed
  */
 export async function visit(
@@ -80,6 +61,7 @@ export async function visit(
     return undefined
   } catch (error) {
     if (!(error instanceof CodedError) || isTemporary(error.code)) throw error
+    if (error.code === 'NOT_AN_INSTANCE') return undefined
     return { id: key.slice(name.length + 1), code: error.code, message: shortened(error.message) }
   }
 }
@@ -89,19 +71,17 @@ function shortened(message: string): string {
 }
 
 export class Sweeps {
-  readonly #parts: ClassParts
+  readonly #parts: SourceParts
   readonly #catalog: Catalog
-  readonly #sources: Sources
   /** For each class that this node is sweeping or waiting to sweep, how far the sweep was, and the function that ends its pause. */
   readonly #running = new Map<string, { readonly stage: string; readonly wake: () => void }>()
   readonly #stalls = new Map<string, Stall>()
   /** The classes in whose latest sweep this node has had a turn. */
   readonly turns = new Set<string>()
 
-  constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {
+  constructor(parts: SourceParts, catalog: Catalog) {
     this.#parts = parts
     this.#catalog = catalog
-    this.#sources = sources
   }
 
   /** The catalog has changed. */
@@ -139,7 +119,7 @@ export class Sweeps {
       try {
         // A new round may follow a recovery, in which the cluster may have lost sources.
         if (record.round !== checkedRound && !record.isImporting) {
-          for (const hash of hashesIn([record])) await this.#sources.putBack(hash)
+          for (const hash of hashesIn([record])) await this.#parts.sources.putBack(hash)
           checkedRound = record.round
         }
         // The importing node begins a new round before this wait is over, unless it has died.
@@ -216,7 +196,6 @@ export class Sweeps {
         await this.#overtake(name, record, codes)
         const failure = await visit(this.#parts, name, record, key)
         if (failure === undefined) return
-        if (failure.code === 'NOT_AN_INSTANCE') return
         if (failures.length < MAX_REPORTED_FAILURES) failures.push(failure)
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
@@ -256,7 +235,7 @@ export class Sweeps {
       if (takesCalls(record)) await this.#keepFields(name, record, hash)
       // The leader of the source's group keeps it until it has heard that the class no longer needs it (guard.ts).
       if (isGuarded(record)) await this.#catalog.spread()
-      await this.#sources.delete(hash, isNeeded)
+      await this.#parts.sources.delete(hash, isNeeded)
     }
   }
 
@@ -284,7 +263,7 @@ export class Sweeps {
   /** Whether a version that instances get has migrations. Code that is lost runs none. */
   async #mayMigrate({ versions, stable }: ClassRecord): Promise<boolean> {
     for (const { version, hash } of versions)
-      if (version >= stable && hasMigrations((await sourceIfKept(this.#sources, hash)) ?? '')) return true
+      if (version >= stable && hasMigrations((await this.#parts.sources.getIfKept(hash)) ?? '')) return true
     return false
   }
 
@@ -300,9 +279,9 @@ export class Sweeps {
   }
 
   async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
-    const code = await sourceIfKept(this.#sources, hash)
-    const fields = await fieldsOf(this.#parts, name, { ...record, code })
-    if (fields !== undefined) await this.#sources.keepFields(hash, fields)
+    const code = await this.#parts.sources.getIfKept(hash)
+    const trial = await tried(this.#parts, name, { ...record, code })
+    if (trial !== undefined) await this.#parts.sources.keepFields(hash, trial.fields)
   }
 }
 

@@ -13,13 +13,11 @@ import type {
   TryUpgradeOptions,
   UpgradeFailure
 } from '../classes/api.ts'
-import type { ClassParts, StoredVersion } from '../classes/parts.ts'
+import { type StoredVersion, scannerOf } from '../classes/parts.ts'
 import { type ClassRecord, latestOf, targetOf } from '../classes/record.ts'
-import type { Sources } from '../classes/sources.ts'
-import { scannerOf } from '../classes/sweep.ts'
+import type { SourceParts } from '../classes/sources.ts'
 import { type Change, differencesOf } from './differences.ts'
-import { TriedIndexes } from './indexes.ts'
-import { TriedKeys } from './unique.ts'
+import { obstaclesIn, type TriedIndexes, TriedKeys, triedIndexes } from './indexes.ts'
 import { Upgrade } from './upgrade.ts'
 
 /** A page ends after this time, so that no proxy gives up on its request. */
@@ -36,8 +34,7 @@ interface Deploy {
 }
 
 export async function tryUpgrade(
-  parts: ClassParts,
-  sources: Sources,
+  parts: SourceParts,
   name: string,
   { before, after, keys }: Deploy,
   { code, limit = Infinity, next: from = '0 ' }: TryUpgradeOptions
@@ -46,21 +43,13 @@ export async function tryUpgrade(
   const [, skip, start] = /^(\d{1,9}) (.*)$/s.exec(from) ?? []
   if (skip === undefined || !(limit >= 1))
     throw new HalleyError('REQUEST_INVALID', '"next" is that of the page before, and "limit" at least 1')
-  const upgrade = new Upgrade(parts, sources, after.ordered, code)
+  const upgrade = new Upgrade(parts, after.ordered, code)
   const stable = before.versions.find(({ version }) => version === before.stable)
-  const report = new Report(
-    new TriedIndexes(stable?.indexes),
-    new TriedIndexes(latestOf(after).indexes),
-    keys
-  )
+  const report = new Report(triedIndexes(stable?.indexes), triedIndexes(latestOf(after).indexes), keys)
   const isUpgraded = (key: string, version: StoredVersion): boolean => {
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
-    return (
-      target.hash === upgrade.hash &&
-      own !== undefined &&
-      own.version < target.version &&
-      own.hash !== target.hash
-    )
+    const isBehind = own !== undefined && own.version < target.version && own.hash !== target.hash
+    return isBehind && target.hash === upgrade.hash
   }
   const until = parts.steady() + PAGE_MS
   let [cursor, at] = [start || undefined, Number(skip)]
@@ -140,9 +129,9 @@ class Report {
   index(id: string, before: EncodedValue, after: EncodedValue): void {
     for (const [index, other] of this.#keys.add(id, after))
       count(this.#duplicates, index, { index, instances: 1, ids: [other, id] })
-    const obstacles = [...this.#indexes.obstacles(id, after)]
+    const obstacles = [...obstaclesIn(this.#indexes, id, after)]
     if (obstacles.length === 0) return
-    const former = this.#formerIndexes.obstacles(id, before)
+    const former = obstaclesIn(this.#formerIndexes, id, before)
     const added = obstacles.filter(([index]) => !former.has(index))
     this.#unindexed += Number(added.length > 0)
     for (const [index, reason] of added)
@@ -173,8 +162,4 @@ function count<T extends { readonly instances: number }>(kinds: Map<string, T>, 
   else if (kinds.size < KINDS) kinds.set(kind, one)
 }
 
-export const NOTHING_TRIED: TriedUpgrade = new Report(
-  new TriedIndexes(),
-  new TriedIndexes(),
-  new TriedKeys()
-).page()
+export const NOTHING_TRIED: TriedUpgrade = new Report([], [], new TriedKeys()).page()

@@ -1,36 +1,39 @@
-// Finds the instances that the indexes of a new version cannot hold. A deploy does not fail for them: they would be missing from queries.
+// Tries instances against the indexes of a new version. A deploy fails neither for those that an index cannot hold, which would be missing
+// from queries, nor for those that would share a key of a unique index, which keep working.
 import {
   declaredTypes,
   INDEX_LIMITS,
   type IndexDefinition,
   type IndexDefinitions,
   type Indexed,
-  Indexer
+  Indexer,
+  uniqueKeyAt
 } from '@halley/class-model'
-import type { EncodedValue } from '@halley/model'
+import { type EncodedValue, sha256 } from '@halley/model'
 
-export class TriedIndexes {
-  readonly #indexes: readonly { name: string; definition: IndexDefinition; indexer: Indexer }[]
+/** The most keys that are remembered, which take about 30 MB. Later instances are compared only with these. */
+const REMEMBERED_KEYS = 200_000
 
-  constructor(definitions: IndexDefinitions = {}) {
-    this.#indexes = Object.entries(definitions).map(([name, definition]) => {
-      return { name, definition, indexer: new Indexer(definition) }
-    })
+export type TriedIndexes = readonly { name: string; definition: IndexDefinition; indexer: Indexer }[]
+
+export function triedIndexes(definitions: IndexDefinitions = {}): TriedIndexes {
+  return Object.entries(definitions).map(([name, definition]) => {
+    return { name, definition, indexer: new Indexer(definition) }
+  })
+}
+
+/** Why an instance with this state does not fit, by the name of the index. */
+export function obstaclesIn(indexes: TriedIndexes, id: string, state: EncodedValue): Map<string, string> {
+  const found = new Map<string, string>()
+  let [entries, bytes] = [0, 0]
+  for (const { name, definition, indexer } of indexes) {
+    const indexed = indexer.of(id, state, undefined)
+    entries += indexed.entries.size
+    bytes += indexed.bytes
+    const reason = faultOf(definition, indexed) ?? excess(entries, bytes)
+    if (reason !== undefined) found.set(name, reason)
   }
-
-  /** Why an instance with this state does not fit, by the name of the index. */
-  obstacles(id: string, state: EncodedValue): Map<string, string> {
-    const found = new Map<string, string>()
-    let [entries, bytes] = [0, 0]
-    for (const { name, definition, indexer } of this.#indexes) {
-      const indexed = indexer.of(id, state, undefined)
-      entries += indexed.entries.size
-      bytes += indexed.bytes
-      const reason = faultOf(definition, indexed) ?? excess(entries, bytes)
-      if (reason !== undefined) found.set(name, reason)
-    }
-    return found
-  }
+  return found
 }
 
 /** Why the index cannot hold the instance, if so. */
@@ -48,4 +51,30 @@ function excess(entries: number, bytes: number): string | undefined {
   const { allEntries, allEntriesBytes } = INDEX_LIMITS
   if (entries <= allEntries && bytes <= allEntriesBytes) return undefined
   return `all indexes together allow an instance ${allEntries} entries with ${allEntriesBytes} bytes`
+}
+
+/** The unique keys of one dry run. It lasts from page to page. */
+export class TriedKeys {
+  readonly #indexes: TriedIndexes
+  /** The first instance with each key, by a hash of the index and the key. */
+  readonly #holders = new Map<string, string>()
+
+  constructor(definitions?: IndexDefinitions) {
+    this.#indexes = triedIndexes(definitions).filter(({ definition }) => definition.unique)
+  }
+
+  /** Notes the keys of an instance. Returns an earlier instance with one of them, by the name of the index. */
+  add(id: string, state: EncodedValue): Map<string, string> {
+    const rivals = new Map<string, string>()
+    for (const { name, definition, indexer } of this.#indexes)
+      for (const position of indexer.of(id, state, undefined).entries.keys()) {
+        const key = uniqueKeyAt(definition, position)
+        if (key === undefined) continue
+        const hash = sha256(`${name} ${key}`)
+        const holder = this.#holders.get(hash)
+        if (holder === undefined && this.#holders.size < REMEMBERED_KEYS) this.#holders.set(hash, id)
+        if (holder !== undefined && holder !== id) rivals.set(name, holder)
+      }
+    return rivals
+  }
 }

@@ -1,7 +1,6 @@
 // For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the checks that its coordinator would apply.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
-import type { HalleyError } from '@halley/local-client'
 import {
   type AttachmentChange,
   type Attachments,
@@ -30,8 +29,9 @@ import {
   type Succeeded,
   type TimerAction
 } from '@halley/objects'
-import type { ClassParts, StoredVersion } from '../classes/parts.ts'
-import type { Sources } from '../classes/sources.ts'
+import type { StoredVersion } from '../classes/parts.ts'
+import type { SourceParts } from '../classes/sources.ts'
+import { unlessFails } from '../classes/unmet.ts'
 
 /** The most bytes of an instance's rows that are copied into memory, if its upgrade uses them. */
 const ROWS_BYTES = 64 * 1024 * 1024
@@ -56,24 +56,16 @@ export interface Upgraded {
 
 export class Upgrade {
   readonly hash: string
-  readonly #parts: ClassParts
-  readonly #sources: Sources
+  readonly #parts: SourceParts
   readonly #isOrdered: boolean
   readonly #code: Omit<Code, 'handlers'>
   readonly #batches: number
   #busySince: number
 
   /** @param batches how many batches of migrations to run at most, besides the one that is part of the upgrade */
-  constructor(
-    parts: ClassParts,
-    sources: Sources,
-    isOrdered: boolean,
-    code: string,
-    batches = MIGRATION_STEPS
-  ) {
+  constructor(parts: SourceParts, isOrdered: boolean, code: string, batches = MIGRATION_STEPS) {
     this.#batches = batches
     this.#parts = parts
-    this.#sources = sources
     this.#isOrdered = isOrdered
     this.hash = sha256(code)
     this.#code = { source: withCurrentUpgrade(code), hash: this.hash }
@@ -146,7 +138,7 @@ export class Upgrade {
       ...(this.#isOrdered ? { key: orderedKey(key), attachments, withholdLocal: true } : { key }),
       ...{ event: 'upgrade', caller: { id: self }, time: wall(), seed: () => `${key}/${seed}`, ...given }
     }
-    const resolved = await this.#sources.resolve(invocation)
+    const resolved = await this.#parts.sources.resolve(invocation)
     const outcome = 'ok' in resolved ? resolved : await evaluate(resolved)
     if ('chain' in outcome)
       return { ok: false, failure: outcome.reads ? EARLY_READ : WAITS, usage: outcome.usage }
@@ -169,10 +161,7 @@ export class Upgrade {
     const copy = new ChangedAttachments(NO_ATTACHMENTS)
     let after: string | undefined
     do {
-      const page = await this.#parts.listRows?.(key, { after, limit: 1_000 }).catch((error: HalleyError) => {
-        if (error.code !== 'NOT_FOUND') throw error
-        return undefined
-      })
+      const page = await unlessFails('NOT_FOUND', this.#parts.listRows?.(key, { after, limit: 1_000 }))
       if (page === undefined || page.bytes > ROWS_BYTES) return undefined
       for (const row of page.rows) copy.set(rowName(row.key), encodeValue(row.value, 'the row', ROW_BYTES))
       after = page.next

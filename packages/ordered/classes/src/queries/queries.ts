@@ -1,7 +1,6 @@
 // Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md). This file verifies the caller and finds
 // the code; run.ts runs a function, and watches.ts shares runs among watchers.
 
-import type { SignIn } from '@halley/local-client'
 import {
   abortable,
   callerOf,
@@ -10,19 +9,27 @@ import {
   encodeCall,
   errorOf,
   HalleyError,
-  NO_PROVIDER
+  NO_PROVIDER,
+  type SignIn
 } from '@halley/local-client'
-import { type Caller, decoderOf, markUndefined, parseClassName, sha256, type Value } from '@halley/model'
-import { usable } from '../calls/calls.ts'
+import {
+  type Caller,
+  decoderOf,
+  getOrInsert,
+  markUndefined,
+  parseClassName,
+  sha256,
+  type Value
+} from '@halley/model'
 import { type InstanceReads, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
-import type { Catalog } from '../classes/catalog.ts'
+import { type Catalog, usable } from '../classes/catalog.ts'
 import { type Indexes, isBlocked } from '../classes/indexes.ts'
-import type { ClassParts, QueryParts } from '../classes/parts.ts'
+import type { QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
-import type { Sources } from '../classes/sources.ts'
+import type { SourceParts } from '../classes/sources.ts'
 import { readFor } from './reads.ts'
-import { ask, type FunctionCall, keyOf, type Result, runFunction, type Surroundings } from './run.ts'
+import { ask, type FunctionCall, keyOf, type Result, runFunction } from './run.ts'
 import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
@@ -40,19 +47,17 @@ interface Attempt {
 }
 
 export class Queries {
-  readonly #parts: ClassParts
+  readonly #parts: SourceParts
   readonly #catalog: Catalog
-  readonly #sources: Sources
   readonly #indexes: Indexes
   readonly #reads: InstanceReads
   /** By the name of the class. */
   readonly #watches = new Map<string, Watches>()
   #runs = 0
 
-  constructor(parts: ClassParts, catalog: Catalog, sources: Sources, indexes: Indexes, reads: InstanceReads) {
+  constructor(parts: SourceParts, catalog: Catalog, indexes: Indexes, reads: InstanceReads) {
     this.#parts = parts
     this.#catalog = catalog
-    this.#sources = sources
     this.#indexes = indexes
     this.#reads = reads
     catalog.follow(() => {
@@ -71,24 +76,18 @@ export class Queries {
     const asked = askedOf(className, name, args)
     const caller = { ...this.#proven(asked, await this.#callerOf(options)), ...(object && { object }) }
     const charge = this.#chargerOf(asked, caller, false)
-    const { steady, tally } = this.#parts
+    const { steady, wall, tally } = this.#parts
     const since = steady()
-    const result = await this.#run(
-      { ...asked, caller, hidden: [] },
-      {
-        time: this.#parts.wall(),
-        charge,
-        answer: async (question) => {
-          const answer = await ask(this.#indexes, question)
-          charge(answer.ms)
-          // A run's journal would keep a provisional result for good, so its step waits.
-          if (object === undefined || !answer.isProvisional) return answer
-          const message = `the index ${question.index} has only provisional results for now`
-          const { version } = question.version
-          return { error: new HalleyError('INDEX_BUILDING', message, { version }), ms: answer.ms }
-        }
-      }
-    )
+    const answer: RunHost['answer'] = async (question) => {
+      const found = await ask(this.#indexes, question)
+      charge(found.ms)
+      // A run's journal would keep a provisional result for good, so its step waits.
+      if (object === undefined || !found.isProvisional) return found
+      const message = `the index ${question.index} has only provisional results for now`
+      const { version } = question.version
+      return { error: new HalleyError('INDEX_BUILDING', message, { version }), ms: found.ms }
+    }
+    const result = await this.#run({ ...asked, caller, hidden: [] }, { time: wall(), charge, answer })
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
       tally?.called(className, functions, name, steady() - since, 'error' in result)
@@ -180,11 +179,9 @@ export class Queries {
   }
 
   #watchesOf(className: string): Watches {
-    const watches =
-      this.#watches.get(className) ??
+    const make = () =>
       new Watches({ ...this.#parts, indexes: this.#indexes, reads: this.#reads, run: this.#run })
-    this.#watches.set(className, watches)
-    return watches
+    return getOrInsert(this.#watches, className, make)
   }
 
   /**
@@ -212,9 +209,16 @@ export class Queries {
   }
 
   async #attempt(call: FunctionCall, version: VersionView, host: RunHost): Promise<Attempt> {
-    const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
+    const { run, secret } = this.#queryParts
+    const { sources, isPrivate } = this.#parts
+    const source = await sources.get(version.hash)
+    const seed = sha256(`${secret} ${this.#runs++}`)
     let refusal: Attempt['refusal']
-    const result = await this.#runVersion(call, version, {
+    const result = await runFunction(run, call, {
+      ...(isPrivate && { isDeployed: true }),
+      source,
+      version,
+      seed: () => seed,
       time: host.time,
       charge: host.charge,
       answer: async (question) => {
@@ -223,21 +227,9 @@ export class Queries {
           refusal = { index: question.index, error: found.error }
         return found
       },
-      read: (read) => readFor(parts, call, read, host)
+      read: (read) => readFor({ ...this.#parts, reads: this.#reads, run: this.#run }, call, read, host)
     })
     return { version, result, refusal }
-  }
-
-  async #runVersion(
-    call: FunctionCall,
-    version: VersionView,
-    surroundings: Pick<Surroundings, 'time' | 'answer' | 'read' | 'charge'>
-  ): Promise<Result> {
-    const { run, secret } = this.#queryParts
-    const source = await this.#sources.get(version.hash)
-    const seed = sha256(`${secret} ${this.#runs++}`)
-    const trust = this.#parts.isPrivate ? { isDeployed: true as const } : {}
-    return runFunction(run, call, { ...surroundings, ...trust, source, version, seed: () => seed })
   }
 
   /** @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN */

@@ -9,7 +9,7 @@
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
 // differs. It also runs when an instance that it has read gives another result. A function that reads the clock, or has failed, runs at
 // intervals too.
-import type { Caller, Millis, SeenRead } from '@halley/model'
+import { type Caller, getOrInsert, type Millis, type SeenRead } from '@halley/model'
 import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -117,16 +117,15 @@ export class Watches {
       (one) => one && Buffer.from(one).toString('base64')
     )
     const id = JSON.stringify([hidden, caller.user, caller.address, ...bytes])
-    const followed = () =>
-      new FollowedReads(this.#init.reads, () => {
-        watch.runAt = 0
-        void this.#runRounds()
-      })
-    const watch: Watch = this.#watches.get(id) ?? {
-      ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
-      ...{ result: undefined, asked: [], followed: followed(), runAt: 0, isRunning: false }
+    const rerun = (): void => {
+      watch.runAt = 0
+      void this.#runRounds()
     }
-    this.#watches.set(id, watch)
+    const watch: Watch = getOrInsert(this.#watches, id, () => ({
+      ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
+      ...{ result: undefined, asked: [], runAt: 0, isRunning: false },
+      followed: new FollowedReads(this.#init.reads, rerun)
+    }))
     this.#watchOf.set(watcher, watch)
     watch.newcomers.add(watcher)
     return watch
@@ -225,16 +224,14 @@ export class Watches {
   }
 
   #ask(question: Question, round: Round, payer: Watcher): Asked {
-    const asked = round.asked.get(question.id) ?? {
+    return getOrInsert(round.asked, question.id, () => ({
       question,
       changes: this.#changesOf(question),
       answer: ask(this.#init.indexes, question).then((answer) => {
         payer.charge(answer.ms)
         return answer
       })
-    }
-    round.asked.set(question.id, asked)
-    return asked
+    }))
   }
 
   /** How often the index has changed while it was followed. Following begins here, before the first query of it is sent. */
@@ -242,14 +239,13 @@ export class Watches {
     const { className, index } = question
     // A run may outlive the last watcher.
     if (this.#watches.size === 0) return -1
-    const followed = this.#indexes.get(indexOf(question)) ?? {
+    const followed = getOrInsert(this.#indexes, indexOf(question), () => ({
       changes: 0,
       stop: this.#init.indexes.api.watchIndex(className, index, () => {
         followed.changes++
         void this.#runRounds()
       })
-    }
-    this.#indexes.set(indexOf(question), followed)
+    }))
     return followed.changes
   }
 
@@ -266,10 +262,8 @@ export class Watches {
       joined.add(this.#join(watcher, hidden))
     }
     // These watchers came before the round began, so new watches can use its answers. An existing watch may have later watchers, so it waits.
-    this.#start(
-      [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning),
-      round
-    )
+    const fresh = [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning)
+    this.#start(fresh, round)
   }
 }
 

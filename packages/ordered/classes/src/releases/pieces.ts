@@ -2,10 +2,11 @@
 
 import { HalleyError } from '@halley/local-client'
 import { RESERVED_PREFIX, sha256 } from '@halley/model'
-import type { ClassParts } from '../classes/parts.ts'
+import { type ClassParts, scan } from '../classes/parts.ts'
 import { unlessUnmet } from '../classes/unmet.ts'
 
-const PREFIX = `${RESERVED_PREFIX}page/`
+const FOLDER = `${RESERVED_PREFIX}page`
+const PREFIX = `${FOLDER}/`
 
 /** A piece that is younger may belong to a deploy that is still uploading. */
 const UPLOAD_MS = 3_600_000
@@ -45,17 +46,14 @@ export class Pieces {
   /** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
   async sweep(used: ReadonlySet<string>): Promise<void> {
     const { scanOrdered, clients, wall } = this.#parts
-    let cursor: string | undefined
-    do {
-      const { objects, next } = await scanOrdered(PREFIX, cursor)
+    for await (const { objects } of scan(scanOrdered, FOLDER)) {
       const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
       await inParallel(unused, async ({ key }) => {
         const { versions, context } = await clients.ordered.inspect(key)
         if (versions.some(({ writtenAt }) => wall() - writtenAt > UPLOAD_MS))
           await unlessUnmet(clients.ordered.delete(key, { ifMatch: context }))
       })
-      cursor = next
-    } while (cursor !== undefined)
+    }
   }
 }
 

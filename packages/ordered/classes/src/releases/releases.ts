@@ -16,7 +16,7 @@ import {
 } from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type Running, runningOf } from '../classes/record.ts'
-import { unlessUnmet } from '../classes/unmet.ts'
+import { unlessFails, unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { Pieces } from './pieces.ts'
 
@@ -77,10 +77,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   async function usedBy(releases: readonly Release[]): Promise<Set<string>> {
     const used = new Set(keptPages(releases))
     for (const page of [...used]) {
-      const all = await files(page).catch((error: HalleyError) => {
-        if (error.code !== 'RELEASE_UNKNOWN') throw error
-        return []
-      })
+      const all = (await unlessFails('RELEASE_UNKNOWN', files(page))) ?? []
       for (const piece of piecesOf(all)) used.add(piece)
     }
     return used
@@ -104,12 +101,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   //   1. With `returnTo`, that release becomes the current one.
   //   2. If the current release has this code and page already, nothing is added.
   //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is appended.
-  async function add({
-    classes: names = [],
-    page: given,
-    returnTo,
-    ...ownership
-  }: ReleaseOptions): Promise<Release> {
+  async function add(options: ReleaseOptions): Promise<Release> {
+    const { classes: names = [], page: given, returnTo, ...ownership } = options
     const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
     const unknown = names.find((name) => !deployed.some((view) => view.name === name))
     if (unknown !== undefined)
@@ -122,10 +115,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const included = new Set([...names, ...(current?.classes ?? []).map(({ name }) => name)])
       const code = deployed.filter(({ name }) => included.has(name)).map(codeOf)
       const page = given === undefined ? current?.page : stored
-      if (
-        current &&
-        JSON.stringify([current.classes, current.page?.hash]) === JSON.stringify([code, page?.hash])
-      )
+      const contents = JSON.stringify([code, page?.hash])
+      if (current && JSON.stringify([current.classes, current.page?.hash]) === contents)
         return releases === found ? undefined : releases
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
@@ -196,12 +187,9 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
     })
     const views: ClassView[] = []
     for (const step of steps) views.push(await step())
-    if (release !== current)
-      await update(
-        (releases) =>
-          releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one)),
-        ownership
-      )
+    const marked = (one: Release): Release =>
+      one.number === current.number ? { ...one, isRolledBack: true } : one
+    if (release !== current) await update((releases) => releases.map(marked), ownership)
     return { release, classes: views }
   }
 

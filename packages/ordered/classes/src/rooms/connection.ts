@@ -53,6 +53,12 @@ export function encodePresence(presence: Value | undefined): EncodedValue {
   return checked(() => encodeValue(presence ?? null, 'the presence', ROOM_LIMITS.presenceBytes))
 }
 
+/** @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
+export function sizeOfCall(method: string, args: readonly (Value | undefined)[]): number {
+  const values = args.map((arg) => arg ?? null)
+  return encodeCall(method, values).length
+}
+
 export class Connection implements RoomConnection {
   readonly id: string
   /** Decodes the values of events. */
@@ -124,10 +130,7 @@ export class Connection implements RoomConnection {
   emit(method: string, args: readonly (Value | undefined)[] = []): boolean {
     const { steady, count } = this.#init.parts
     if (this.state !== 'joined') return false
-    const bytes = encodeCall(
-      method,
-      args.map((arg) => arg ?? null)
-    ).length
+    const bytes = sizeOfCall(method, args)
     this.#emits ??= new TokenBucket(EMITS, steady())
     if (this.#queued.length >= EMITS.size || !this.#emits.take(steady(), Math.ceil(bytes / EMIT_BYTES))) {
       count('roomEmitsDropped')

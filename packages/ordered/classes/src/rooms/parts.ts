@@ -2,16 +2,16 @@
 import { HalleyError } from '@halley/local-client'
 import type { Calls } from '../calls/calls.ts'
 import type { Catalog } from '../classes/catalog.ts'
-import type { ClassParts, RoomServices } from '../classes/parts.ts'
-import type { Sources } from '../classes/sources.ts'
+import type { RoomServices } from '../classes/parts.ts'
+import type { SourceParts } from '../classes/sources.ts'
 
-type OfClasses = Pick<Calls, 'call' | 'reads'> & { readonly catalog: Catalog; readonly sources: Sources }
+type OfClasses = Pick<Calls, 'call' | 'reads'> & { readonly catalog: Catalog }
 
 export type RoomParts = RoomServices &
   OfClasses &
-  Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping' | 'readByAll'>
+  Pick<SourceParts, 'self' | 'sources' | 'steady' | 'sleep' | 'stopping' | 'readByAll'>
 
-export function roomPartsOf(parts: ClassParts, classes: OfClasses): RoomParts {
+export function roomPartsOf(parts: SourceParts, classes: OfClasses): RoomParts {
   const { rooms = { ask: refuse, groups: refuse, random: refuse, count: refuse } } = parts
   return { ...parts, ...rooms, ...classes }
 }

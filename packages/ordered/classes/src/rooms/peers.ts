@@ -59,11 +59,9 @@ export class Peers {
         changed.push(peer)
       }
     }
-    if (
-      this.#unconfirmed !== undefined &&
-      (now >= this.#unconfirmed.until || this.#unconfirmed.ids.size === 0)
-    ) {
-      for (const id of this.#unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)
+    const unconfirmed = this.#unconfirmed
+    if (unconfirmed !== undefined && (now >= unconfirmed.until || unconfirmed.ids.size === 0)) {
+      for (const id of unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)
       this.#unconfirmed = undefined
     }
     if (changed.length + gone.length === 0) return undefined

@@ -2,15 +2,9 @@
 // instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
 import type { RoomHandle } from '@halley/aso/room'
 import { CONNECTION_ID_CHARACTERS, ROOM_LIMITS, sessionOf } from '@halley/class-model'
+import { type CallOptions, type CallResult, checked, errorOf, HalleyError } from '@halley/local-client'
 import {
-  type CallOptions,
-  type CallResult,
-  checked,
-  encodeCall,
-  errorOf,
-  HalleyError
-} from '@halley/local-client'
-import {
+  getOrInsert,
   instanceKey,
   JOIN_METHOD,
   type Key,
@@ -24,14 +18,14 @@ import {
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { groupOf } from '@halley/request-path'
-import { usable } from '../calls/calls.ts'
+import { usable } from '../classes/catalog.ts'
 import { Access, type Grounds } from './access.ts'
 import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'
-import { Connection } from './connection.ts'
+import { Connection, sizeOfCall } from './connection.ts'
 import { roomOf } from './handle.ts'
 import type { RoomParts } from './parts.ts'
 import { readValue } from './peers.ts'
-import { Subscription } from './subscription.ts'
+import { Subscription, WRONG_ANSWER } from './subscription.ts'
 
 /** Connections of one node, with those that are joining. */
 const CONNECTIONS = 50_000
@@ -69,19 +63,14 @@ export class NodeRooms implements RoomCommands {
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
     // Only checks the arguments, so that `join` itself throws if they are invalid.
-    encodeCall(
-      JOIN_METHOD,
-      args.map((arg) => arg ?? null)
-    )
+    sizeOfCall(JOIN_METHOD, args)
     const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString('base64url')
     const session = sessionOf(replaces)
     const id = session + random.slice(session.length)
     const connection = new Connection({ parts, id, name, instance, options, listener })
     const { address } = options
-    const access = new Access(parts, connection, name, {
-      object: `${name}/${instance}`,
-      ...(address && { address })
-    })
+    const reader = { object: `${name}/${instance}`, ...(address && { address }) }
+    const access = new Access(parts, connection, name, reader)
     const onReads = (reads: readonly SeenRead[]) => {
       access.reads = reads
     }
@@ -127,8 +116,7 @@ export class NodeRooms implements RoomCommands {
     const { key, group } = await this.#locate(name, id)
     const result = await this.#parts.ask(group, { kind: 'connections', key })
     if ('code' in result) throw errorOf(result)
-    if (result.kind !== 'connections')
-      throw new HalleyError('TIMEOUT', 'the leader gave the answer to another question')
+    if (result.kind !== 'connections') throw errorOf(WRONG_ANSWER)
     const connections = result.connections.map(
       ({ id, gateway, user, address, info, joinedAt, presence }) => ({
         id,
@@ -165,13 +153,11 @@ export class NodeRooms implements RoomCommands {
   }
 
   #groupOf(index: number): Group {
-    const group = this.#groups.get(index) ?? {
+    return getOrInsert(this.#groups, index, () => ({
       subscription: new Subscription(this.#parts, index),
       joinsInFlight: 0,
       waiting: new Map()
-    }
-    this.#groups.set(index, group)
-    return group
+    }))
   }
 
   /** @throws HalleyError BUSY */
@@ -184,8 +170,7 @@ export class NodeRooms implements RoomCommands {
       refuse(`this node has ${CONNECTIONS} connections of rooms, and takes no more`, CONNECTIONS)
     if (visitor !== undefined) {
       const [now, count] = [this.#parts.steady(), this.#visitors.get(visitor) ?? 0]
-      const joins = this.#visitorJoins.get(visitor) ?? new TokenBucket(VISITORS.joins, now)
-      this.#visitorJoins.set(visitor, joins)
+      const joins = getOrInsert(this.#visitorJoins, visitor, () => new TokenBucket(VISITORS.joins, now))
       if (count >= VISITORS.connections)
         refuse(
           `this address has ${count} connections of rooms at this node, and gets no more`,
@@ -217,10 +202,7 @@ export class NodeRooms implements RoomCommands {
 
 async function takeTurn(group: Group, source: Source, task: () => Promise<unknown>): Promise<void> {
   if (group.joinsInFlight < JOINS_IN_FLIGHT) group.joinsInFlight++
-  else
-    await new Promise<void>(
-      (resolve) => group.waiting.get(source)?.push(resolve) ?? group.waiting.set(source, [resolve])
-    )
+  else await new Promise<void>((resolve) => getOrInsert(group.waiting, source, () => []).push(resolve))
   await task().finally(() => passTurn(group))
 }
 

@@ -4,7 +4,7 @@
 import type { RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
-import type { FailedResponse, Failure, Key, ResultDecoder } from '@halley/model'
+import { type FailedResponse, type Failure, getOrInsert, type Key, type ResultDecoder } from '@halley/model'
 import {
   ANNOUNCED,
   type Announcement,
@@ -95,9 +95,8 @@ export class Subscription implements Upstream {
   }
 
   #room(key: Key): Room {
-    const room = this.#rooms.get(key) ?? { connections: new Map(), named: new Set(), peers: new Peers() }
-    this.#rooms.set(key, room)
-    return room
+    const empty = (): Room => ({ connections: new Map(), named: new Set(), peers: new Peers() })
+    return getOrInsert(this.#rooms, key, empty)
   }
 
   async #ask(query: RoomQuery): Promise<RoomResult | Failure> {
@@ -271,4 +270,7 @@ function endError({ reason, message }: RoomEntry & { type: 'left' }): HalleyErro
 
 const LOST: Failure = { code: 'NOT_JOINED', message: 'the room has lost this connection; join again' }
 
-const WRONG_ANSWER: Failure = { code: 'TIMEOUT', message: 'the leader gave the answer to another question' }
+export const WRONG_ANSWER: Failure = {
+  code: 'TIMEOUT',
+  message: 'the leader gave the answer to another question'
+}

@@ -1,8 +1,8 @@
 // Counts what the runs of workflows do at this node, for the metrics. It compares a run's state before and after an event
 // (sandbox/src/guest/workflows/run.js), so the code of a workflow reports nothing itself.
-import type { RunStatus } from '@halley/aso/run'
 import type { Counters } from '@halley/local-client'
-import { decodeBoxed, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
+import type { EncodedValue } from '@halley/model'
+import { fieldsOfRun } from './rules.ts'
 
 const ENDS: Readonly<Record<string, Parameters<Counters['add']>[0]>> = {
   completed: 'runsCompleted',
@@ -15,7 +15,7 @@ export function countRunEvent(
   before: EncodedValue | undefined,
   after: EncodedValue
 ): void {
-  const [from, to] = [fieldsOf(before), fieldsOf(after)]
+  const [from, to] = [fieldsOfRun(before), fieldsOfRun(after)]
   if (to.state === undefined) return
   counters.add('runSteps', Math.max(0, (to.steps ?? 0) - (from.steps ?? 0)))
   if (from.state === undefined) counters.add('runsStarted')
@@ -24,8 +24,4 @@ export function countRunEvent(
   if (from.state === 'failed' && to.state !== 'cancelled' && (hasEnded || to.state !== 'failed'))
     counters.add('runsResumed')
   if (hasEnded) counters.add(ENDS[to.state] ?? 'runsFailed')
-}
-
-function fieldsOf(state: EncodedValue | undefined): Partial<RunStatus> {
-  return state === undefined ? {} : { ...(decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object) }
 }

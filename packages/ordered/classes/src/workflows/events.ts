@@ -1,18 +1,12 @@
 // Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same event for ever.
 // An event that fails through the author's code therefore runs once more, with the failure in its state. That second run records that the workflow has
 // failed (sandbox/src/guest/workflows/run.js).
-import {
-  decodeBoxed,
-  encodeValue,
-  type Failure,
-  LATEST_RULES,
-  NO_USAGE,
-  PLAIN_VALUE_BYTES
-} from '@halley/model'
+import { encodeValue, type Failure, LATEST_RULES, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
-import { rulesFor, sourceUnder } from './rules.ts'
+import { fieldsOfRun, rulesFor, sourceUnder } from './rules.ts'
 
 type Outcomes = (Outcome | Waiting)[]
+type Evaluated = Outcomes | Promise<Outcomes>
 
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
@@ -27,17 +21,17 @@ const TOO_NEW: Failure = {
 export function evaluateRun(
   asked: Invocation,
   readByAll: number,
-  evaluate: (invocation: Invocation) => Outcomes | Promise<Outcomes>
-): Outcomes | Promise<Outcomes> {
+  evaluate: (invocation: Invocation) => Evaluated
+): Evaluated {
   const rules = rulesFor(asked, readByAll)
   if (rules > LATEST_RULES) return [{ ok: false, failure: TOO_NEW, usage: NO_USAGE }]
   const caller = asked.isVisitor ? { ...asked.caller, isVisitor: true } : asked.caller
   const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }
-  const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {
+  const recorded = (outcomes: Outcomes): Evaluated => {
     const [outcome] = outcomes
     const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
     if (stopped === undefined || invocation.state === undefined) return outcomes
-    const fields = decodeBoxed(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
+    const fields = fieldsOfRun(invocation.state)
     // A large state loses its `progress`, so that the failure fits.
     const room = invocation.state.length > PLAIN_VALUE_BYTES / 2 && { progress: undefined }
     return evaluate({
@@ -52,13 +46,10 @@ export function evaluateRun(
 
 /** Whether the run has left a part of its replay to this event. It would never finish if its heap were dropped each time. */
 export function isRunBehind({ state }: Invocation): boolean {
-  return state !== undefined && 'isBehind' in (decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object)
+  return 'isBehind' in fieldsOfRun(state)
 }
 
-function after(
-  outcomes: Outcomes | Promise<Outcomes>,
-  next: (outcomes: Outcomes) => Outcomes | Promise<Outcomes>
-) {
+function after(outcomes: Evaluated, next: (outcomes: Outcomes) => Evaluated) {
   return outcomes instanceof Promise ? outcomes.then(next) : next(outcomes)
 }
 
