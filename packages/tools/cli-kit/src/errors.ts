@@ -1,6 +1,6 @@
 // The errors of the `halley` command: the table of its own error codes, and `CliError`, with which a command fails (exit code 1). Usage
 // errors come from commander, the library that parses the command line (exit code 2).
-import { CodedError } from '@halley/model'
+import { CodedError, ModelError } from '@halley/model'
 
 /**
  * Codes that only the command line has. Those of nodes and of the library pass through unchanged. docs/reference/errors.md is generated from this
@@ -154,6 +154,22 @@ export function hasCode(error: unknown, ...codes: string[]): error is CliError {
 export function unless(...codes: string[]): (error: unknown) => undefined {
   return (error) => {
     if (!hasCode(error, ...codes)) throw error
+  }
+}
+
+/** For `catch`: turns a `CliError` into the result. Any other error is a bug, and is thrown again. */
+export function asResult(error: unknown): CliError {
+  if (error instanceof CliError) return error
+  throw error
+}
+
+/** Parses some input. If the model refuses it, `refuse` gets the reason, and returns or throws instead. */
+export function parseOr<T, Else>(parse: () => T, refuse: (reason: string) => Else): T | Else {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof ModelError) return refuse(error.message)
+    throw error
   }
 }
 

@@ -8,17 +8,6 @@ export { noticingMistakes, prepareInstances } from './import/instances.ts'
 export { readExport } from './import/read.ts'
 export { type Selection, type StoreOptions, storeObjects, withStoreOptions } from './import/store-objects.ts'
 export { type BringBackOptions, bringBack, confirm, withQuestion } from './undo/bring-back.ts'
-export {
-  bringBackCode,
-  Contents,
-  deployedClasses,
-  honoursPauses,
-  isReserved,
-  type Line,
-  markedKeyOf,
-  renumbered,
-  showCode,
-  targetsOf
-} from './undo/classes.ts'
+export * from './undo/classes.ts'
 export { Save, type SaveOptions, saveFirst, savesOf, withSaveOptions } from './undo/saves.ts'
 export { trySave, undoably, upgradingAgain } from './undo/upgrades.ts'

@@ -8,23 +8,13 @@ export const loadSession = () => import('./trial/session.ts')
 export { apply, type Compiled, compileAll, type Deployed, isDeployed, plan } from './deploy/deploy.ts'
 export { dryRun, SAMPLE } from './deploy/dry-run.ts'
 export { buildPage } from './deploy/page.ts'
-export {
-  addRelease,
-  currentOf,
-  type EarlierRelease,
-  earlierRelease,
-  ownerOf,
-  RELEASES_PATH,
-  releasesAt,
-  returnToRelease,
-  showPage,
-  upload
-} from './deploy/release.ts'
+export * from './deploy/release.ts'
 export { messagesIn, remoteClasses } from './deploy/remote.ts'
 export type { AppOptions } from './dev/serve.ts'
 export { codeFilesOf, isDeployable, type Project, settingsOf } from './files.ts'
 export { leftOutOf } from './left-out.ts'
 export { newInstance } from './trial/instance.ts'
 export { savedCode } from './trial/saved-code.ts'
+export type { Session } from './trial/session.ts'
 export { failure, methodFailure, show, showValue } from './trial/show.ts'
 export { check, showWarning, withSandbox } from './trial/warnings.ts'

@@ -4,10 +4,10 @@ import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '@halley/class-model'
 import { steadyMs } from '@halley/clock'
-import { isClassName, ModelError, type Value } from '@halley/model'
+import { isClassName, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, InstancesPage, LogLine, MethodView } from 'halley'
-import { CliError } from '../errors.ts'
+import { CliError, parseOr } from '../errors.ts'
 import { typedValue } from '../input/typed-value.ts'
 import { aligned, columns, grouped, plural, printableLine, shortId } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
@@ -32,12 +32,8 @@ export function classPath(name: string, ...parts: string[]): string {
 /** Reads the arguments of a method as `set` reads a value. Ends the command if one is invalid. */
 export function methodArguments(command: Command, typed: readonly string[]): Value[] {
   return typed.map((text, at) => {
-    try {
-      return text === '' ? '' : (typedValue(text) as Value)
-    } catch (error) {
-      if (!(error instanceof ModelError)) throw error
-      return command.error(`error: argument ${at + 1} of the method: ${error.message}`)
-    }
+    const refuse = (reason: string) => command.error(`error: argument ${at + 1} of the method: ${reason}`)
+    return text === '' ? '' : parseOr(() => typedValue(text) as Value, refuse)
   })
 }
 

@@ -5,10 +5,11 @@
 //    have run is retried by its sender (objects.ts). Any other fails, and its error says that the outcome is unknown.
 // 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds instead of the request's timeout.
 import { setTimeout } from 'node:timers/promises'
-import { effectOf, retryOf } from '@halley/model/retries'
-import { CliError } from '../errors.ts'
+import { effectOf } from '@halley/model/retries'
+import { asResult, CliError } from '../errors.ts'
 import { printWarning, type Terminal } from '../output/terminal.ts'
 import { type ApiRequest, ask, isIdempotent, type NodeChoice, type Send, type Target } from './ask.ts'
+import { isTransient } from './retries.ts'
 
 /** A node has this long to answer a probe before the next one is probed as well. */
 const HEAD_START_MS = 2_000
@@ -36,7 +37,8 @@ class Failover implements NodeChoice {
         node = await chosen
         return await this.#sendWhileAlive(at(target, node), apiRequest, send)
       } catch (error) {
-        if (!mayBeLocal(error)) throw error
+        // A transient error may concern only this node. One that is cut off from the others misses their replicas and leaders.
+        if (!isTransient(error)) throw error
         // If several requests fail together, only the first one moves on to the next node.
         if (this.#chosen === chosen) this.#moveOnFrom(node)
         if (node === undefined || left === 1 || !mayResend(apiRequest, error)) throw error
@@ -107,11 +109,6 @@ function at<T extends Target>(target: T, node: string): T {
   return { ...target, node, failover: undefined }
 }
 
-/** Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders. */
-function mayBeLocal(error: unknown): error is CliError {
-  return error instanceof CliError && retryOf(error) === 'now'
-}
-
 function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
   if (isIdempotent(apiRequest)) return true
   if (apiRequest.attempt !== undefined) return effectOf(error) === 'none'
@@ -148,12 +145,7 @@ async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<
  * Asks /healthz, which needs no token, and resolves to the failure, if any. It avoids /readyz: a node that was lately asked for that assumes a load balancer,
  * and delays its shutdown by 10 s (`--drain`).
  */
-async function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
-  try {
-    await ask({ node, ...(ca && { ca }) }, { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal })
-    return undefined
-  } catch (error) {
-    if (error instanceof CliError) return error
-    throw error
-  }
+function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
+  const apiRequest = { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal } as const
+  return ask({ node, ...(ca && { ca }) }, apiRequest).then(() => undefined, asResult)
 }

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import type { KeysPage } from 'halley'
-import { CliError, hasCode, reworded } from '../errors.ts'
+import { asResult, CliError, hasCode, reworded } from '../errors.ts'
 import type { ObjectOptions } from '../input/command.ts'
 import { type ApiRequest, ask, objectPath, type Reply, withQuery } from './ask.ts'
 import { Retries } from './retries.ts'
@@ -88,15 +88,11 @@ async function isInOtherSpace(options: ObjectOptions, key: string): Promise<bool
   const path = options.ordered
     ? objectPath(key, '/inspect')
     : `/v1/ordered?limit=1&prefix=${encodeURIComponent(key)}`
-  try {
-    const { body } = await ask(options, { method: 'GET', path, silenceMs: HINT_MS })
-    if (options.ordered) return (body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
-    return (body as unknown as KeysPage).keys[0]?.key === key
-  } catch (error) {
-    // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
-    if (error instanceof CliError) return false
-    throw error
-  }
+  const reply = await ask(options, { method: 'GET', path, silenceMs: HINT_MS }).catch(asResult)
+  // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
+  if (reply instanceof CliError) return false
+  if (options.ordered) return (reply.body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
+  return (reply.body as unknown as KeysPage).keys[0]?.key === key
 }
 
 /** The pages of a listing. @param read gets the cursor that the previous page has named, or at first `start` */

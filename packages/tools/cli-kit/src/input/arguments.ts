@@ -5,7 +5,6 @@ import { isIP } from 'node:net'
 import { extname, resolve } from 'node:path'
 import {
   decodeContext,
-  ModelError,
   orderedKey,
   parseClassName,
   parseDuration,
@@ -17,6 +16,7 @@ import {
   type Value
 } from '@halley/model'
 import { type Command, InvalidArgumentError } from 'commander'
+import { parseOr } from '../errors.ts'
 
 export function keyArgument(text: string): string {
   return checked(() => parseKey(text))
@@ -53,12 +53,9 @@ export function checkContext(
   context: string | undefined,
   option = '--context'
 ): void {
-  try {
-    if (context !== undefined) decodeContext(command.opts().ordered ? orderedKey(key) : key, context)
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    command.error(`error: option '${option} <token>': ${error.message}`)
-  }
+  if (context === undefined) return
+  const refuse = (reason: string) => command.error(`error: option '${option} <token>': ${reason}`)
+  parseOr(() => decodeContext(command.opts().ordered ? orderedKey(key) : key, context), refuse)
 }
 
 /** Ends the command if the key names another file of the same type as `file`: the shell has then expanded a pattern such as `*.ts` into two arguments. */
@@ -95,13 +92,8 @@ export interface OptionValue {
 export function jsonArgument(text: string): OptionValue {
   // On Windows, the shell passes single quotes on. JSON never begins with one, so they can be removed.
   const json = text.trim().replace(/^['‘](.*)['’]$/s, '$1')
-  try {
-    return { value: parseJson(json, 'it') }
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    const advice = error.message.startsWith('it is not JSON') ? `. ${jsonAdvice(json)}` : '.'
-    throw new InvalidArgumentError(`${error.message}${advice}`)
-  }
+  const ending = (reason: string) => (reason.startsWith('it is not JSON') ? `. ${jsonAdvice(json)}` : '.')
+  return { value: checked(() => parseJson(json, 'it'), ending) }
 }
 
 // The usual reason is that the shell removed the double quotes.
@@ -188,20 +180,13 @@ export interface QuorumArguments {
 
 /** @returns why N, R and W do not fit together, or undefined if they do */
 export function quorumFault({ n, r, w }: QuorumArguments): string | undefined {
-  try {
-    parseQuorum({ n, r, w })
-  } catch (error) {
-    if (error instanceof ModelError) return error.message
-    throw error
-  }
-  return undefined
+  const check = (): undefined => void parseQuorum({ n, r, w })
+  return parseOr(check, (reason) => reason)
 }
 
-function checked<T>(parse: () => T): T {
-  try {
-    return parse()
-  } catch (error) {
-    if (error instanceof ModelError) throw new InvalidArgumentError(`${error.message}.`)
-    throw error
-  }
+/** Parses an argument for commander. @param ending what follows the model's reason for a refusal */
+function checked<T>(parse: () => T, ending = (_reason: string) => '.'): T {
+  return parseOr(parse, (reason) => {
+    throw new InvalidArgumentError(reason + ending(reason))
+  })
 }

@@ -5,9 +5,10 @@
 // unless commander adds these itself.
 import { isPlainObject, type OptionTable, QUORUM_OPTIONS } from '@halley/model'
 import { Command as BaseCommand, InvalidArgumentError, Option } from 'commander'
-import type { Target } from '../gateway/ask.ts'
-import { failoverOf } from '../gateway/failover.ts'
+import { getJson, type Target } from '../gateway/ask.ts'
+import { failoverOf, oneNode } from '../gateway/failover.ts'
 import { findOwnerKey, OWNER_FILE } from '../gateway/owner.ts'
+import type { Terminal } from '../output/terminal.ts'
 import { withSettings } from '../settings/settings.ts'
 import { integerArgument, jsonArgument, nodeArgument, tokenArgument } from './arguments.ts'
 import { flagOf } from './flags.ts'
@@ -81,6 +82,22 @@ export class Command extends BaseCommand {
       const nodes = nodesOf(this.opts().node)
       this.setOptionValue('node', nodes[0])
       if (nodes.length > 1) this.setOptionValue('failover', failoverOf(nodes))
+    })
+  }
+
+  /** Like `withNode`, for commands whose requests all have to reach one node: the first that answers. */
+  withOneNode(terminal: Terminal): this {
+    return this.withNode().hook('preAction', async () => {
+      const { node } = await oneNode(this.opts<NodeOptions>(), terminal)
+      this.setOptionValue('node', node).setOptionValue('failover', undefined)
+    })
+  }
+
+  /** The action of a command that only reads a route. It prints the answer as `show` formats it, or with `--json` as it is. */
+  prints<Body>(terminal: Terminal, path: string, show: (body: Body, options: NodeOptions) => string): this {
+    return this.action(async (options: NodeOptions) => {
+      const body = await getJson<Body>(options, path)
+      terminal.out(options.json ? JSON.stringify(body) : show(body, options))
     })
   }
 

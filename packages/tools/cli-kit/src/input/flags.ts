@@ -35,13 +35,6 @@ export function readLimits(parsed: object): Partial<ObjectLimits> {
   return readFlags(LIMIT_OPTIONS, parsed)
 }
 
-type Defined<T> = { [Name in keyof T]?: Exclude<T[Name], undefined> }
-
-/** The options without those that are undefined. */
-export function definedOnly<T extends object>(options: T): Defined<T> {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as Defined<T>
-}
-
 /** Reads a duration such as `8h` as milliseconds. */
 export function millisArgument(text: string): number {
   return parseDuration(durationArgument(text))

@@ -108,11 +108,8 @@ function pathOf(text: string, folder: string): string {
 }
 
 function unknown(name: string, flags: readonly Option[]): string {
-  const nearest = nearestName(
-    name,
-    flags.map((flag) => flag.name())
-  )
-  return `there is no setting ${JSON.stringify(name.slice(0, 64))}; the nearest one is "${nearest}"`
+  const names = flags.map((flag) => flag.name())
+  return `there is no setting ${JSON.stringify(name.slice(0, 64))}; the nearest one is "${nearestName(name, names)}"`
 }
 
 /** The JSON schema of a file for the command, as text. */

@@ -51,19 +51,17 @@ function mistakesIn(command: Command, env: NodeJS.ProcessEnv, flags: readonly Op
     if (flag === undefined) return []
     // A script may pass a variable of its own to the flag, as in --data "$HALLEY_DATA".
     const isMisspelt = flag.envVar !== undefined && isNearMiss(bare(name), bare(flag.envVar))
-    return isMisspelt || !isSet(command, flag) ? warningOf(name, flag) : []
+    const isSet = (command.getOptionValueSource(flag.attributeName()) ?? 'default') !== 'default'
+    return isMisspelt || !isSet ? warningOf(name, flag) : []
   })
-}
-
-function isSet(command: Command, flag: Option): boolean {
-  return (command.getOptionValueSource(flag.attributeName()) ?? 'default') !== 'default'
 }
 
 function warningOf(name: string, flag: Option): string {
   const effect = Object.hasOwn(PROTECTIONS, flag.name())
     ? 'so it gives the node no protection'
     : 'and it is ignored'
-  return `there is no variable ${name}, ${effect}; use ${waysToSet(flag)}`
+  const ways = flag.envVar === undefined ? flag.flags : `${flag.envVar} or ${flag.flags}`
+  return `there is no variable ${name}, ${effect}; use ${ways}`
 }
 
 function namesOf(flag: Option): string[] {
@@ -81,8 +79,4 @@ function knownVariables(command: Command): string[] {
 
 function bare(name: string): string {
   return name.replace(PREFIX, '')
-}
-
-function waysToSet({ flags, envVar }: Option): string {
-  return envVar === undefined ? flags : `${envVar} or ${flags}`
 }

@@ -51,7 +51,7 @@ import {
   upload
 } from '@halley/project'
 import type { ClassView } from 'halley'
-import { showWritten } from './put.ts'
+import { showWritten } from './write.ts'
 
 interface DeployCommand extends ObjectOptions, SaveOptions {
   readonly dryRun?: boolean
@@ -61,6 +61,13 @@ interface DeployCommand extends ObjectOptions, SaveOptions {
   readonly name?: string
   readonly percent?: number
   readonly sample?: number
+}
+
+/** One run of the command. */
+interface Deploy {
+  readonly command: Command
+  readonly options: DeployCommand
+  readonly terminal: Terminal
 }
 
 const SCRIPT = /\.[cm]?[jt]s$/i
@@ -98,17 +105,18 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       trimPasted
     )
     .action(async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {
+      const deploy = { command, options, terminal }
       if (file === undefined && statSync(first, { throwIfNoEntry: false })?.isDirectory())
-        return deployProject(command, first, options, terminal)
-      if (file === undefined) return deployFiles(command, [first], options, terminal)
-      if (more.length > 0) return deployFiles(command, [first, file, ...more], options, terminal)
+        return deployProject(deploy, first)
+      if (file === undefined) return deployFiles(deploy, [first])
+      if (more.length > 0) return deployFiles(deploy, [first, file, ...more])
       const code = await readCode(file)
       // Two arguments are two classes if both name scripts and the second is a class. Otherwise they are KEY FILE.
       if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
-        return deployFiles(command, [first, file], options, terminal)
+        return deployFiles(deploy, [first, file])
       refuseFileAsKey(command, first, file)
       command.refuseFlags(['name', 'percent', 'sample'], 'is for a class: leave out the key')
-      return deployObject(first, file, code, options, terminal)
+      return deployObject(deploy, first, file, code)
     })
   withSaveOptions(command.withOrdered())
     .withOwnerKey(() => command.args[0])
@@ -128,24 +136,20 @@ export function addDeploy(program: Command, terminal: Terminal): void {
  * Deploys the classes, the workflows and the page of the project in a folder. It compiles and checks the classes, and builds the page; a dry
  * run ends there. It then uploads the page, deploys the changed classes, and adds the release, which makes the page live.
  */
-async function deployProject(
-  command: Command,
-  folder: string,
-  options: DeployCommand,
-  terminal: Terminal
-): Promise<void> {
+async function deployProject(deploy: Deploy, folder: string): Promise<void> {
+  const { command, options, terminal } = deploy
   command.refuseFlags(['name'], 'is for one file, not for a project')
   refuseObjectFlags(command)
   const files = await codeFilesOf({ folder, files: [] })
   for (const { file, why } of await leftOutOf(folder, files))
-    note(`${file} looks like a class or a workflow, and is left out: ${why}`, options, terminal)
+    note(deploy, `${file} looks like a class or a workflow, and is left out: ${why}`)
   if (files.length === 0 && (await settingsOf(folder)).page === undefined)
     command.error(
       `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}. A page needs {"halley": {"page": "dist"}}`
     )
   const classes = remoteClasses(options)
   const plans = await plan(await compileAll(files), classes, options.percent)
-  notePauses(plans, options, terminal)
+  notePauses(deploy, plans)
   const releases = await releasesAt(options)
   // A page may need the new methods, so it waits until all instances have them.
   const isWhole = (options.percent ?? 100) === 100
@@ -157,7 +161,7 @@ async function deployProject(
       'CLASSES_ABSENT',
       'the node runs a version that serves no pages, so nothing was deployed; update it'
     )
-  for (const warning of page?.notes ?? []) note(warning, options, terminal)
+  for (const warning of page?.notes ?? []) note(deploy, warning)
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
@@ -182,7 +186,7 @@ async function deployProject(
     const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
     return terminal.out(JSON.stringify({ deployed: views, unchanged, release }))
   }
-  await report(deployed, options, terminal)
+  await report(deploy, deployed)
   if (isNewPage && release?.page) terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
   else if (page !== undefined) unchanged.push('the page')
   if (unchanged.length > 0)
@@ -191,12 +195,8 @@ async function deployProject(
     )
 }
 
-async function deployFiles(
-  command: Command,
-  files: readonly string[],
-  options: DeployCommand,
-  terminal: Terminal
-): Promise<void> {
+async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<void> {
+  const { command, options, terminal } = deploy
   if (files.length > 1) command.refuseFlags(['name'], 'is for one class, and there are several files')
   const [first = ''] = files
   if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
@@ -209,7 +209,7 @@ async function deployFiles(
   const classes = remoteClasses(options)
   if (options.dryRun) {
     const plans = await plan(compiled, classes, options.percent)
-    notePauses(plans, options, terminal)
+    notePauses(deploy, plans)
     await trySave(plans, options, terminal)
     return dryRun(plans, classes, options, terminal)
   }
@@ -222,24 +222,20 @@ async function deployFiles(
   const releases = await releasesAt(options)
   const names = compiled.map(({ name }) => name)
   if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, names)
-  await report(deployed, options, terminal)
-  notePauses(deployed, options, terminal)
+  await report(deploy, deployed)
+  notePauses(deploy, deployed)
 }
 
-function note(warning: string, options: DeployCommand, terminal: Terminal): void {
+function note({ options, terminal }: Deploy, warning: string): void {
   printWarning(terminal, options, warning, 'note')
 }
 
 /** @param all the classes as the deploy leaves them */
-function notePauses(
-  all: readonly { readonly view?: ClassView }[],
-  options: DeployCommand,
-  terminal: Terminal
-): void {
+function notePauses(deploy: Deploy, all: readonly { readonly view?: ClassView }[]): void {
   for (const { view } of all) {
     if (!view?.isPaused) continue
     const warning = `version ${latestVersion(view)} of ${view.name} stays paused, and no further instance gets it; "halley class resume ${view.name}" continues its rollout`
-    note(warning, options, terminal)
+    note(deploy, warning)
   }
 }
 
@@ -249,11 +245,7 @@ function refuseObjectFlags(command: Command): void {
   if (!command.opts().dryRun) command.refuseFlags(['sample'], 'needs --dry-run')
 }
 
-async function report(
-  deployed: readonly Deployed[],
-  options: DeployCommand,
-  terminal: Terminal
-): Promise<void> {
+async function report({ options, terminal }: Deploy, deployed: readonly Deployed[]): Promise<void> {
   const { percent = 100, json } = options
   for (const { file, name, view } of json ? [] : deployed) {
     terminal.out(`the ${view.isWorkflow ? 'workflow' : 'class'} ${name} runs ${file}\n${showClass(view)}`)
@@ -271,13 +263,8 @@ async function report(
     else warnOfStall(terminal, view)
 }
 
-async function deployObject(
-  key: string,
-  file: string,
-  code: string,
-  options: DeployCommand,
-  terminal: Terminal
-): Promise<void> {
+async function deployObject(deploy: Deploy, key: string, file: string, code: string): Promise<void> {
+  const { options, terminal } = deploy
   const { dryRun: isDryRun = false, signature, pin, update } = options
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)

@@ -23,14 +23,15 @@ import {
   webhooksOption
 } from '@halley/cli-kit'
 import { LIMIT_OPTIONS } from '@halley/model'
-import type { AppOptions } from '@halley/project'
 import {
+  type AppOptions,
   check,
   codeFilesOf,
   isDeployable,
   loadDevServer,
   loadSession,
   type Project,
+  type Session,
   savedCode,
   settingsOf,
   showWarning
@@ -105,7 +106,8 @@ async function projectOf(
   if (existsSync(first) && statSync(first).isDirectory()) {
     if (more.length > 0) command.error('error: name either a folder or the files of classes')
     const project = { folder: first, files: [] }
-    const hasPage = (await settingsOf(first)).page !== undefined || hasIndex(first)
+    const hasIndex = ['index.html', 'public/index.html'].some((name) => existsSync(join(first, name)))
+    const hasPage = (await settingsOf(first)).page !== undefined || hasIndex
     if (hasPage || (await codeFilesOf(project)).length > 0) return project
     command.error(
       `error: no file in ${first === '.' ? 'this folder' : first} has "export default class" or "export default async function"; name the files, or create an application with "halley init"`
@@ -116,10 +118,6 @@ async function projectOf(
   if (more.length === 0 && !texts.every(isDeployable)) return undefined
   const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
   return { folder: hasPage ? dirname(first) : '.', files }
-}
-
-function hasIndex(folder: string): boolean {
-  return ['index.html', 'public/index.html'].some((name) => existsSync(join(folder, name)))
 }
 
 async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {
@@ -180,13 +178,6 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   }
 }
 
-/** The part of a session that the prompt uses. */
-interface Typed {
-  readonly prompt: string
-  /** Executes a line, and returns what to print. */
-  type(line: string): Promise<string>
-}
-
 /** Reads commands. Output that arrives in the meantime appears above the line being typed. */
 class Prompt {
   readonly #terminal: Terminal
@@ -212,20 +203,20 @@ class Prompt {
   }
 
   /** Resolves at the end of the input, at `exit` and at Ctrl-C. @throws CliError COMMANDS_FAILED if commands of a script failed */
-  async read(typed: Typed): Promise<void> {
+  async read(session: Session): Promise<void> {
     const input = this.#terminal.input ?? Readable.from([])
-    if (!this.#isInteractive) return this.#execute(scriptLines(input), typed)
+    if (!this.#isInteractive) return this.#execute(scriptLines(input), session)
     const completer = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
     const lines = createInterface({ input, output: process.stdout, completer })
     const interrupted = new Promise<void>((resolve) => lines.once('SIGINT', resolve))
-    await Promise.race([this.#execute(lines, typed, lines), interrupted]).finally(() => lines.close())
+    await Promise.race([this.#execute(lines, session, lines), interrupted]).finally(() => lines.close())
   }
 
-  async #execute(lines: AsyncIterable<string>, typed: Typed, editor?: Interface): Promise<void> {
+  async #execute(lines: AsyncIterable<string>, session: Session, editor?: Interface): Promise<void> {
     let failed = 0
     const next = (): void => {
       this.#typing = editor
-      editor?.setPrompt(typed.prompt)
+      editor?.setPrompt(session.prompt)
       editor?.prompt()
     }
     next()
@@ -233,7 +224,7 @@ class Prompt {
       this.#typing = undefined
       if (EXIT.test(line)) break
       try {
-        const answer = await typed.type(line)
+        const answer = await session.type(line)
         if (answer !== '') this.#terminal.out(answer)
       } catch (error) {
         failed++

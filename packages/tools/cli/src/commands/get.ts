@@ -1,4 +1,5 @@
 // halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
+// halley source KEY: prints the code of an object, if the object allows it.
 
 import {
   aligned,
@@ -108,4 +109,35 @@ async function mergeAdvice(options: ObjectOptions, key: string, context = ''): P
     'An object with code has a value beside it. This gives VALUE to its onUpdate, and removes the value beside it:',
     `  halley set ${quoted(key)} VALUE`
   ]
+}
+
+interface Source {
+  readonly version: string
+  readonly hash: string
+  readonly source: string
+}
+
+export function addSource(program: Command, terminal: Terminal): void {
+  program
+    .command('source')
+    .description("Print the code of an object whose state has source: 'public'.")
+    .argument('<key>', 'name of the object', keyArgument)
+    .withOrdered()
+    .withNode()
+    .examples('halley source greeting', 'halley source greeting > greeting.aso.js')
+    .action(async (key: string, options: ObjectOptions) => {
+      const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
+      terminal.out(options.json ? JSON.stringify(body) : showSources(body.sources as Source[]))
+    })
+}
+
+/** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
+function showSources(sources: readonly Source[]): string {
+  const [one] = sources
+  if (one !== undefined && sources.length === 1) return printable(one.source.trimEnd())
+  return sources
+    .map(
+      ({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${printable(source.trimEnd())}`
+    )
+    .join('\n')
 }

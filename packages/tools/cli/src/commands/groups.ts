@@ -3,10 +3,8 @@
 import {
   type Command,
   columns,
-  getJson,
   grouped,
   joinPresent,
-  type NodeOptions,
   printableLine,
   shortId,
   type Terminal
@@ -19,13 +17,10 @@ export function addGroups(program: Command, terminal: Terminal): void {
     .description('Show the groups that hold ordered objects, with their leaders and members.')
     .withNode()
     .examples('halley groups')
-    .action(async ({ json, ...target }: NodeOptions) => {
-      const body = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
-      terminal.out(json ? JSON.stringify(body) : show(body.groups))
-    })
+    .prints(terminal, '/v1/groups', show)
 }
 
-function show(groups: readonly GroupView[]): string {
+function show({ groups }: { readonly groups: readonly GroupView[] }): string {
   if (groups.length === 0)
     return 'there are no groups yet; the first request for an ordered object creates them'
   const table = columns([

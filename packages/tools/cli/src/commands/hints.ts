@@ -1,17 +1,7 @@
 // halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a replica that is down, and delivers when
 // that replica is back.
 
-import {
-  type Command,
-  columns,
-  getJson,
-  grouped,
-  joinPresent,
-  type NodeOptions,
-  oneNode,
-  plural,
-  type Terminal
-} from '@halley/cli-kit'
+import { type Command, columns, grouped, joinPresent, plural, type Terminal } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
 import type { HintsView } from 'halley'
 
@@ -19,13 +9,9 @@ export function addHints(program: Command, terminal: Terminal): void {
   program
     .command('hints')
     .description('List the nodes for which a node keeps copies until they are back.')
-    .withNode()
+    .withOneNode(terminal)
     .examples('halley hints', 'halley hints --json --node http://127.0.0.1:7070')
-    .action(async (options: NodeOptions) => {
-      const { json, ...target } = await oneNode(options, terminal)
-      const body = await getJson<HintsView>(target, '/v1/hints')
-      terminal.out(json ? JSON.stringify(body) : show(body))
-    })
+    .prints(terminal, '/v1/hints', show)
 }
 
 function show({ copies, homes, allowed, kept }: HintsView): string {

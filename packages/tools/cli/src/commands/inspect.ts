@@ -1,4 +1,4 @@
-// halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
+// halley inspect KEY: shows the versions of an object, the nodes that hold them, and the clients in its room, but never its state or its code.
 
 import { OBJECT_ROWS_BYTES } from '@halley/class-model'
 import {
@@ -6,6 +6,7 @@ import {
   askObject,
   type Command,
   columns,
+  getJson,
   grouped,
   keyArgument,
   nearestLimit,
@@ -13,11 +14,15 @@ import {
   plural,
   printableLine,
   quoted,
-  type Terminal
+  shortId,
+  type Target,
+  type Terminal,
+  unless
 } from '@halley/cli-kit'
 import {
   type BudgetUsage,
   hasRunHandlers,
+  isClassName,
   type OutboxSummary,
   type Quorum,
   type SendSummary,
@@ -25,7 +30,6 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { ConnectionsPage } from 'halley'
-import { connectionsOf, showConnections } from './inspect-connections.ts'
 
 /** The gateway's answer. */
 export interface Inspected {
@@ -186,4 +190,46 @@ function showTimer({ name, due, every, on, failures }: Timer): string {
   const failed =
     failures === undefined ? '' : `; has failed ${plural(failures, 'time')}, "halley logs" says why`
   return `${name}: ${new Date(due).toISOString()}, ${next}${where}${failed}`
+}
+
+/** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */
+const NOT_SHOWN = [
+  'CLASS_UNKNOWN',
+  'KEY_INVALID',
+  'NOT_A_ROOM',
+  'NOT_A_HOME',
+  'ROOMS_UNSUPPORTED',
+  'ROUTE_UNKNOWN',
+  'RIGHT_MISSING',
+  'ADMIN_ONLY'
+]
+
+/** A connection's info and presence are cut off after this many characters. `--json` has them whole. */
+const VALUE_CHARACTERS = 60
+
+/** The clients that have joined an instance's room. Undefined if there are none to show. @throws CliError as `ask` */
+async function connectionsOf(target: Target, key: string): Promise<ConnectionsPage | undefined> {
+  const [, name = '', id = ''] = /^([^/]+)\/(.+)$/s.exec(key) ?? []
+  if (!isClassName(name)) return undefined
+  const path = `/v1/rooms/${name}/${encodeURIComponent(id)}`
+  const page = await getJson<ConnectionsPage>(target, path).catch(unless(...NOT_SHOWN))
+  return page?.count === 0 ? undefined : page
+}
+
+function showConnections({ count, connections }: ConnectionsPage): string[] {
+  const more = count > connections.length ? `, of which these are the first ${connections.length}` : ''
+  const rows = connections.map(({ id, user, address, gateway, joinedAt, info, presence }) => {
+    const joined = new Date(joinedAt).toISOString()
+    const cells = [id, user ?? '-', address ?? '-', shortId(gateway), joined, brief(info), brief(presence)]
+    return cells.map(printableLine)
+  })
+  return [
+    `connections: ${grouped(count)}${more}`,
+    columns([['id', 'user', 'address', 'gateway', 'joined', 'info', 'presence'], ...rows])
+  ]
+}
+
+function brief(value: unknown): string {
+  const characters = [...(JSON.stringify(value) ?? '-')]
+  return characters.slice(0, VALUE_CHARACTERS).join('') + (characters.length > VALUE_CHARACTERS ? '…' : '')
 }

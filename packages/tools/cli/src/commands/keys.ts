@@ -1,4 +1,5 @@
 // halley keys [PREFIX]: lists the objects that a node has copies of.
+// halley rows KEY [PREFIX]: lists the rows of an ordered object, without running a handler.
 
 import {
   type Command,
@@ -6,18 +7,21 @@ import {
   keyArgument,
   keyPages,
   type ObjectOptions,
+  objectPath,
   oneNode,
   outputDrained,
+  pagesOf,
   plural,
   printableLine,
   quoted,
   Retries,
   resumable,
-  type Terminal
+  type Terminal,
+  withQuery
 } from '@halley/cli-kit'
-import type { KeysPage, ListedKey } from 'halley'
+import type { KeysPage, ListedKey, ListedRows } from 'halley'
 
-interface KeysCommand extends ObjectOptions {
+interface ListCommand extends ObjectOptions {
   readonly after?: string
   readonly all?: boolean
 }
@@ -35,7 +39,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
     .withOrdered('list the ordered objects of the whole cluster instead')
     .withNode()
     .examples('halley keys', 'halley keys photos/ --all')
-    .action(async (prefix = '', options: KeysCommand) => {
+    .action(async (prefix = '', options: ListCommand) => {
       const { after, all, json, ordered = false } = options
       const unread: string[] = []
       let [listed, isComplete] = [0, true]
@@ -91,4 +95,36 @@ function summary(listed: number, isComplete: boolean, prefix: string, isOrdered:
   if (listed === 0) return `this node has no copies of objects${which}`
   if (isComplete) return `this node has copies of ${plural(listed, 'object')}${which}`
   return `this node has copies of more objects${which}: --all lists them`
+}
+
+export function addRows(program: Command, terminal: Terminal): void {
+  program
+    .command('rows')
+    .description('List the rows of an ordered object or an instance.')
+    .argument('<key>', 'name of the object; CLASS/ID for an instance', keyArgument)
+    .argument('[prefix]', 'only rows whose keys begin with this text')
+    .option('--after <key>', 'only the rows that follow this one')
+    .option('--reverse', 'from the highest key to the lowest')
+    .option('--all', 'all rows, not only the first page')
+    .withNode()
+    .examples('halley rows board/plans', 'halley rows board/plans card/ --all --json')
+    .action(async (key: string, prefix = '', options: ListCommand & { readonly reverse?: boolean }) => {
+      const retries = new Retries(options, terminal)
+      const path = objectPath(key, '/rows', true)
+      const range = { prefix, reverse: options.reverse === true, limit: options.all ? 1_000 : undefined }
+      const read = (after?: string) => retries.get<ListedRows>(withQuery(path, { ...range, after }))
+      let listed = 0
+      for await (const { rows, count, bytes, next } of pagesOf(read, options.after)) {
+        for (const row of rows)
+          terminal.out(
+            options.json ? JSON.stringify(row) : printableLine(`${row.key}  ${JSON.stringify(row.value)}`)
+          )
+        if (!(await outputDrained())) return
+        listed += rows.length
+        if (next !== undefined && options.all) continue
+        const more = next === undefined ? '' : '; --all lists the rest'
+        const summary = `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all`
+        return options.json ? undefined : terminal.out(summary + more)
+      }
+    })
 }

@@ -38,6 +38,8 @@ const SLACK = 1.5
 /** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
 
+type PeriodsByNode = Readonly<Record<string, readonly Period[]>>
+
 /** An object that probes its neighbours, with the intervals at which it probes and collects. */
 interface Watcher {
   readonly key: string
@@ -47,7 +49,7 @@ interface Watcher {
 
 /** What one object has collected, by node. */
 interface Observations extends Pick<Watcher, 'everyMs'> {
-  readonly periods: Readonly<Record<string, readonly Period[]>>
+  readonly periods: PeriodsByNode
   /** Selects the nodes that a lookup of the object's key finds. Default: all. */
   readonly inSight?: ((nodes: readonly string[]) => readonly string[]) | undefined
 }
@@ -100,21 +102,17 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       const objects = [...found.map(({ periods: _, inSight: __, ...watcher }) => watcher), ...made]
       const sessions = sessionsOf(found)
       const trace = traceOf(sessions, found)
-      if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(trace)
-      if (options.out !== undefined && sessions.length > 0) await save(options.out, trace)
-      terminal.out(
-        options.json
-          ? JSON.stringify({ made: made.length, objects, sessions })
-          : show(sessions, found, made, options.out)
-      )
+      const { out, json } = options
+      if (out !== undefined && isStandardOutput(out)) return terminal.out(trace)
+      if (out !== undefined && sessions.length > 0)
+        await writeFile(out, `${trace}\n`).catch((error) => Promise.reject(unwritable(out, error)))
+      if (json) terminal.out(JSON.stringify({ made: made.length, objects, sessions }))
+      else terminal.out(show(sessions, found, made, out))
     })
 }
 
 /** What the object at the key has collected. Undefined if there is none. @throws CliError OBJECT_FOREIGN */
-async function periodsAt(
-  retries: Retries,
-  key: string
-): Promise<Record<string, readonly Period[]> | undefined> {
+async function periodsAt(retries: Retries, key: string): Promise<PeriodsByNode | undefined> {
   const reply = await retries
     .askAtMostOnce({ method: 'GET', path: objectPath(key) })
     .catch(unless('NOT_FOUND'))
@@ -147,7 +145,7 @@ function foreign(key: string): CliError {
   return new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
 }
 
-function isCollected(value: unknown): value is Record<string, readonly Period[]> {
+function isCollected(value: unknown): value is PeriodsByNode {
   if (!isPlainObject(value)) return false
   return Object.values(value).every(
     (periods) =>
@@ -234,10 +232,6 @@ function traceOf(sessions: readonly Session[], watchers: readonly Watcher[]): st
   ].join('\n')
 }
 
-async function save(file: string, trace: string): Promise<void> {
-  await writeFile(file, `${trace}\n`).catch((error) => Promise.reject(unwritable(file, error)))
-}
-
 function show(
   sessions: readonly Session[],
   found: readonly Watcher[],
@@ -246,16 +240,12 @@ function show(
 ): string {
   const [first] = made
   const objects = [
-    ...(first === undefined
-      ? []
-      : [
-          `${plural(made.length, 'object')} put. They look around every ${showDuration(first.everyMs)}, and collect every ${showDuration(first.collectMs)}:`,
-          `  halley lab watch ${[...found, ...made].map(({ key }) => quoted(key)).join(' ')}`
-        ]),
+    first &&
+      `${plural(made.length, 'object')} put. They look around every ${showDuration(first.everyMs)}, and collect every ${showDuration(first.collectMs)}:`,
+    first && `  halley lab watch ${[...found, ...made].map(({ key }) => quoted(key)).join(' ')}`,
     ...found.map((one) => `${intervalsOf(one)}.`)
   ]
-  if (sessions.length === 0)
-    return [...objects, ...(found.length > 0 ? ['Nothing is collected yet.'] : [])].join('\n')
+  if (sessions.length === 0) return joinPresent([...objects, found.length > 0 && 'Nothing is collected yet.'])
   const up = sessions.filter(({ isUp }) => isUp).length
   const median = medianOf(sessions)
   const longest = Math.max(...sessions.map(({ from, to }) => to - from))

@@ -60,12 +60,12 @@ function addRun(lab: Command, terminal: Terminal): void {
     .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
     .withJson()
     .examples('halley lab run experiment.yaml', 'halley lab run experiment.yaml --out first')
-    .action(async (typed: string | undefined, options: RunCommand) => {
+    .action(async (typed: string | undefined) => {
       if (typed === undefined)
         return command.error(
           "error: name an experiment: your own file, or one of those that 'halley lab list' shows, such as 'halley lab run rfm19.1'"
         )
-      await runLab(command, typed, options, terminal)
+      await runLab(command, typed, terminal)
     })
 }
 
@@ -149,12 +149,8 @@ function addWhy(lab: Command, terminal: Terminal): void {
     })
 }
 
-async function runLab(
-  command: Command,
-  typed: string,
-  { on, out, replace = false, threads, json = false }: RunCommand,
-  terminal: Terminal
-): Promise<void> {
+async function runLab(command: Command, typed: string, terminal: Terminal): Promise<void> {
+  const { on, out, replace = false, threads, json } = command.opts<RunCommand>()
   const lab = await import('@halley/lab')
   const file = await findFile(command, lab, typed)
   const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
@@ -178,7 +174,7 @@ async function runLab(
     lab.runExperiment(experiment, { folder, on, replace, threads, text, signal, progress: show })
   ).finally(() => terminal.status?.(''))
   const verdicts = lab.verdictsOf(study)
-  terminal.out(json ? showJson(lab, study, folder, verdicts) : showStudy(lab, study, folder, verdicts))
+  terminal.out(json ? showJson(lab, study, folder) : showStudy(lab, study, folder))
   // The command fails if a mean is out of bounds, also where the seeds leave the expectation undecided.
   const misses = verdicts.filter(
     ({ found, expectation: { low, high } }) => found === undefined || found.mean < low || found.mean > high
@@ -238,12 +234,8 @@ function about(seconds: number): string {
   return `about ${(seconds / 3_600).toFixed(1)} h`
 }
 
-function showStudy(
-  lab: typeof Lab,
-  study: Lab.Study,
-  folder: string,
-  verdicts: readonly Lab.Verdict[]
-): string {
+function showStudy(lab: typeof Lab, study: Lab.Study, folder: string): string {
+  const verdicts = lab.verdictsOf(study)
   const { experiment, variants } = study
   const metrics = lab.columnsOf(study)
   const cell = (metric: string, found: Lab.Estimate | undefined) =>
@@ -288,12 +280,8 @@ function transposed(rows: readonly (readonly string[])[]): string[][] {
   return (rows[0] ?? []).map((_, column) => rows.map((row) => row[column] ?? ''))
 }
 
-function showJson(
-  lab: typeof Lab,
-  study: Lab.Study,
-  folder: string,
-  verdicts: readonly Lab.Verdict[]
-): string {
+function showJson(lab: typeof Lab, study: Lab.Study, folder: string): string {
+  const verdicts = lab.verdictsOf(study)
   return JSON.stringify({
     folder,
     on: study.on,

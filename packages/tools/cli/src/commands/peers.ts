@@ -1,22 +1,18 @@
 // halley peers: lists the other nodes that a node knows.
 
-import { type Command, columns, getJson, type NodeOptions, oneNode, type Terminal } from '@halley/cli-kit'
+import { type Command, columns, type Terminal } from '@halley/cli-kit'
 import type { PeerView } from 'halley'
 
 export function addPeers(program: Command, terminal: Terminal): void {
   program
     .command('peers')
     .description('List the other nodes that a node knows.')
-    .withNode()
+    .withOneNode(terminal)
     .examples('halley peers')
-    .action(async (options: NodeOptions) => {
-      const { json, ...target } = await oneNode(options, terminal)
-      const body = await getJson<{ peers: PeerView[] }>(target, '/v1/peers')
-      terminal.out(json ? JSON.stringify(body) : show(body.peers))
-    })
+    .prints(terminal, '/v1/peers', show)
 }
 
-function show(peers: readonly PeerView[]): string {
+function show({ peers }: { readonly peers: readonly PeerView[] }): string {
   if (peers.length === 0)
     return 'no other nodes yet; "halley start --bootstrap MULTIADDR" starts one that joins this one'
   return columns(

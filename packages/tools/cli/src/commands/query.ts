@@ -13,6 +13,7 @@ import {
   type NodeOptions,
   outputDrained,
   pagesOf,
+  parseOr,
   plural,
   printable,
   printableLine,
@@ -22,7 +23,7 @@ import {
   typedValue,
   withQuery
 } from '@halley/cli-kit'
-import { fromJson, ModelError, toJson, type Value } from '@halley/model'
+import { fromJson, toJson, type Value } from '@halley/model'
 import { watch } from './watch.ts'
 
 const PROVISIONAL = 'note: until the instances are upgraded, this result may miss some'
@@ -61,7 +62,7 @@ const BOUNDS = {
   prefix: 'begins with this text'
 } as const
 
-interface IndexCommand extends NodeOptions, Partial<Record<keyof typeof BOUNDS, string>> {
+interface IndexCommand extends NodeOptions {
   readonly filter?: string
   readonly reverse?: boolean
   readonly limit?: number
@@ -111,7 +112,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
       const definition = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
         ?.indexes?.[index]
       // The node explains an unknown class or index.
-      const where = definition === undefined ? {} : whereOf(command, definition, values, options)
+      const where = definition === undefined ? {} : whereOf(command, definition, values)
       const filter =
         options.filter === undefined ? undefined : parsedValue(command, '--filter', options.filter)
       const query = { where: jsonParameter(where), filter: jsonParameter(filter) }
@@ -143,14 +144,9 @@ export function addIndex(program: Command, terminal: Terminal): void {
     })
 }
 
-function whereOf(
-  command: Command,
-  { key, types = {} }: IndexDefinition,
-  values: readonly string[],
-  options: IndexCommand
-): Value {
+function whereOf(command: Command, { key, types = {} }: IndexDefinition, values: readonly string[]): Value {
   const bounds = Object.keys(BOUNDS).flatMap((name) => {
-    const text = options[name as keyof typeof BOUNDS]
+    const text: string | undefined = command.getOptionValue(name)
     return text === undefined ? [] : [[name, text] as const]
   })
   // The values fix the first fields of the key, and all bounds apply to the field after them.
@@ -174,12 +170,8 @@ function whereOf(
 }
 
 function parsedValue(command: Command, name: string, text: string): Value {
-  try {
-    return typedValue(text) ?? null
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    return command.error(printableLine(`error: the value of ${name}: ${error.message}`))
-  }
+  const refuse = (reason: string) => command.error(printableLine(`error: the value of ${name}: ${reason}`))
+  return parseOr(() => typedValue(text) ?? null, refuse)
 }
 
 function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): void {

@@ -9,7 +9,6 @@ import {
   grouped,
   joinPresent,
   type NodeOptions,
-  oneNode,
   plural,
   postJson,
   shortId,
@@ -33,12 +32,12 @@ export function addRecover(program: Command, terminal: Terminal): void {
     )
     .option('--dry-run', 'change nothing, and show what would be done')
     .option('--yes', 'do not ask for confirmation')
-    .withNode()
+    // The node that has shown the plan has to carry it out.
+    .withOneNode(terminal)
     .examples('halley recover --dry-run', 'halley recover')
     .action(async (options: RecoverCommand) => {
-      // The node that has shown the plan has to carry it out.
-      const { json, dryRun, yes, ...target } = await oneNode(options, terminal)
-      const plan = await recover(target, true)
+      const { json, dryRun, yes } = options
+      const plan = await recover(options, true)
       const isNeeded = changesAnything(plan)
       if (!json) terminal.out(isNeeded ? [...showPlan(plan), ...showMissing(plan)].join('\n') : NOT_NEEDED)
       if (dryRun || !isNeeded)
@@ -46,13 +45,13 @@ export function addRecover(program: Command, terminal: Terminal): void {
       if (!yes) {
         await confirm(command, options, terminal)
         // The user may have taken a while, and has agreed only to the losses that were shown.
-        if (lossesOf(await recover(target, true)) !== lossesOf(plan))
+        if (lossesOf(await recover(options, true)) !== lossesOf(plan))
           throw new CliError(
             'INTERRUPTED',
             'the groups have changed meanwhile, so nothing was done; run the command again'
           )
       }
-      const done = await recover(target, false)
+      const done = await recover(options, false)
       const changed = changesAnything(done)
       terminal.out(json ? JSON.stringify({ ...done, changed }) : showDone(done))
     })

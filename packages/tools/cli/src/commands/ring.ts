@@ -1,15 +1,7 @@
 // halley ring: for a cluster with ring placement (docs/operate/ring.md), lists the members, which of them are up as the queried node sees them, and
 // the fraction of the keys that each holds.
 
-import {
-  type Command,
-  columns,
-  getJson,
-  grouped,
-  joinPresent,
-  type NodeOptions,
-  type Terminal
-} from '@halley/cli-kit'
+import { type Command, columns, grouped, joinPresent, type Terminal } from '@halley/cli-kit'
 import type { MemberView, RingView } from 'halley'
 
 export function addRing(program: Command, terminal: Terminal): void {
@@ -20,10 +12,7 @@ export function addRing(program: Command, terminal: Terminal): void {
     )
     .withNode()
     .examples('halley ring', 'halley ring --json --node http://127.0.0.1:7070')
-    .action(async ({ json, ...target }: NodeOptions) => {
-      const body = await getJson<RingView>(target, '/v1/ring')
-      terminal.out(json ? JSON.stringify(body) : show(body))
-    })
+    .prints(terminal, '/v1/ring', show)
 }
 
 function show({ partitions, copies, digest, leaving, copiesLeft, members }: RingView): string {

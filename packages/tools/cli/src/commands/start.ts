@@ -4,7 +4,6 @@ import {
   asTyped,
   type Command,
   collectValues,
-  definedOnly,
   type HostPort,
   hostPortArgument,
   millisArgument,
@@ -25,6 +24,7 @@ import {
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import {
+  defined,
   HTTP_OPTIONS,
   LIMIT_OPTIONS,
   NODE_OPTIONS,
@@ -241,9 +241,9 @@ export async function start(
     const chosen = {
       data,
       mdns: false,
-      ...definedOnly({ application, listen: application?.listen }),
+      ...defined({ application, listen: application?.listen }),
       ...readFlags(NODE_OPTIONS, options),
-      ...definedOnly({ webhooks }),
+      ...defined({ webhooks }),
       limits: readLimits(options),
       tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
       gateway: { ...http, ...gatewayOptions(options) },
@@ -253,7 +253,7 @@ export async function start(
     }
     const bittorrent = await bittorrentOptions(options)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
-    const more = definedOnly({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
+    const more = defined({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
     await runNode({ ...chosen, ...more }, stop, terminal)
   } finally {
     stop.dispose()
@@ -335,7 +335,7 @@ export function tlsOf({ tlsCert: cert, tlsKey: key = cert }: StartCommand) {
 }
 
 function gatewayOptions(options: StartCommand) {
-  return definedOnly({
+  return defined({
     names: options.httpHost,
     admin: options.httpAdmin,
     page: options.httpPage,

@@ -3,11 +3,9 @@
 import {
   aligned,
   type Command,
-  getJson,
   grouped,
   joinPresent,
   type NodeOptions,
-  oneNode,
   plural,
   type Terminal,
   wrapped
@@ -36,16 +34,12 @@ export function addStatus(program: Command, terminal: Terminal): void {
   program
     .command('status')
     .description('Show the state of a node: addresses, peers, records, load and counters.')
-    .withNode()
+    .withOneNode(terminal)
     .examples('halley status --node http://127.0.0.1:7070')
-    .action(async (options: NodeOptions) => {
-      const { json, ...target } = await oneNode(options, terminal)
-      const body = await getJson<Status>(target, '/v1/status')
-      terminal.out(json ? JSON.stringify(body) : show(target.node, body))
-    })
+    .prints(terminal, '/v1/status', show)
 }
 
-function show(url: string, status: Status): string {
+function show(status: Status, { node: url }: NodeOptions): string {
   const { id, addresses, placement, role, cluster, reach, quorum, programs, peers, coordinates } = status
   const { warnings = [], records, groups, outbox, uptimeMs, load, budgets, counters, http } = status
   return aligned([

@@ -13,7 +13,6 @@ import {
   inputName,
   linesOf,
   type NodeOptions,
-  oneNode,
   outputDrained,
   pagesOf,
   plural,
@@ -41,13 +40,7 @@ export function addTracker(program: Command, terminal: Terminal): void {
   const forTorrents = [addStatus, addSwarms, addSet, addAllow, addDeny, addList]
   const forUsers = [addAddKey, addRevokeKey, addKeys, addFeed]
   // Some nodes may run no tracker, so all requests of a command go to one node.
-  for (const add of [...forTorrents, ...forUsers])
-    add(parent, terminal)
-      .withNode()
-      .hook('preAction', async (command) => {
-        const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
-        command.setOptionValue('node', node).setOptionValue('failover', undefined)
-      })
+  for (const add of [...forTorrents, ...forUsers]) add(parent, terminal).withOneNode(terminal)
   parent.examples('halley tracker status', 'halley tracker deny --file blacklist.txt')
 }
 

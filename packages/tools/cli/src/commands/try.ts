@@ -5,7 +5,6 @@ import {
   aligned,
   CliError,
   type Command,
-  definedOnly,
   explain,
   jsonArgument,
   keyArgument,
@@ -18,7 +17,15 @@ import {
   showKind,
   type Terminal
 } from '@halley/cli-kit'
-import { classNameOf, isPlainObject, LIMIT_OPTIONS, limitsByAuthor, toJson, type Value } from '@halley/model'
+import {
+  classNameOf,
+  defined,
+  isPlainObject,
+  LIMIT_OPTIONS,
+  limitsByAuthor,
+  toJson,
+  type Value
+} from '@halley/model'
 import { failure, methodFailure, newInstance, savedCode, show, showValue, withSandbox } from '@halley/project'
 import type { PlainObject, Sandbox } from '@halley/sandbox'
 import {
@@ -159,7 +166,7 @@ async function report(sandbox: Sandbox, code: string, file: string, options: Try
   const { call, from, isBare, payload: given, incoming, previous, ...rest } = options
   const payload = given ?? (call && { value: payloadOf(call, from) })
   const deployed = options.deployed === true || classNameOf(code) !== undefined
-  const values = definedOnly({
+  const values = defined({
     payload: payload?.value,
     incoming: incoming?.value,
     previous: previous?.value

@@ -1,13 +1,7 @@
 // The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of them asks for it.
 import type { BittorrentOptions } from '@halley/bittorrent'
-import {
-  type Command,
-  definedOnly,
-  eachArgument,
-  hostPortArgument,
-  proxiesArgument,
-  readCode
-} from '@halley/cli-kit'
+import { type Command, eachArgument, hostPortArgument, proxiesArgument, readCode } from '@halley/cli-kit'
+import { defined } from '@halley/model'
 
 export interface BittorrentArguments {
   readonly bittorrent?: readonly string[]
@@ -91,10 +85,18 @@ export async function bittorrentOptions(
   const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject, pkarr } = options
   if ((mainline ?? tracker ?? pkarr) === undefined) return undefined
   const { announceRate: address, announceRateAll: all, trackerProxy: trackerProxies } = options
-  return definedOnly({
-    ...{ mainline, bootstrap, proximity: options.bittorrentProximity || undefined },
-    ...{ tracker, trackerProxies, pkarr, rates: definedOnly({ address, all }) },
-    trackerObject: trackerObject === undefined ? undefined : await readCode(trackerObject)
+  const proximity = options.bittorrentProximity || undefined
+  const rates = defined({ address, all })
+  const code = trackerObject === undefined ? undefined : await readCode(trackerObject)
+  return defined({
+    mainline,
+    bootstrap,
+    proximity,
+    tracker,
+    trackerProxies,
+    pkarr,
+    rates,
+    trackerObject: code
   })
 }
 

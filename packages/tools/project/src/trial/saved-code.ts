@@ -2,7 +2,7 @@
 import { type FSWatcher, watch } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { CliError, isStream, readCode, resolveLinks } from '@halley/cli-kit'
+import { asResult, CliError, isStream, readCode, resolveLinks } from '@halley/cli-kit'
 
 /** Editors write a file in several steps. This many milliseconds after the first one, the file is complete. */
 const SETTLED_MS = 30
@@ -72,9 +72,4 @@ export class Saves {
 function lost(file: string, error: Error): CliError {
   const message = `${file} can no longer be watched: ${error.message}`
   return new CliError('FILE_UNREADABLE', message, { file }, error)
-}
-
-function asResult(error: unknown): CliError {
-  if (error instanceof CliError) return error
-  throw error
 }

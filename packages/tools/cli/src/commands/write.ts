@@ -1,5 +1,8 @@
-// halley put KEY: stores a value, the code of an object, or both. A put supersedes only the versions that its context names; `halley set`
-// needs no context.
+// The commands that write one object:
+//
+//   halley put KEY         stores a value, the code of an object, or both. It supersedes only the versions that its context names
+//   halley set KEY VALUE   stores a value, replacing whatever the key held before. It needs no context
+//   halley delete KEY      deletes an object, unless its onDelete handler refuses
 
 import {
   aligned,
@@ -9,10 +12,13 @@ import {
   checkContext,
   conditionQuery,
   durationArgument,
+  exactJson,
   jsonArgument,
+  jsonParameter,
   keyArgument,
   type ObjectOptions,
   type OptionValue,
+  parseOr,
   pinArgument,
   printableLine,
   type QuorumArguments,
@@ -24,20 +30,29 @@ import {
   showUsage,
   type Terminal,
   tokenArgument,
+  typedValue,
   versionRow,
   withQuery
 } from '@halley/cli-kit'
-import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
+import { parseJson, toJson, trimPasted, type Usage, type Value } from '@halley/model'
 import { Option } from 'commander'
 
-interface PutCommand extends ObjectOptions, QuorumArguments, Condition {
+/** The flags that `put` and `set` share. */
+interface WriteCommand extends ObjectOptions, QuorumArguments, Condition {
+  readonly ttl?: string
+  readonly update?: boolean
+}
+
+function ifMatchOption(text: string): Option {
+  return new Option('--if-match <token>', text).argParser(tokenArgument).conflicts('ifAbsent')
+}
+
+interface PutCommand extends WriteCommand {
   readonly code?: string
   readonly value?: OptionValue
   readonly valueFile?: string
   readonly context?: string
-  readonly ttl?: string
   readonly pin?: string
-  readonly update?: boolean
   readonly signature?: string
 }
 
@@ -61,11 +76,7 @@ export function addPut(program: Command, terminal: Terminal): void {
       '--if-absent',
       'put only if there is no object; without --ordered, two such puts can both succeed while nodes fail'
     )
-    .addOption(
-      new Option('--if-match <token>', 'put only if the object is unchanged since this context')
-        .argParser(tokenArgument)
-        .conflicts('ifAbsent')
-    )
+    .addOption(ifMatchOption('put only if the object is unchanged since this context'))
     .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
     .withQuorum()
     .withOrdered()
@@ -143,3 +154,94 @@ function noticesOf(
 const SIGNED = 'valid: the object may address other keys'
 const UNSIGNED =
   'not accepted: the node does not know the operator, or the key is revoked, so the object may not address other keys'
+
+interface SetCommand extends WriteCommand {
+  readonly text?: boolean
+  readonly jsonValue?: boolean
+}
+
+export function addSet(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('set')
+    .description('Set a value, whatever value was there before. An object with code decides by its onUpdate.')
+    .argument('<key>', 'name of the value', keyArgument)
+    .argument('<value>', 'JSON, or else text')
+    .option('--text', 'store the value as text, even if it is JSON, such as 42')
+    .addOption(new Option('--json-value', 'refuse a value that is not JSON').conflicts('text'))
+    .option(
+      '--ttl <duration>',
+      'lifetime, such as 90s, 15m, 8h, 30d; or keep, for the one that the value has',
+      (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
+    )
+    .option('--update', 'set only what exists')
+    .option(
+      '--if-absent',
+      'set only what does not exist; with --ordered, only one of several clients succeeds'
+    )
+    .addOption(ifMatchOption('set only if nothing has changed since this context'))
+    .withQuorum()
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples(
+      'halley set colour blue',
+      `halley set config '{"colour": "blue"}' --ttl 8h`,
+      'halley set lock mine --if-absent --ttl 60s --ordered'
+    )
+    .action(async (key: string, typed: string, options: SetCommand) => {
+      const { n, r, w, ttl, update, ifMatch } = options
+      checkContext(command, key, ifMatch, '--if-match')
+      const value = toJson(readValue(command, typed, options))
+      const path = withQuery('', { set: true, ...conditionQuery(options) })
+      const body = { value, n, r, w, ttl }
+      const reply = await askObject(options, key, { method: 'PUT', path, body, update })
+      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      const isPlain = reply.body.code === undefined
+      const title = isPlain ? `${key} is ${JSON.stringify(value)}` : undefined
+      terminal.out(showWritten(key, reply, { title }))
+    })
+}
+
+function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {
+  if (text) return typed
+  // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to store.
+  const advice = 'write each double quote as \\" if the shell removes them, or store it as text with --text'
+  const refuse = (reason: string) =>
+    command.error(`error: argument 'value': ${reason}${reason.includes('is not JSON') ? `; ${advice}` : ''}`)
+  return parseOr(() => (jsonValue ? exactJson(typed, 'it') : (typedValue(typed) ?? '')), refuse)
+}
+
+interface DeleteCommand extends ObjectOptions {
+  readonly payload?: OptionValue
+  readonly context?: string
+  readonly ifMatch?: string
+}
+
+export function addDelete(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('delete')
+    .description('Delete an object, unless its onDelete refuses.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
+    .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
+    .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples('halley delete greeting', `halley delete safe --payload '"sesame"'`)
+    .action(async (key: string, options: DeleteCommand) => {
+      const { json, payload, context: seen, ifMatch } = options
+      checkContext(command, key, seen)
+      checkContext(command, key, ifMatch, '--if-match')
+      const path = withQuery('', { payload: jsonParameter(payload?.value), ifMatch })
+      const { body, context } = await askObject(options, key, { method: 'DELETE', path, context: seen })
+      if (json) return terminal.out(JSON.stringify({ ...body, context }))
+      const rows = [
+        versionRow(body.revision, body.versions as string[]),
+        ['context', context],
+        ['used', showUsage(body.usage as Usage)],
+        ['coordinated by', String(body.coordinator)]
+      ] as const
+      terminal.out(`deleted ${key}\n${aligned(rows)}`)
+    })
+}

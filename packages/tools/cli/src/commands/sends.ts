@@ -1,4 +1,7 @@
-// halley failed …: lists, resends and discards the sends (messages and webhooks of ordered objects) that have failed permanently.
+// The commands for sends, which are the messages and webhooks of ordered objects:
+//
+//   halley failed …          lists, resends and discards those that have failed permanently
+//   halley cancel KEY [ID]   gives up those that wait in an outbox
 
 import {
   type Command,
@@ -7,6 +10,7 @@ import {
   joinPresent,
   keyArgument,
   type NodeOptions,
+  objectPath,
   pagesOf,
   plural,
   postJson,
@@ -80,7 +84,7 @@ function addResend(parent: Command, terminal: Terminal): Command {
     .examples('halley failed resend --to payments', 'halley failed resend account/ann --force')
     .action(async (key: string | undefined, options: FailedCommand) => {
       const { json, force, newId } = options
-      const body = await change<Resent>(command, key, options, { force, newId })
+      const body = await change<Resent>(command, key, { force, newId })
       const { resent, needForce, skipped } = body
       const parts = [
         `resent ${plural(resent, 'send')}`,
@@ -98,20 +102,34 @@ function addDiscard(parent: Command, terminal: Terminal): Command {
     .option('--all', 'all of them')
     .examples('halley failed discard order/7')
     .action(async (key: string | undefined, options: FailedCommand) => {
-      const body = await change<{ discarded: number }>(command, key, options)
+      const body = await change<{ discarded: number }>(command, key)
       terminal.out(options.json ? JSON.stringify(body) : `discarded ${plural(body.discarded, 'send')}`)
     })
   return command
 }
 
 /** Posts the filter to the route that has the command's name. */
-function change<Body>(
-  command: Command,
-  key: string | undefined,
-  options: FailedCommand,
-  more = {}
-): Promise<Body> {
+function change<Body>(command: Command, key: string | undefined, more = {}): Promise<Body> {
+  const options = command.opts<FailedCommand>()
   const { id, to, all } = options
   if ((key ?? id ?? to ?? all) === undefined) command.error('error: name a key, or give --to, --id or --all')
   return postJson(options, `${PATH}/${command.name()}`, { key, id, to, all, ...more })
+}
+
+export function addCancel(program: Command, terminal: Terminal): void {
+  program
+    .command('cancel')
+    .description('Give up the webhooks and messages of an ordered object that wait.')
+    .argument('<key>', 'name of the sender; CLASS/ID for an instance', keyArgument)
+    .argument('[id]', 'only this one, as halley inspect names it')
+    .option('--force', 'also messages without an answer, which may have taken effect')
+    .withNode()
+    .examples('halley cancel order/7', 'halley cancel account/ann --force')
+    .action(async (key: string, id: string | undefined, options: NodeOptions & { force?: boolean }) => {
+      const { force = false, json } = options
+      const path = objectPath(key, '/cancel', true)
+      const body = await postJson<{ cancelled: number }>(options, path, { id, force })
+      const note = force ? '' : '; messages without an answer need --force'
+      terminal.out(json ? JSON.stringify(body) : `cancelled ${plural(body.cancelled, 'send')}${note}`)
+    })
 }
