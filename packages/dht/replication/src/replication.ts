@@ -332,7 +332,8 @@ export class Replication {
   }
 
   /** The placement of keys has changed: all cached preference lists are invalid. */
-  placementMoved(): void {
+  placementMoved(now: Millis): void {
+    this.#now = now
     this.#preferences.forget()
     this.#watchedKeys.moved()
   }

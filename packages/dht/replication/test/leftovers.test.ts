@@ -86,7 +86,7 @@ describe('leftovers', () => {
     homes.start((name) => (name === 'D' ? everything(['D']) : placed('BC')(name)))
     homes.bend = (_, message) => {
       if (message.type === 'known') homes.list = [...'DBCA']
-      homes.core('A').placementMoved()
+      homes.core('A').placementMoved(homes.now)
       return message
     }
     homes.pass(5 * MINUTE, () => homes.keys('A').length === 0)

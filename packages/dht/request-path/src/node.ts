@@ -568,7 +568,7 @@ export class Node {
     const wasHome = this.standing?.isHome(node) === true
     this.standing?.declared(node, stores)
     // A visiting node changes the preference lists only if it was a home before.
-    if (stores || wasHome) this.#replication.placementMoved()
+    if (stores || wasHome) this.#replication.placementMoved(this.#now)
     if (!stores && wasHome) this.#ordered.order.leaves(node)
   }
 
@@ -689,7 +689,7 @@ export class Node {
     switch (effect.type) {
       case 'moved':
         this.peers.versions.ringChanged(membership.joined)
-        replication.placementMoved()
+        replication.placementMoved(this.#now)
         return replication.background(this.#now).rangesChanged(membership.ring, this.#now)
       case 'vacate':
         return membership.vacated(this.#vacate())
