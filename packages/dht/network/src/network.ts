@@ -520,9 +520,10 @@ class Libp2pNetwork implements Network {
 
   get unmet(): number {
     // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
-    const isStranded =
+    const awaitsNetwork =
       this.#presence.awaitsBootstrap && [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
-    return isStranded ? BUCKET_SIZE : this.#overlay.core.unmet
+    if (!awaitsNetwork) return this.#overlay.core.unmet
+    return this.#presence.hasMetBootstrap ? BUCKET_SIZE : Number.POSITIVE_INFINITY
   }
 
   stop(): Promise<void> {

@@ -53,7 +53,10 @@ export interface Network {
    */
   neighbours(): { id: NodeId; position: Uint8Array; machine?: string; metAs?: 'empty' | 'late' | undefined }[]
 
-  /** How many neighbours this node has heard of in its join, but not reached; a full bucket if it could not ask. Absent for a network in memory. */
+  /**
+   * How many neighbours this node has heard of in its join, but not reached. It is a full bucket if the node could not ask, and infinite while no bootstrap
+   * node has answered. Absent for a network in memory.
+   */
   readonly unmet?: number
 
   /**

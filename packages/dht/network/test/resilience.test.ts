@@ -9,7 +9,6 @@ import { createIdentity, type Identity } from '../src/identity.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { Silence } from '../src/peers/silence.ts'
 import type { Network } from '../src/port.ts'
-import { BUCKET_SIZE } from '../src/protocol.ts'
 import { startEcho } from './child.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll, type Tuning } from './world.ts'
@@ -25,13 +24,13 @@ function at(identity: Identity, port: number): Tuning {
 const stop = (...networks: Network[]) => Promise.all(networks.map((network) => network.stop()))
 
 describe('a bootstrap node', () => {
-  it('that is silent counts as a full bucket of unmet neighbours, and one that refuses as none', async (t) => {
+  it('that is silent counts as any number of unmet neighbours, and one that refuses as none', async (t) => {
     const silent = createServer((socket) => socket.on('error', () => {}).resume())
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve))
     t.after(() => silent.close())
     const bootstrap = [`/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`]
     const waiting = await startNode(new Recorder(), { ...QUICK, bootstrap })
-    assert.equal(waiting.unmet, BUCKET_SIZE)
+    assert.equal(waiting.unmet, Number.POSITIVE_INFINITY)
     const refused = await startNode(new Recorder(), { ...QUICK, bootstrap: ['/ip4/127.0.0.1/tcp/1'] })
     await until(() => refused.unmet === 0, 'the refusal')
     await stop(waiting, refused)

@@ -23,7 +23,7 @@ export interface Standings {
   isEarly(reader: NodeId): boolean
   /** Whether this node has yet to reach neighbours that may have the only copies of a key. */
   readonly isJoining?: boolean
-  /** Whether it is joining, and has met only empty nodes. */
+  /** Whether it is joining, and no bootstrap node has answered. */
   readonly isStranded?: boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]

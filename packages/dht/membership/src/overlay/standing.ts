@@ -202,9 +202,9 @@ export class Standing {
     return this.#missesQuorum && (this.#isOpen || this.#metHomesAt === undefined)
   }
 
-  /** Whether this node is joining, and has met only empty nodes. These may know no other node, and have to learn from it that the network is out of reach. */
+  /** Whether this node is joining, and no bootstrap node has answered. Its peers have then joined through it, and cannot know that a network lies beyond. */
   get isStranded(): boolean {
-    return this.isJoining && !this.isLate
+    return this.#unmet === Number.POSITIVE_INFINITY && this.isJoining
   }
 
   get #hasJustArrived(): boolean {

@@ -158,6 +158,10 @@ export class Presence {
     return this.#untried.size === 0
   }
 
+  get hasMetBootstrap(): boolean {
+    return this.#bootstrapOf.size > 0
+  }
+
   /** Whether a node at a bootstrap address may be too busy to answer. */
   get awaitsBootstrap(): boolean {
     return this.#awaited.values().some((untilMs) => steadyMs() < untilMs)
