@@ -11,69 +11,54 @@ import {
   type Quorum
 } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
-import { type Classes, type ClassParts, NodeClasses } from 'halley'
+import type { Classes, ClassParts } from 'halley'
 import type { Time } from './time.ts'
 
 /** The rules of a private or an open network, which are the same for all its nodes. */
-export type Trust = Required<PeerRules> & { readonly isPrivate: boolean }
+type Trust = Required<PeerRules> & { readonly isPrivate: boolean }
 
-export function testClasses(
-  simulation: Simulation,
-  time: Time,
-  parts: Pick<
-    ClassParts,
-    | 'self'
-    | 'evaluate'
-    | 'announce'
-    | 'clients'
-    | 'scanOrdered'
-    | 'findOrdered'
-    | 'listRows'
-    | 'eventRules'
-    | 'hasGroups'
-    | 'reachesMostGroups'
-    | 'askIndex'
-    | 'rooms'
-    | 'queries'
-  > & { readonly trust: Trust; readonly quorum: Quorum; readonly limits: ObjectLimits }
-): NodeClasses {
+/** What a node of the test network and its classes are both made from. */
+export interface SimulatedNode {
+  readonly id: string
+  readonly simulation: Simulation
+  readonly time: Time
+  readonly quorum: Quorum
+  readonly limits: ObjectLimits
+  readonly trust: Trust
+}
+
+/** The parts of a node's classes that come straight from the simulation. Those that make requests come from node.ts. */
+export function simulatedParts({ id, simulation, time, quorum, limits, trust }: SimulatedNode) {
   const cached = new Map<string, string>()
-  const wall = (): number => simulation.clock(parts.self)
+  const wall = (): number => simulation.clock(id)
   // Whether the node may list the copies of all nodes: it may export them, or there are so few nodes that each is a home of every key.
-  const listsAll = (): boolean =>
-    mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
-  return new NodeClasses({
-    ...parts,
-    readByAll: () => simulation.readByAll(parts.self),
-    isPrivate: parts.trust.isPrivate,
-    ...(!parts.trust.isPrivate && { open: { limits: parts.limits, exporters: parts.trust.exporters } }),
+  const listsAll = (): boolean => mayExport(trust, id) || simulation.nodes.length <= quorum.n
+  /** The object that the copies at these nodes merge into, unless it is deleted or has expired. */
+  const liveAt = (nodes: readonly string[], key: string) => {
+    const record = nodes.reduce((all, node) => merge(all, simulation.copy(node, key).record), EMPTY_RECORD)
+    const versions = liveSiblings(record, wall())
+    if (versions.length === 0) return []
+    const codeHashes = versions.map(({ code }) => code?.hash ?? '')
+    return { key, codeHashes, timers: versions.flatMap(({ timers = [] }) => timers), versions }
+  }
+  return {
+    self: id,
+    readByAll: () => simulation.readByAll(id),
+    isPrivate: trust.isPrivate,
+    ...(!trust.isPrivate && { open: { limits, exporters: trust.exporters } }),
     cache: {
       read: (name) => cached.get(name),
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))
     },
     scanPlain: async (prefix) => {
-      const nodes = listsAll() ? simulation.nodes : [parts.self]
+      const nodes = listsAll() ? simulation.nodes : [id]
       const keys = new Set(nodes.flatMap((node) => simulation.keys(node)))
-      const objects = [...keys].flatMap((key) => {
-        const copies = key.startsWith(prefix) ? nodes.map((node) => simulation.copy(node, key).record) : []
-        const live = liveSiblings(
-          copies.reduce((all, copy) => merge(all, copy), EMPTY_RECORD),
-          wall()
-        )
-        return live.length === 0
-          ? []
-          : {
-              key,
-              codeHashes: live.map(({ code }) => code?.hash ?? ''),
-              timers: live.flatMap(({ timers = [] }) => timers),
-              versions: live
-            }
-      })
+      const objects = [...keys].filter((key) => key.startsWith(prefix)).flatMap((key) => liveAt(nodes, key))
       return { objects, silent: simulation.nodes.filter((node) => !nodes.includes(node)) }
     },
     others: () => {
-      const peers = simulation.nodes.filter((node) => node !== parts.self)
-      return new Map(peers.map((peer) => [peer, simulation.reaches(parts.self, peer)]))
+      const peers = simulation.nodes.filter((node) => node !== id)
+      return new Map(peers.map((peer) => [peer, simulation.reaches(id, peer)]))
     },
     // Warnings are dropped, because `network.story()` shows the requests that failed.
     warn: () => {},
@@ -82,7 +67,7 @@ export function testClasses(
     steady: () => simulation.now,
     wall,
     sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms)
-  })
+  } satisfies Partial<ClassParts>
 }
 
 /** Wraps the commands on classes for a test: time passes while it waits for one. */

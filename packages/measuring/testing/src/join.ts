@@ -1,5 +1,5 @@
 // The options of a node that joins a test network later. It may have its own quorum, limits, clock and link, as a stranger's node on an open network does.
-import { checkDuration, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
+import { checkDuration, defined, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
 import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
@@ -62,11 +62,7 @@ export function newcomerOf(
     aheadMs: clockAheadMs,
     delayMs: delayMs === 0 ? 0 : checkDuration(delayMs),
     behindNat: wanted.behindNat === true,
-    ...(address !== undefined && { address }),
-    options: {
-      quorum: parseQuorum(wanted, quorum),
-      isVisitor: visitor,
-      ...(storageBytes !== undefined && { storageBytes })
-    }
+    ...defined({ address }),
+    options: { quorum: parseQuorum(wanted, quorum), isVisitor: visitor, ...defined({ storageBytes }) }
   }
 }

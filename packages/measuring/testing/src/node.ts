@@ -5,9 +5,7 @@ import {
   type ClientRequest,
   type ClientResponse,
   type Key,
-  type ObjectLimits,
   orderedKey,
-  type Quorum,
   sha256
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
@@ -19,15 +17,14 @@ import {
   HalleyError,
   type HalleyNode,
   type Logs,
-  type NodeClasses,
+  NodeClasses,
   objectOf,
   queriesOf,
   workflowOf
 } from 'halley'
 import { type OrderedParts, orderedApi } from 'halley/ordered'
-import { awaited, type Trust, testClasses } from './classes.ts'
+import { awaited, type SimulatedNode, simulatedParts } from './classes.ts'
 import { testRooms } from './rooms.ts'
-import type { Time } from './time.ts'
 
 /** The requests that both kinds of object take. */
 export type TestObjects = Pick<
@@ -73,17 +70,10 @@ export interface TestNode
   pause(ms: number): void
 }
 
-export interface TestNodeInit {
-  readonly id: string
-  readonly simulation: Simulation
-  readonly time: Time
-  readonly quorum: Quorum
-  readonly limits: ObjectLimits
-  readonly trust: Trust
+export interface TestNodeInit
+  extends SimulatedNode,
+    Pick<ClassParts, 'eventRules' | 'evaluate' | 'announce'> {
   readonly logs: Logs
-  readonly eventRules?: NonNullable<ClassParts['eventRules']>
-  readonly evaluate: ClassParts['evaluate']
-  readonly announce: ClassParts['announce']
   /** Is called after a restart. */
   readonly reconnected?: () => void
 }
@@ -179,10 +169,10 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       groups: () => simulation.groups(id)
     })
   const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')
-  const classes: NodeClasses = testClasses(simulation, time, {
+  const classes: NodeClasses = new NodeClasses({
     ...init,
     ...orderedWith('waitInBackground'),
-    self: id,
+    ...simulatedParts(init),
     askIndex: (question) => askInBackground({ kind: 'index', question }),
     rooms: {
       ask: (group, query) => askInBackground({ ...query, group }),

@@ -1,6 +1,7 @@
 // Lets a test inspect the replicas of an object on the simulated disks. Real applications have no such view.
 import {
   decodeValue,
+  defined,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
   type Sibling,
@@ -47,9 +48,7 @@ function versionOf({ dot, kind, state, code, timers, expiresAt }: Sibling): Test
   return {
     version: showDot(dot),
     ...(kind === 'tombstone' ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
-    ...(code === undefined ? {} : { codeHash: code.hash }),
-    ...(timers === undefined ? {} : { timers }),
-    ...(expiresAt === undefined ? {} : { expiresAt })
+    ...defined({ codeHash: code?.hash, timers, expiresAt })
   }
 }
 

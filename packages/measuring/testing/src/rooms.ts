@@ -4,33 +4,25 @@ import { type Classes, type HalleyNode, type RoomConnection, roomOf } from 'hall
 import type { Time } from './time.ts'
 
 /** For each handle, its latest connection. */
-const connections = new WeakMap<object, { latest?: RoomConnection }>()
+const connections = new WeakMap<object, () => RoomConnection | undefined>()
 
 export function testRooms(classes: Classes, simulation: Simulation, time: Time): HalleyNode['room'] {
   return (name, id, options = {}) => {
-    const own: { latest?: RoomConnection } = {}
-    const join: Classes['join'] = (...args) => {
-      own.latest = classes.join(...args)
-      return own.latest
+    let latest: RoomConnection | undefined
+    const host: Parameters<typeof roomOf>[0] = {
+      join: (...args) => (latest = classes.join(...args)),
+      sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms),
+      stopping: new AbortController().signal,
+      during: (promise) => time.during(promise)
     }
-    const room = roomOf(
-      {
-        join,
-        sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms),
-        stopping: new AbortController().signal,
-        during: (promise) => time.during(promise)
-      },
-      name,
-      id,
-      options
-    )
-    connections.set(room, own)
+    const room = roomOf(host, name, id, options)
+    connections.set(room, () => latest)
     return room
   }
 }
 
 export function dropConnection(room: object): void {
-  const own = connections.get(room)
-  if (own === undefined) throw new TypeError('dropConnection() takes what room() of a test node has returned')
-  own.latest?.leave('lost')
+  const latest = connections.get(room)
+  if (!latest) throw new TypeError('dropConnection() takes what room() of a test node has returned')
+  latest()?.leave('lost')
 }

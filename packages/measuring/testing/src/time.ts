@@ -143,8 +143,7 @@ export class Time {
       ([outcome]) => outcome.ok && !('chain' in outcome) && hasSideEffects(outcome)
     )
     if (hasEffects) this.#busyAt = (this.#simulation as Simulation).now
-    for (const [at, [, , yielded]] of invoked.entries())
-      yielded(...(outcomes[at] as (typeof outcomes)[number]))
+    for (const [at, [, , yielded]] of invoked.entries()) yielded(...outcomes[at]!)
   }
 }
 

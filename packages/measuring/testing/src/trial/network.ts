@@ -1,6 +1,6 @@
 // A stub network for a trial, which runs one event without a node (run-event.ts). It answers a handler's network calls as a single node would. Calls are
 // validated as at a real node (objects/calls.ts). Other keys are empty until the handler puts something there.
-import type { Value } from '@halley/model'
+import { defined, type Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
 import type { Call, CallResult, Failed, Finished, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 
@@ -65,10 +65,7 @@ function answer(call: Call, others: Map<string, Value>, signed: boolean): CallRe
   }
   if (type === 'delete') return { id, ok: true, value: others.delete(key) }
   const { nodes: named } = call
-  if (named === undefined) {
-    const value = others.get(key)
-    return value === undefined ? { id, ok: true } : { id, ok: true, value }
-  }
+  if (named === undefined) return { id, ok: true, ...defined({ value: others.get(key) }) }
   const own = type === 'put' ? { node: NODE } : { node: NODE, error: OWN_NODE }
   return { id, ok: true, value: named.map((node) => (node === NODE ? own : { node, error: NO_NODE })) }
 }

@@ -11,6 +11,7 @@ import {
   classNameOf,
   codeLimits,
   DEPLOYED_CLASS_BYTES,
+  defined,
   deployedSandboxLimits,
   encodeValue,
   HIGHEST_OBJECT_LIMITS,
@@ -107,9 +108,9 @@ export async function runEvent(
     isDeployed: trial.deployed,
     key: NODE,
     node: { id: NODE },
-    ...(local === undefined ? {} : { local })
+    ...defined({ local })
   }
-  const given = state === undefined ? {} : { state }
+  const given = defined({ state })
   const invoke = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
     trial.ordered === true
       ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
@@ -224,9 +225,8 @@ function eventOf(type: EventType, trial: Trial, payload: Value | undefined): San
     caller: {
       id: NODE,
       address: '127.0.0.1',
-      ...(type === 'message' ? senderOf(incoming) : payload === undefined ? {} : { payload }),
-      ...(user === undefined ? {} : { user }),
-      ...(claims === undefined ? {} : { claims })
+      ...(type === 'message' ? senderOf(incoming) : defined({ payload })),
+      ...defined({ user, claims })
     },
     ...(type === 'update' || type === 'message' || type === 'answer' ? { incoming } : {}),
     ...(type === 'select' ? { neighbors: payload ?? [{ id: NODE, address: '127.0.0.1' }] } : {}),
