@@ -141,29 +141,23 @@ export interface Access {
 
 /** Finds the token's right by listing keys. That needs the highest right, and its error names the right that the token has. */
 export async function findAccess(): Promise<Access> {
-  try {
-    await ask('GET', '/v1/keys?limit=1')
-    return { right: 'operate', isPublic: false }
-  } catch (error) {
-    const { code, details } = error as ApiError
-    // A token that can only call classes may not even list them.
-    if (code === 'RIGHT_MISSING' && !RIGHTS.includes(details.right)) return { right: 'none', isPublic: false }
-    if (code === 'RIGHT_MISSING') return { right: details.right, isPublic: await isOnlyForObjects() }
-    if (code === 'ADMIN_ONLY') return { right: 'write', isPublic: true }
-    if (code === 'TOKEN_INVALID') return { right: undefined, isPublic: false }
-    throw error
-  }
+  const refusal = await refusalOf('/v1/keys?limit=1', 'RIGHT_MISSING', 'ADMIN_ONLY', 'TOKEN_INVALID')
+  if (refusal === undefined) return { right: 'operate', isPublic: false }
+  if (refusal.code === 'ADMIN_ONLY') return { right: 'write', isPublic: true }
+  if (refusal.code === 'TOKEN_INVALID') return { right: undefined, isPublic: false }
+  const { right } = refusal.details
+  // A token that can only call classes may not even list them.
+  if (!RIGHTS.includes(right)) return { right: 'none', isPublic: false }
+  // The node checks the right before the address, so only the status, which needs just `monitor`, shows whether the address is public.
+  return { right, isPublic: (await refusalOf('/v1/status', 'ADMIN_ONLY')) !== undefined }
 }
 
-/** Whether this address serves only objects. The node checks the right before the address, so this asks for the status, which needs only `monitor`. */
-async function isOnlyForObjects(): Promise<boolean> {
-  try {
-    await ask('GET', '/v1/status')
-    return false
-  } catch (error) {
-    if ((error as ApiError).code === 'ADMIN_ONLY') return true
-    throw error
-  }
+/** The error of a GET, or undefined if it succeeds. @throws ApiError with any other code than these */
+function refusalOf(path: string, ...codes: readonly string[]): Promise<ApiError | undefined> {
+  return read(path).then(
+    () => undefined,
+    (error: ApiError) => (codes.includes(error.code) ? error : Promise.reject(error))
+  )
 }
 
 export function may({ right = '', isPublic }: Access, needed: string): boolean {

@@ -13,9 +13,9 @@ const SCHEME = matchMedia('(prefers-color-scheme: dark)')
 export function drawChart(
   place: HTMLElement,
   lines: Readonly<Record<string, string>>,
-  show: (figure: number) => string
-): { update(columns: Columns): void; end(): void } {
-  let columns: Columns = {}
+  show: (figure: number) => string,
+  columns: Columns
+): { update(columns: Columns): void; destroy(): void } {
   let chart = create()
   const dataOf = () => [
     (columns.at ?? []).map((ms) => (ms as number) / 1_000),
@@ -30,6 +30,7 @@ export function drawChart(
     chart = create()
     update(columns)
   }
+  update(columns)
   const resizing = new ResizeObserver(() => chart.setSize({ width: place.clientWidth, height: HEIGHT }))
   resizing.observe(place)
   SCHEME.addEventListener('change', redraw)
@@ -72,7 +73,7 @@ export function drawChart(
 
   return {
     update,
-    end: () => {
+    destroy: () => {
       resizing.disconnect()
       SCHEME.removeEventListener('change', redraw)
       chart.destroy()

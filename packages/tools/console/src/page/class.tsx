@@ -4,11 +4,11 @@ import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { Activity, linkToInstance } from './activity.tsx'
 import { type Access, ask, may, read } from './api.ts'
-import { Button, Check, OpenById, RequestDialog } from './controls.tsx'
+import { Button, Check, OpenById, RequestButton } from './controls.tsx'
 import { COSTLY, useLoaded, useRead } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
-import { Card, Level, Loading, Name, NodeName, PartialView, Problem, Row, Table, Title } from './parts.tsx'
+import { Card, Loading, Name, NodeName, PartialView, Problem, Row, Table, Title } from './parts.tsx'
 import { Runs } from './runs.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
@@ -47,38 +47,36 @@ export function ClassPage(props: Props) {
   return (
     <article>
       <ClassTitle {...props} />
-      <Level.Provider value="h3">
-        <div class="columns">
-          <div>
-            {may(access, 'operate') && <Activity view={view} />}
-            {may(access, 'operate') ? (
-              <Rollout view={view} />
-            ) : (
-              <Card title="Rollout">
-                <p>The class is at {summaryOf(view)}.</p>
-                <p class="quiet">Counting its instances needs the right “operate”.</p>
-              </Card>
-            )}
-            <Card title="Methods">
-              <Signatures methods={view.methods} />
-              <p class="quiet">
-                {view.methods.length === 0 ? 'None is public.' : 'Open an instance to call them.'}
-              </p>
+      <div class="columns">
+        <div>
+          {may(access, 'operate') && <Activity view={view} />}
+          {may(access, 'operate') ? (
+            <Rollout view={view} />
+          ) : (
+            <Card title="Rollout">
+              <p>The class is at {summaryOf(view)}.</p>
+              <p class="quiet">Counting its instances needs the right “operate”.</p>
             </Card>
-            {view.queries !== undefined && view.queries.length > 0 && (
-              <Card title="Query functions">
-                <Signatures methods={view.queries} />
-              </Card>
-            )}
-          </div>
-          <div>
-            <Instances key={summaryOf(view)} view={view} access={access} />
-          </div>
+          )}
+          <Card title="Methods">
+            <Signatures methods={view.methods} />
+            <p class="quiet">
+              {view.methods.length === 0 ? 'None is public.' : 'Open an instance to call them.'}
+            </p>
+          </Card>
+          {view.queries !== undefined && view.queries.length > 0 && (
+            <Card title="Query functions">
+              <Signatures methods={view.queries} />
+            </Card>
+          )}
         </div>
-        {may(access, 'operate') && view.versions.at(-1)?.indexes && (
-          <Indexes className={view.name} linkTo={(id) => linkToInstance(view, id)} />
-        )}
-      </Level.Provider>
+        <div>
+          <Instances key={summaryOf(view)} view={view} access={access} />
+        </div>
+      </div>
+      {may(access, 'operate') && view.versions.at(-1)?.indexes && (
+        <Indexes className={view.name} linkTo={(id) => linkToInstance(view, id)} />
+      )}
     </article>
   )
 }
@@ -115,9 +113,7 @@ function WorkflowPage(props: Props) {
         <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}. A run
         keeps the version with which it began.
       </p>
-      <Level.Provider value="h3">
-        <Runs workflow={view.name} access={access} />
-      </Level.Provider>
+      <Runs workflow={view.name} access={access} />
     </article>
   )
 }
@@ -202,36 +198,29 @@ function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial
 }
 
 function Rollback({ view, reload }: Omit<Props, 'access'>) {
-  const [isOpen, setOpen] = useState(false)
   const rollBack = (form: FormData) => {
     const json = JSON.stringify({ version: Number(form.get('version')) })
     return ask('POST', `/v1/classes/${view.name}/rollback`, { json }).then(reload)
   }
   const earlier = view.versions.slice(0, -1).toReversed()
-  const close = () => setOpen(false)
   return (
-    <>
-      <Button onClick={() => setOpen(true)}>Roll back…</Button>
-      {isOpen && (
-        <RequestDialog title="Roll back the class?" verb="Roll back" isDanger send={rollBack} onClose={close}>
-          <label>
-            To the code of
-            <select name="version">
-              {earlier.map(({ version }) => (
-                <option key={version} value={version}>
-                  version {version}
-                </option>
-              ))}
-            </select>
-          </label>
-          <p class="quiet">
-            {view.isWorkflow
-              ? 'New runs get that code as a new version.'
-              : 'All instances get that code as a new version. Their state is not rolled back.'}
-          </p>
-        </RequestDialog>
-      )}
-    </>
+    <RequestButton label="Roll back…" title="Roll back the class?" verb="Roll back" isDanger send={rollBack}>
+      <label>
+        To the code of
+        <select name="version">
+          {earlier.map(({ version }) => (
+            <option key={version} value={version}>
+              version {version}
+            </option>
+          ))}
+        </select>
+      </label>
+      <p class="quiet">
+        {view.isWorkflow
+          ? 'New runs get that code as a new version.'
+          : 'All instances get that code as a new version. Their state is not rolled back.'}
+      </p>
+    </RequestButton>
   )
 }
 
@@ -246,7 +235,7 @@ function Instances({ view, access }: Omit<Props, 'reload'>) {
       {may(access, 'operate') ? (
         <div>
           {view.versions.length > 1 && (
-            <Check checked={outdated} onChange={() => setOutdated(!outdated)}>
+            <Check checked={outdated} onChange={setOutdated}>
               Only those still to upgrade
             </Check>
           )}

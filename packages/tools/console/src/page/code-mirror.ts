@@ -23,13 +23,13 @@ export interface CodeEditor {
   destroy(): void
 }
 
-interface Options {
-  readonly label: string
-  /** If absent, the editor is read-only. */
-  readonly onChange?: (text: string) => void
-}
-
-export function createEditor(place: HTMLElement, text: string, { label, onChange }: Options): CodeEditor {
+/** @param onChange if absent, the editor is read-only */
+export function createEditor(
+  place: HTMLElement,
+  text: string,
+  label: string,
+  onChange?: (text: string) => void
+): CodeEditor {
   const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
   const changed = EditorView.updateListener.of(({ docChanged, state }) => {
     if (docChanged) onChange?.(state.doc.toString())

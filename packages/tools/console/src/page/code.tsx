@@ -19,7 +19,7 @@ import {
 import { Button, Choice, Dialog, Field, Form, OrderedBox, Submit } from './controls.tsx'
 import { differences } from './differences.ts'
 import { Editor } from './editor.tsx'
-import { linkTo } from './hooks.ts'
+import { linkTo, useRequest } from './hooks.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 import { Card, Fact, KeyName, Meter, Problem } from './parts.tsx'
 import { bytes, grouped, printable } from './text.ts'
@@ -29,17 +29,15 @@ import { WorkerClient } from './worker-client.ts'
 /** Runs events in a web worker of this page (worker/trials.ts). */
 const sandbox = new WorkerClient<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 
-type NodeLimits = Pick<TrialRequest, 'limits' | 'deployedLimits'>
-
-let limits: Promise<NodeLimits> | undefined
-
 /** The node's limits. Empty if its status is not available, as at an address that serves only objects; trials then use the defaults. */
-function limitsOfNode(): Promise<NodeLimits> {
-  limits ??= ask('GET', '/v1/status').then(
-    ({ body }) => ({ limits: body.limits, deployedLimits: body.deployedLimits }),
+let nodeLimits: Promise<Pick<TrialRequest, 'limits' | 'deployedLimits'>> | undefined
+
+async function runTrial(code: string, event: string, values: TrialRequest['values']): Promise<TrialAnswer> {
+  nodeLimits ??= read('/v1/status').then(
+    ({ limits, deployedLimits }) => ({ limits, deployedLimits }),
     () => ({})
   )
-  return limits
+  return sandbox.ask({ code, event, values, ...(await nodeLimits) })
 }
 
 /** For each event: its handler, its input (the trial's property, and its label), and what happens without the handler. */
@@ -111,12 +109,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
     sessionStorage.setItem(DRAFT, JSON.stringify({ code, key }))
     let isLate = false
     const timer = setTimeout(async () => {
-      const answer = await sandbox.ask({
-        code,
-        event: 'load',
-        values: { ordered: String(isOrdered(key)) },
-        ...(await limitsOfNode())
-      })
+      const answer = await runTrial(code, 'load', { ordered: String(isOrdered(key)) })
       if (!isLate) setChecked(answer)
     }, CHECK_MS)
     return () => {
@@ -252,7 +245,7 @@ function Trials(props: {
       ...(!ordered && tried.local !== undefined && { local: tried.local }),
       ...(takes !== undefined && given.trim() !== '' && { [takes[0]]: given })
     }
-    const answer = await sandbox.ask({ code, event, values, ...(await limitsOfNode()) })
+    const answer = await runTrial(code, event, values)
     onFailed(answer.error)
     setLast({ event, answer, before: tried.state === undefined ? loaded?.state : JSON.parse(tried.state) })
     const outcome = answer.outcome as Json
@@ -349,60 +342,52 @@ function Deploy(props: {
 }) {
   const { draft, access, change, doesLoad } = props
   const { key, code } = draft
-  const [planned, setPlanned] = useState<{ readonly isNew: boolean; readonly state: unknown }>()
-  const [isDone, setDone] = useState(false)
-  const [error, setError] = useState<ApiError>()
-  if (!may(access, 'operate'))
-    return <span class="quiet">Deploying needs a token with the right “operate”.</span>
   const send = (query: string) =>
     ask('POST', asUser(objectPath(key, `/code${query}`)), { json: JSON.stringify({ code }) })
-  const plan = async () => {
-    setError(undefined)
-    setDone(false)
-    try {
-      const isNew = await ask('GET', objectPath(key, '/inspect')).then(
-        ({ body }) => body.versions.every(({ kind }: Json) => kind !== 'value'),
-        ({ code }) => code === 'NOT_FOUND'
-      )
-      setPlanned({ isNew, state: (await send('?dryRun=true')).body.value })
-    } catch (thrown) {
-      setPlanned({ isNew: false, state: undefined })
-      setError(thrown as ApiError)
-    }
-  }
+  const deploy = useRequest(() => send(''))
+  const plan = useRequest(async () => {
+    deploy.clear()
+    const isNew = await read(objectPath(key, '/inspect')).then(
+      ({ versions }) => versions.every(({ kind }: Json) => kind !== 'value'),
+      ({ code }) => code === 'NOT_FOUND'
+    )
+    return { isNew, state: (await send('?dryRun=true')).body.value }
+  })
+  if (!may(access, 'operate'))
+    return <span class="quiet">Deploying needs a token with the right “operate”.</span>
+  const planned = plan.result
+  const isDone = deploy.result !== undefined
   const rename = (text: string) => change({ key: keyIn(isOrdered(key), text) })
-  const deploy = () => send('').then(() => setDone(true), setError)
   return (
-    <Form class="row" onSubmit={plan}>
+    <Form class="row" onSubmit={plan.send}>
       <Field label="Key" isInline value={bareKey(key)} required size={14} onText={rename} />
       <Submit disabled={!doesLoad}>Deploy</Submit>
-      {planned !== undefined && (
-        <Dialog title={isDone ? 'Deployed' : 'Deploy the code?'} onClose={() => setPlanned(undefined)}>
-          <Problem error={error} />
-          {isDone ? (
+      {(planned ?? plan.error) !== undefined && (
+        <Dialog title={isDone ? 'Deployed' : 'Deploy the code?'} onClose={plan.clear}>
+          <Problem error={plan.error ?? deploy.error} />
+          {isDone && (
             <p>
               The nodes that store <KeyName name={key} /> run the code from now on.
             </p>
-          ) : (
-            planned.state !== undefined && (
-              <>
-                <p>
-                  {planned.isNew ? 'This makes the object ' : 'This gives new code to the object '}
-                  <KeyName name={key} />.{' '}
-                  {planned.isNew ? 'Its state will be:' : 'It keeps its state, which will be:'}
-                </p>
-                <Value value={planned.state} />
-              </>
-            )
+          )}
+          {!isDone && planned?.state !== undefined && (
+            <>
+              <p>
+                {planned.isNew ? 'This makes the object ' : 'This gives new code to the object '}
+                <KeyName name={key} />.{' '}
+                {planned.isNew ? 'Its state will be:' : 'It keeps its state, which will be:'}
+              </p>
+              <Value value={planned.state} />
+            </>
           )}
           <div class="row end">
-            <Button onClick={() => setPlanned(undefined)}>{isDone ? 'Edit on' : 'Cancel'}</Button>
+            <Button onClick={plan.clear}>{isDone ? 'Edit on' : 'Cancel'}</Button>
             {isDone ? (
               <a class="button primary" href={linkTo('objects', key)}>
                 Open the object
               </a>
             ) : (
-              <Button class="primary" disabled={planned.state === undefined} onClick={deploy}>
+              <Button class="primary" disabled={planned?.state === undefined} onClick={deploy.send}>
                 Deploy
               </Button>
             )}

@@ -1,6 +1,6 @@
 // The buttons, fields, forms and dialogs that the console's sections share.
 import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
-import { useEffect, useId, useRef } from 'preact/hooks'
+import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { goTo, useRequest } from './hooks.ts'
 import { Name, Problem } from './parts.tsx'
 
@@ -60,35 +60,31 @@ export function Field({ label, isInline, ...input }: FieldProps) {
   )
 }
 
+interface CheckProps {
+  readonly checked?: boolean
+  readonly defaultChecked?: boolean
+  readonly disabled?: boolean
+  readonly onChange?: (isChecked: boolean) => void
+}
+
 /** A checkbox. The children are its label. */
-export function Check(props: { name?: string; checked?: boolean; onChange?: () => void; children: string }) {
-  const { children, ...attributes } = props
+export function Check(props: CheckProps & { name?: string; title?: string; children: string }) {
+  const { title, children, onChange, ...attributes } = props
   return (
-    <label class="check">
-      <input type="checkbox" {...attributes} />
+    <label class="check" title={title}>
+      <input type="checkbox" {...attributes} onChange={(event) => onChange?.(event.currentTarget.checked)} />
       {children}
     </label>
   )
 }
 
 /** Chooses the key space. In a form, its field is called `ordered`. */
-export function OrderedBox(props: {
-  readonly checked?: boolean
-  readonly defaultChecked?: boolean
-  readonly disabled?: boolean
-  readonly onChange?: (isOrdered: boolean) => void
-}) {
-  const { onChange, ...state } = props
+export function OrderedBox(props: CheckProps) {
+  const title = 'An ordered object has one order of events, and needs a majority of its nodes'
   return (
-    <label class="check" title="An ordered object has one order of events, and needs a majority of its nodes">
-      <input
-        type="checkbox"
-        name="ordered"
-        {...state}
-        onChange={({ currentTarget }) => onChange?.(currentTarget.checked)}
-      />
+    <Check name="ordered" title={title} {...props}>
       Ordered
-    </label>
+    </Check>
   )
 }
 
@@ -190,17 +186,29 @@ export function Dialog(props: {
   )
 }
 
-/** A dialog that sends a request when the user confirms. It shows the error of that request, and otherwise closes. */
-export function RequestDialog(props: {
+export interface RequestProps {
   readonly title: string
   /** The label of the button that confirms. */
   readonly verb: string
-  readonly isDanger?: boolean | undefined
+  readonly isDanger?: boolean
   readonly closeLabel?: string
   readonly send: (form: FormData) => Promise<unknown>
-  readonly onClose: () => void
   readonly children: ComponentChildren
-}) {
+}
+
+/** A button that opens a `RequestDialog`. */
+export function RequestButton({ label, ...request }: RequestProps & { readonly label: string }) {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <>
+      <Button onClick={() => setOpen(true)}>{label}</Button>
+      {isOpen && <RequestDialog {...request} onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+/** A dialog that sends a request when the user confirms. It shows the error of that request, and otherwise closes. */
+export function RequestDialog(props: RequestProps & { readonly onClose: () => void }) {
   const { title, verb, isDanger, closeLabel = 'Cancel', send, onClose, children } = props
   const request = useRequest((form: FormData) => send(form).then(onClose))
   return (

@@ -1,6 +1,7 @@
 // The console's code editor as a component. The editor itself (code-mirror.ts) is loaded only when one is shown.
 import { useEffect, useRef } from 'preact/hooks'
-import type { CodeEditor, Fault } from './code-mirror.ts'
+import type { Fault } from './code-mirror.ts'
+import { useWidget } from './hooks.ts'
 
 interface EditorProps {
   readonly text: string
@@ -13,30 +14,16 @@ interface EditorProps {
   readonly fault?: Fault | undefined
 }
 
+const loadEditor = () => import('./code-mirror.ts')
+
 export function Editor({ text, version, label, onChange, fault }: EditorProps) {
-  const place = useRef<HTMLDivElement>(null)
-  const editor = useRef<CodeEditor>(undefined)
-  const given = useRef({ text, fault, onChange })
-  given.current = { text, fault, onChange }
-  useEffect(() => {
-    let isGone = false
-    void import('./code-mirror.ts').then(
-      ({ createEditor }) => {
-        if (isGone || place.current === null) return
-        const { onChange } = given.current
-        editor.current = createEditor(place.current, given.current.text, {
-          label,
-          ...(onChange && { onChange: (text: string) => given.current.onChange?.(text) })
-        })
-        editor.current.mark(given.current.fault)
-      },
-      () => place.current?.replaceChildren('The editor could not be loaded. Load the page again.')
-    )
-    return () => {
-      isGone = true
-      editor.current?.destroy()
-    }
-  }, [label])
+  const given = useRef({ text, onChange })
+  given.current = { text, onChange }
+  const { place, widget: editor } = useWidget('editor', loadEditor, ({ createEditor }, element) => {
+    const made = createEditor(element, text, label, onChange && ((typed) => given.current.onChange?.(typed)))
+    made.mark(fault)
+    return made
+  })
   // What the user types comes back as `text`, but late, and would undo the characters typed since. So only a new `version` replaces the text.
   const shown = onChange === undefined ? text : version
   useEffect(() => editor.current?.setText(given.current.text), [shown])

@@ -1,7 +1,7 @@
 // The console's Figures section: charts of the node's metrics over the last hour.
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect } from 'preact/hooks'
 import type { Columns } from './chart.ts'
-import { useRead } from './hooks.ts'
+import { useRead, useWidget } from './hooks.ts'
 import { Card, Problem } from './parts.tsx'
 import { bytes, grouped } from './text.ts'
 
@@ -55,31 +55,14 @@ export function Figures() {
   )
 }
 
+const loadChart = () => import('./chart.ts')
+
 function Chart({ drawn, columns }: { readonly drawn: ChartSpec; readonly columns: Columns }) {
   const { title, show, lines } = drawn
-  const place = useRef<HTMLDivElement>(null)
-  const update = useRef<(columns: Columns) => void>(undefined)
-  const latest = useRef(columns)
-  latest.current = columns
-  useEffect(() => {
-    let end: (() => void) | undefined
-    let isGone = false
-    void import('./chart.ts').then(
-      ({ drawChart }) => {
-        if (isGone || place.current === null) return
-        const chart = drawChart(place.current, lines, show)
-        chart.update(latest.current)
-        update.current = chart.update
-        end = chart.end
-      },
-      () => place.current?.replaceChildren('The chart could not be loaded. Load the page again.')
-    )
-    return () => {
-      isGone = true
-      end?.()
-    }
-  }, [lines, show])
-  useEffect(() => update.current?.(columns), [columns])
+  const { place, widget: chart } = useWidget('chart', loadChart, ({ drawChart }, element) =>
+    drawChart(element, lines, show, columns)
+  )
+  useEffect(() => chart.current?.update(columns), [columns])
   const [first = ''] = Object.keys(lines)
   const now = columns[first]?.at(-1)
   return (

@@ -1,17 +1,10 @@
 // The console's table of the Raft groups that hold ordered objects, shown in the Network section.
+import type { GroupView } from 'halley'
 import { Card, NodeName, Row, WideTable } from './parts.tsx'
-
-/** A group, as `GET /v1/groups` describes it. */
-export interface Group {
-  readonly group: number
-  readonly state: 'serving' | 'forming' | 'electing' | 'lost'
-  readonly leader?: string
-  readonly members: readonly { readonly node: string; readonly state: string }[]
-}
 
 const STATES = { serving: 'serving', forming: 'forming', electing: 'electing', lost: 'no majority' } as const
 
-export function Groups({ groups }: { readonly groups: readonly Group[] }) {
+export function Groups({ groups }: { readonly groups: readonly GroupView[] }) {
   const serving = groups.filter(({ state }) => state === 'serving').length
   return (
     <Card title="Groups of ordered objects" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>

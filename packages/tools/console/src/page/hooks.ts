@@ -135,3 +135,30 @@ export function useRequest<Input, T>(request: (input: Input) => Promise<T>) {
   }
   return { ...outcome, isSending, send, clear: () => setOutcome({}) }
 }
+
+/**
+ * A widget that draws itself into the element `place`, and whose code is loaded only when one is shown. `widget` is empty until then.
+ * @param what its name, for the message that it could not be loaded
+ */
+export function useWidget<Module, Widget extends { destroy(): void }>(
+  what: string,
+  load: () => Promise<Module>,
+  create: (module: Module, place: HTMLElement) => Widget
+) {
+  const place = useRef<HTMLDivElement>(null)
+  const widget = useRef<Widget>(undefined)
+  // The widget begins with the data of the latest render, which may have changed during the load.
+  const latest = useRef(create)
+  latest.current = create
+  useEffect(() => {
+    void load().then(
+      (module) => {
+        // The component may be gone by now.
+        if (place.current !== null) widget.current = latest.current(module, place.current)
+      },
+      () => place.current?.replaceChildren(`The ${what} could not be loaded. Load the page again.`)
+    )
+    return () => widget.current?.destroy()
+  }, [])
+  return { place, widget }
+}

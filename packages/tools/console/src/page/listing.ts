@@ -1,29 +1,12 @@
 // Lists keys for the console like the files of a folder: those that share a prefix up to the next `/` or `:` are one entry. When a page of
 // keys ends inside such a group, the next request starts after the group. So 100,000 keys with one prefix cost one request, and do not hide
 // the keys after them.
-
-/** An object, as `GET /v1/keys` lists it. */
-export interface Listed {
-  readonly key: string
-  readonly versions: number
-  readonly stateBytes: number
-  readonly codeHash?: string
-  readonly writtenAt: number
-}
-
-export interface KeysPage {
-  readonly keys: readonly Listed[]
-  /** Keys whose stored copy is damaged. */
-  readonly unread: readonly string[]
-  /** The Raft groups whose keys an open network does not show to this node. */
-  readonly silent?: readonly string[]
-  readonly next?: string
-}
+import type { KeysPage, ListedKey } from 'halley'
 
 export interface Entry {
   /** The shared prefix, or the key of an object that is in no group. */
   readonly name: string
-  readonly first: Listed
+  readonly first: ListedKey
   readonly count: number
   /** The rest of the group was skipped, so it may have more than `count` keys. */
   readonly isCut: boolean

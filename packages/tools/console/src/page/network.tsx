@@ -2,10 +2,11 @@
 // chosen key, with a mark in front if it is ordered (keys.ts), or empty.
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
+import type { GroupView } from 'halley'
 import { useEffect } from 'preact/hooks'
 import { type Access, type ApiError, type Json, may, objectPath, read } from './api.ts'
 import { Button, Form, Input, OrderedBox } from './controls.tsx'
-import { type Group, Groups } from './groups.tsx'
+import { Groups } from './groups.tsx'
 import { goTo, linkTo, useLoaded, useRequest } from './hooks.ts'
 import { bareKey, isOrdered, keyOfForm } from './keys.ts'
 import { Card, Drawing, KeyName, Loading, NodeName, Problem, WideTable } from './parts.tsx'
@@ -61,7 +62,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   const holders: string[] = (copies.value?.replicas ?? [])
     .filter(({ versions = [] }: Json) => versions.length > 0)
     .map(({ node }: Json) => node)
-  const groups: readonly Group[] = health.value?.groups ?? []
+  const groups: readonly GroupView[] = health.value?.groups ?? []
   const isByDistance = status.placement === 'xor' && !isOrdered(name)
   const space: KeySpace = {
     nodes: members.map((member) => ({ ...member, name: nameOf(member.id, status.id) })),
@@ -202,9 +203,9 @@ function Health(props: NetworkState & { readonly health: Json; readonly error: A
   if (health === undefined) return <Problem error={error} />
   const { summary, copies, warnings, beforeStop, groups = [] } = health
   const isServing = groups.every(
-    ({ state, members }: Group) => state === 'serving' && members.every((one) => one.state === 'current')
+    ({ state, members }: GroupView) => state === 'serving' && members.every((one) => one.state === 'current')
   )
-  const hasMajorities = groups.every(({ state }: Group) => state !== 'lost')
+  const hasMajorities = groups.every(({ state }: GroupView) => state !== 'lost')
   const isComplete = copies.short.every((count: number) => count === 0) && copies.unknown === 0 && isServing
   const down = members.filter(({ isUp }) => !isUp).length
   const sentence = isComplete ? 'All copies are where they belong.' : `${capital(summary)}.`
@@ -266,7 +267,7 @@ function RequestRoute(props: TracedLookup & { readonly status: Json; readonly na
 }
 
 /** How many of its Raft groups the node leads: `leads 2 of 5`. */
-function seatsOf(id: string, groups: readonly Group[]): string {
+function seatsOf(id: string, groups: readonly GroupView[]): string {
   const own = groups.filter(({ members }) => members.some(({ node }) => node === id))
   return own.length === 0 ? '' : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`
 }
@@ -295,7 +296,7 @@ function Nodes(props: {
   readonly members: readonly Member[]
   readonly self: string
   readonly holders: readonly string[]
-  readonly groups: readonly Group[]
+  readonly groups: readonly GroupView[]
 }) {
   const { members, self, holders, groups } = props
   const heads = ['Node and address', 'State', 'Round trip', 'Version', 'Copy']

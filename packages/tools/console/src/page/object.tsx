@@ -20,7 +20,7 @@ import {
 } from './api.ts'
 import type { Instance } from './class.tsx'
 import { Connections } from './connections.tsx'
-import { Button, Form, Input, RequestDialog, Submit } from './controls.tsx'
+import { Button, Form, Input, RequestButton, Submit } from './controls.tsx'
 import { type Difference, differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { goTo, linkTo, linkToClass, useLoaded, useRequest } from './hooks.ts'
@@ -31,7 +31,6 @@ import {
   Card,
   Fact,
   KeyName,
-  Level,
   Loading,
   Meter,
   Name,
@@ -106,20 +105,18 @@ export function ObjectView(props: {
           {isMissing && ' It does not exist until a method changes it.'}
         </p>
       )}
-      <Level.Provider value="h3">
-        <div class="columns">
-          <div>
-            {instance !== undefined && may(access, 'write') && (
-              <Methods instance={instance} onCalled={reload} />
-            )}
-            {instance !== undefined && isOrdered(name) && shown !== undefined && may(access, 'operate') && (
-              <Connections instance={instance} />
-            )}
-            {shown !== undefined && <Contents {...part} shown={shown} isInstance={instance !== undefined} />}
-          </div>
-          <div>{shown !== undefined && <Details {...part} shown={shown} />}</div>
+      <div class="columns">
+        <div>
+          {instance !== undefined && may(access, 'write') && (
+            <Methods instance={instance} onCalled={reload} />
+          )}
+          {instance !== undefined && isOrdered(name) && shown !== undefined && may(access, 'operate') && (
+            <Connections instance={instance} />
+          )}
+          {shown !== undefined && <Contents {...part} shown={shown} isInstance={instance !== undefined} />}
         </div>
-      </Level.Provider>
+        <div>{shown !== undefined && <Details {...part} shown={shown} />}</div>
+      </div>
     </article>
   )
 }
@@ -290,10 +287,9 @@ function Missing({ name, access, reload }: Part) {
 }
 
 function Actions({ name, shown, access, reload, isInstance }: ShownPart & { readonly isInstance: boolean }) {
-  const [open, setOpen] = useState<'put' | 'delete'>()
+  const [isPutting, setPutting] = useState(false)
   if (!may(access, 'write')) return null
   const { versions, context, isActive } = shown
-  const close = () => setOpen(undefined)
   const remove = async () => {
     const headers = context === undefined ? {} : { 'halley-context': context }
     await ask('DELETE', asUser(objectPath(name)), { headers })
@@ -302,25 +298,22 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
   return (
     <div class="row">
       {!isInstance && (versions === undefined || versions.length === 1 || isActive) && (
-        <Button onClick={() => setOpen('put')}>{isActive ? 'Put' : 'Edit'}</Button>
+        <Button onClick={() => setPutting(true)}>{isActive ? 'Put' : 'Edit'}</Button>
       )}
-      <Button onClick={() => setOpen('delete')}>Delete</Button>
-      {open === 'put' && (
+      <RequestButton label="Delete" title="Delete the object?" verb="Delete" isDanger send={remove}>
+        <p>
+          <KeyName name={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
+        </p>
+      </RequestButton>
+      {isPutting && (
         <PutDialog
           name={name}
           text={isActive ? '' : jsonText(versions?.at(-1)?.value)}
           context={context}
           isActive={isActive}
-          onClose={close}
+          onClose={() => setPutting(false)}
           onDone={reload}
         />
-      )}
-      {open === 'delete' && (
-        <RequestDialog title="Delete the object?" verb="Delete" isDanger send={remove} onClose={close}>
-          <p>
-            <KeyName name={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
-          </p>
-        </RequestDialog>
       )}
     </div>
   )

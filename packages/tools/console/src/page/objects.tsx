@@ -1,5 +1,5 @@
 // The console's Objects section: the list of classes and keys (key-list.tsx), and beside it the selected class or object.
-import type { ClassView } from 'halley'
+import type { ClassView, ListedKey } from 'halley'
 import { useState } from 'preact/hooks'
 import { type Access, may, read } from './api.ts'
 import { ClassPage, instanceAt } from './class.tsx'
@@ -7,9 +7,8 @@ import { Button, Form, Input, OrderedBox } from './controls.tsx'
 import { COSTLY, goTo, linkTo, useLoaded } from './hooks.ts'
 import { ClassList, KeyList, REFRESH_MS } from './key-list.tsx'
 import { keyOfForm } from './keys.ts'
-import type { Listed } from './listing.ts'
 import { ObjectView } from './object.tsx'
-import { KeyName, Name, Problem } from './parts.tsx'
+import { KeyName, Level, Name, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { RunPage } from './runs.tsx'
 
@@ -59,15 +58,17 @@ export function Objects(props: {
         <Problem error={catalog.error} />
       </aside>
       <div class="detail">
-        {chosen !== '' && instance?.of.isWorkflow !== true && (
-          <ObjectView key={chosen} name={chosen} access={access} instance={instance} />
-        )}
-        {instance?.of.isWorkflow && (
-          <RunPage key={chosen} workflow={instance.of.name} id={instance.id} access={access} />
-        )}
-        {view !== undefined && (
-          <ClassPage key={view.name} view={view} access={access} reload={catalog.reload} />
-        )}
+        <Level.Provider value="h3">
+          {chosen !== '' && instance?.of.isWorkflow !== true && (
+            <ObjectView key={chosen} name={chosen} access={access} instance={instance} />
+          )}
+          {instance?.of.isWorkflow && (
+            <RunPage key={chosen} workflow={instance.of.name} id={instance.id} access={access} />
+          )}
+          {view !== undefined && (
+            <ClassPage key={view.name} view={view} access={access} reload={catalog.reload} />
+          )}
+        </Level.Provider>
         {className !== undefined && view === undefined && catalog.value !== undefined && (
           <p class="empty">
             <span>
@@ -89,7 +90,7 @@ function showKey(key: string): void {
 /** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
-    async (): Promise<readonly Listed[]> => (may(access, 'operate') ? (await read('/v1/keys')).keys : []),
+    async (): Promise<readonly ListedKey[]> => (may(access, 'operate') ? (await read('/v1/keys')).keys : []),
     [access.right],
     REFRESH_MS,
     COSTLY

@@ -11,12 +11,10 @@ import { grouped, printable, shortId } from './text.ts'
 /** Shows an error, with advice on what to do. */
 export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
-  if (error.code === 'NOT_A_HOME' && error.details?.method === undefined) return <PartialView lacks="this" />
-  // A method chooses its own codes, so Halley's advice does not apply.
-  const remedy =
-    error.details?.method === undefined && Object.hasOwn(REMEDIES, error.code)
-      ? REMEDIES[error.code]
-      : undefined
+  // A method chooses its own codes, so Halley's advice does not apply to those.
+  const isHalleys = error.details?.method === undefined
+  if (isHalleys && error.code === 'NOT_A_HOME') return <PartialView lacks="this" />
+  const remedy = isHalleys && Object.hasOwn(REMEDIES, error.code) && REMEDIES[error.code]
   return (
     <div class="problem" role="alert">
       <p>

@@ -1,14 +1,13 @@
 // The console's pages for workflows: a workflow's runs by their state, and one run as a timeline, with buttons to signal, cancel and resume it.
 import { wallMs } from '@halley/clock'
 import type { ListedRun, RunCounts, RunError, RunState, RunStatus, RunsPage } from 'halley'
-import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type Access, ask, type Json, jsonOf, may, read, segmentOf } from './api.ts'
-import { Button, Check, Field, OpenById, Pager, RequestDialog } from './controls.tsx'
+import { Button, Check, Field, OpenById, Pager, RequestButton, type RequestProps } from './controls.tsx'
 import { COSTLY, linkTo, linkToClass, useLoaded, useRead } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { Badge, Card, Level, Name, Problem, Row, Table, Title } from './parts.tsx'
+import { Badge, Card, Name, Problem, Row, Table, Title } from './parts.tsx'
 import { duration, grouped, plural, printable, relative } from './text.ts'
 import { Value } from './value.tsx'
 import './runs.css'
@@ -115,6 +114,12 @@ export function RunPage({ workflow, id, access }: RunProps) {
     await ask('POST', asUser(pathOf(rest)), { json })
     await reload()
   }
+  const start = (form: FormData) => post('', jsonOf(`[${form.get('args')}]`))
+  const resume = (form: FormData) => post('/resume', JSON.stringify({ retry: form.has('retry') }))
+  const signal = (form: FormData) =>
+    post(`/signals/${segmentOf(String(form.get('name')))}`, jsonOf(String(form.get('value') || 'null')))
+  const cancel = (form: FormData) =>
+    post('/cancel', JSON.stringify({ reason: form.get('reason'), force: form.has('force') }))
   const mayAct = may(access, 'write')
   const isOpen = status !== undefined && status.state !== 'completed' && status.state !== 'cancelled'
   const badges =
@@ -123,17 +128,14 @@ export function RunPage({ workflow, id, access }: RunProps) {
     <article>
       <Title name={`${workflow}/${id}`} badges={badges}>
         {mayAct && error?.code === 'RUN_UNKNOWN' && (
-          <Action verb="Start" send={({ args }) => post('', jsonOf(`[${args}]`))}>
+          <Action verb="Start" send={start}>
             <Field name="args" label="Arguments" placeholder="JSON, with commas between them" />
           </Action>
         )}
         {mayAct && isOpen && (
           <>
             {status.state === 'failed' && (
-              <Action
-                verb="Resume"
-                send={({ retry }) => post('/resume', JSON.stringify({ retry: retry !== undefined }))}
-              >
+              <Action verb="Resume" send={resume}>
                 <p>
                   The run continues with the latest code. If that does not repeat the steps below, the run
                   stays as it is.
@@ -141,10 +143,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
                 <Check name="retry">Perform the step again on whose outcome it has failed</Check>
               </Action>
             )}
-            <Action
-              verb="Signal"
-              send={({ name = '', value }) => post(`/signals/${segmentOf(name)}`, jsonOf(value || 'null'))}
-            >
+            <Action verb="Signal" send={signal}>
               <Field
                 name="name"
                 label="Name"
@@ -153,13 +152,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
               />
               <Field name="value" label="Value" placeholder="JSON or plain text" />
             </Action>
-            <Action
-              verb="Cancel"
-              isDanger
-              send={({ reason, force }) =>
-                post('/cancel', JSON.stringify({ reason, force: force !== undefined }))
-              }
-            >
+            <Action verb="Cancel" isDanger send={cancel}>
               <p>The current await of the run throws. Nothing that it has done is undone.</p>
               <Field name="reason" label="Reason" />
               <Check name="force">End it at once, without its cleanup</Check>
@@ -175,16 +168,14 @@ export function RunPage({ workflow, id, access }: RunProps) {
       </p>
       <Problem error={error} />
       {status !== undefined && (
-        <Level.Provider value="h3">
-          <div class="stack">
-            <Outcome status={status} />
-            {mayAct ? (
-              <Timeline path={pathOf('/timeline')} status={status} />
-            ) : (
-              <p class="quiet">The timeline needs the right “write”.</p>
-            )}
-          </div>
-        </Level.Provider>
+        <div class="stack">
+          <Outcome status={status} />
+          {mayAct ? (
+            <Timeline path={pathOf('/timeline')} status={status} />
+          ) : (
+            <p class="quiet">The timeline needs the right “write”.</p>
+          )}
+        </div>
       )}
     </article>
   )
@@ -280,31 +271,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
   )
 }
 
-/** A button that opens a dialog, and sends the request when the user confirms. */
-function Action(props: {
-  readonly verb: string
-  readonly isDanger?: boolean
-  readonly send: (fields: Record<string, string | undefined>) => Promise<void>
-  readonly children: ComponentChildren
-}) {
-  const { verb, isDanger, send, children } = props
-  const [isOpen, setOpen] = useState(false)
+function Action({ verb, ...request }: Omit<RequestProps, 'title'>) {
   const title = `${verb} the run`
-  return (
-    <>
-      <Button onClick={() => setOpen(true)}>{verb}…</Button>
-      {isOpen && (
-        <RequestDialog
-          title={title}
-          verb={title}
-          isDanger={isDanger}
-          closeLabel="Close"
-          send={(form) => send(Object.fromEntries(form) as Record<string, string>)}
-          onClose={() => setOpen(false)}
-        >
-          {children}
-        </RequestDialog>
-      )}
-    </>
-  )
+  return <RequestButton label={`${verb}…`} title={title} verb={title} closeLabel="Close" {...request} />
 }
