@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { freePort, Programs } from '../../../test/support/program.ts'
+import { until } from '../../../test/support/wait.ts'
 import { count, failed, figure, median, mediansOf, percent, sum, tableOfRecords } from '../figures.ts'
 import { failuresOf } from '../network/network.ts'
 import { memoryOf, usageOf } from '../network/usage.ts'
@@ -103,13 +104,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     for (const contender of contenders) {
       const ids = (await client.askAll(connections(contender.port))).map((answer) => answer.subarray(8, 16))
       const kind = announcements(contender.port, ids, swarms, WANTED_PEERS)
-      // All peers join before the measurement, which also warms up.
-      for (let joined = 0; joined < swarms.hashes.length * swarms.peers; ) {
-        const { latencies, faults } = await client.flood(kind, contender.inFlight, seconds)
-        if (latencies.length === 0)
-          throw new Error(`${contender.system} takes no announcements: ${failed(faults)}`)
-        joined += latencies.length
-      }
+      await joinAll(client, { ...contender, kind }, swarms, seconds)
       all.push({ ...contender, kind })
     }
     return measure(`${count(swarms.hashes.length)} swarms of ${swarms.peers}`, all)
@@ -157,6 +152,18 @@ async function startOpentracker(
   const program = programs.start(OPENTRACKER, words, { stderr: 'inherit' })
   // More would overflow its socket's buffer.
   return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: 128 }
+}
+
+/** All peers join before the measurement, which also warms up. On a busy machine, a new gateway may answer nothing for a whole round. */
+async function joinAll(client: Client, { system, kind, inFlight }: Trial, swarms: Swarms, seconds: number) {
+  let refused = ''
+  const announce = async (): Promise<number> => {
+    const { latencies, faults } = await client.flood(kind, inFlight, seconds)
+    refused = failed(faults)
+    return latencies.length
+  }
+  for (let joined = 0; joined < swarms.hashes.length * swarms.peers; )
+    joined += await until(announce, () => `${system} to take announcements; refused: ${refused}`)
 }
 
 type Round = Awaited<ReturnType<typeof runRound>>
