@@ -21,17 +21,19 @@ const TICKS = 100
 
 /** The usage of all these processes together. */
 export function usageOf(pids: readonly number[]): Usage {
-  const total = (file: string, pattern: RegExp): number =>
-    sum(pids.map((pid) => numberIn(read(`/proc/${pid}/${file}`), pattern)))
+  const readAll = (file: string): string[] => pids.map((pid) => read(`/proc/${pid}/${file}`))
+  const total = (texts: string[], pattern: RegExp): number =>
+    sum(texts.map((text) => numberIn(text, pattern)))
+  const [status, io] = [readAll('status'), readAll('io')]
   return {
     cpuSeconds: sum(pids.map((pid) => cpuSecondsOf(pid))),
-    residentBytes: 1_024 * total('status', /^VmRSS:\s+(\d+)/m),
-    anonymousBytes: 1_024 * total('status', /^RssAnon:\s+(\d+)/m),
+    residentBytes: 1_024 * total(status, /^VmRSS:\s+(\d+)/m),
+    anonymousBytes: 1_024 * total(status, /^RssAnon:\s+(\d+)/m),
     openFiles: sum(
       pids.map((pid) => (existsSync(`/proc/${pid}`) ? readdirSync(`/proc/${pid}/fd`).length : NaN))
     ),
-    writtenBytes: total('io', /^wchar: (\d+)/m),
-    pagesWrittenBytes: total('io', /^write_bytes: (\d+)/m)
+    writtenBytes: total(io, /^wchar: (\d+)/m),
+    pagesWrittenBytes: total(io, /^write_bytes: (\d+)/m)
   }
 }
 

@@ -1,6 +1,6 @@
 // Compares Halley's main job, an object that changes, with workerd and etcd: the rate and the CPU time of durable changes.
 import { Program } from '../../../test/support/program.ts'
-import { CASES, type Case } from '../counters/loads.ts'
+import { CASES, type Case, type Rate } from '../counters/loads.ts'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
 import { type Cell, figure, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
@@ -17,13 +17,9 @@ export interface Row {
   readonly pauseMs?: number
 }
 
-export interface Figures {
-  readonly perSecond: number
-  readonly medianMs: number
-  readonly p99Ms: number
+export interface Figures extends Omit<Rate, 'succeeded'> {
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
-  readonly failed: number
   /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
   readonly messages?: number
   readonly commits?: number

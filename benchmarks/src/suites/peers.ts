@@ -345,14 +345,12 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
       const isFailing = sum(Object.values(found.failures)) > 0
       return `${count(found.perSecond)}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
     }
-    const cells = (get: string, put = '') => [latency(get), latency(put), rate(get), rate(put)]
-    const line = [name, ...cells('get', 'put'), acknowledged, count(residentMb[name])]
-    const active = Object.keys(HANDLERS).map((kind) => [
-      `${name}, ${kind}`,
-      ...cells(`get ${kind}`),
-      '–',
-      '–'
-    ])
+    const timings = [latency('get'), latency('put'), rate('get'), rate('put')]
+    const line = [name, ...timings, acknowledged, count(residentMb[name])]
+    const active = Object.keys(HANDLERS).map((kind) => {
+      const step = `get ${kind}`
+      return [`${name}, ${kind}`, latency(step), '–', rate(step), '–', '–', '–']
+    })
     return hasHandlers ? [line, ...active] : [line]
   }
   const lines = PEERS.filter(({ name }) => name in residentMb).flatMap(linesOf)

@@ -56,11 +56,8 @@ export interface QuickResult {
   }[]
 }
 
-/** The nodes of one checkout, and their clients. */
-interface Deployment extends AsyncDisposable {
-  readonly nodes: Network
-  readonly clients: Readonly<Record<Way, Network>>
-}
+/** The nodes of one checkout (`library`), and their other clients. */
+type Deployment = Readonly<Record<Way, Network>> & AsyncDisposable
 
 /** @param input the other commit */
 export async function bench(input?: string, isShort = false): Promise<QuickResult> {
@@ -68,7 +65,7 @@ export async function bench(input?: string, isShort = false): Promise<QuickResul
   await using other = await checkOut(input)
   process.stderr.write(`beside ${other.title}\n`)
   await using before = await start(other.folder)
-  await using now = await start(undefined, before.nodes)
+  await using now = await start(undefined, before.library)
   const sides = { before, now }
   const rounds = STEPS.map(() => ({ before: [] as Round[], now: [] as Round[] }))
   for (let round = 0; round <= plan.rounds; round++) {
@@ -101,12 +98,7 @@ async function start(checkout?: string, like?: Network): Promise<Deployment> {
   const http = await begin('http-client', 1, [url as string])
   const socket = await begin('socket-client', 1, [url as string])
   const nothing = await begin('http-client', 1, [empty as string])
-  const stack = opened.move()
-  return {
-    nodes: library,
-    clients: { library, http, socket, nothing },
-    [Symbol.asyncDispose]: () => stack.disposeAsync()
-  }
+  return Object.assign(opened.move(), { library, http, socket, nothing })
 }
 
 function objectsOf(code: string | undefined) {
@@ -120,17 +112,12 @@ interface Round {
 }
 
 /** One round of a step: with many requests in flight, and then with one. */
-async function takeRound(
-  { nodes, clients }: Deployment,
-  step: Step,
-  plan: typeof PLAN,
-  round: number
-): Promise<Round> {
+async function takeRound(side: Deployment, step: Step, plan: typeof PLAN, round: number): Promise<Round> {
   const { code, gets = 1, way = 'library' } = step
   const ask = (inFlight: number, seconds: number) => {
     const seed = `${round}-${inFlight}`
     const load = { objects: objectsOf(code), gets, fresh: `${step.step}-${seed}`, seed }
-    return measure(nodes, { ...load, pace: { inFlight, seconds } }, 0, clients[way])
+    return measure(side.library, { ...load, pace: { inFlight, seconds } }, 0, side[way])
   }
   return { many: await ask(IN_FLIGHT, plan.seconds), alone: await ask(1, plan.secondsAlone) }
 }

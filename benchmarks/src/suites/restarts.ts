@@ -84,12 +84,12 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
   const first = await start(0)
   let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
   await acquainted(nodes)
-  const { ids, putAll, callAll } = await prepare(
-    first,
-    nodes.filter((_, at) => returning.includes(at)),
-    urls
-  )
-  let [startMs, putMs, httpMs, clientMs] = [0, 0, 0, 0]
+  const survivors = nodes.filter((_, at) => returning.includes(at))
+  const { ids, putAll, callAll } = await prepare(first, survivors, urls)
+  const longest = { startMs: 0, putMs: 0, httpMs: 0, clientMs: 0 }
+  const note = (name: keyof typeof longest, fromMs: number, untilMs = performance.now()): void => {
+    longest[name] = Math.max(longest[name], figure(untilMs - fromMs))
+  }
   for (const ms of downMs) {
     await setTimeout(UP_MS)
     if (isPaused) first.process.kill('SIGSTOP')
@@ -102,26 +102,16 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
       const launchedAt = performance.now()
       nodes = await Promise.all(returning.map((at) => start(at, first)))
       const startedAt = performance.now()
-      const elapsed = (): number => performance.now() - startedAt
-      const [put, call] = await Promise.all([putAll().then(elapsed), callAll().then(elapsed)])
-      startMs = Math.max(startMs, startedAt - launchedAt)
-      putMs = Math.max(putMs, put)
-      httpMs = Math.max(httpMs, call)
+      note('startMs', launchedAt)
+      const puts = putAll().then(() => note('putMs', startedAt))
+      await Promise.all([puts, callAll().then(() => note('httpMs', startedAt))])
       return startedAt
     }
     const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
-    clientMs = Math.max(clientMs, servedAt - startedAt)
+    note('clientMs', startedAt, servedAt)
   }
   if (isPaused) await processes.kill(first)
-  return {
-    placement,
-    fault,
-    startMs: figure(startMs),
-    putMs: figure(putMs),
-    httpMs: figure(httpMs),
-    clientMs: figure(clientMs),
-    load: figure(loadavg()[0] as number)
-  }
+  return { placement, fault, ...longest, load: figure(loadavg()[0] as number) }
 }
 
 /** Deploys a class. Returns the requests to each group that has a majority among `nodes`, which go to `urls`. */

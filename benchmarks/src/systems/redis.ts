@@ -30,16 +30,11 @@ export const start: Start = async ({ data }) => {
   }
 }
 
-interface Waiting {
-  resolve(reply: Buffer | null): void
-  reject(error: Error): void
-}
-
 /** A pipelined connection: commands are sent at once, and replies arrive in the same order. */
 async function connectRedis(port: number) {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true })
   await once(socket, 'connect')
-  const waiting: Waiting[] = []
+  const waiting: PromiseWithResolvers<Buffer | null>[] = []
   let rest: Buffer = Buffer.alloc(0)
   socket.on('data', (bytes: Buffer) => {
     rest = Buffer.concat([rest, bytes])
@@ -55,13 +50,14 @@ async function connectRedis(port: number) {
     for (const { reject } of waiting) reject(new Error('the connection was closed'))
   })
   return {
-    send: (...words: (string | Uint8Array)[]): Promise<Buffer | null> =>
-      new Promise((resolve, reject) => {
-        waiting.push({ resolve, reject })
-        const parts = words.map((word) => Buffer.from(word as string))
-        const each = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')])
-        socket.write(Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...each]))
-      }),
+    send(...words: (string | Uint8Array)[]): Promise<Buffer | null> {
+      const asked = Promise.withResolvers<Buffer | null>()
+      waiting.push(asked)
+      const parts = words.map((word) => Buffer.from(word as string))
+      const each = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')])
+      socket.write(Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...each]))
+      return asked.promise
+    },
     close: () => socket.destroy()
   }
 }
