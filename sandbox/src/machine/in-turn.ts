@@ -1,6 +1,6 @@
 // Runs several events of one object as one job in a worker, each on the state that the last successful one left. The caller's thread (../batch.ts) may
 // still reject an outcome, and then sends the later events again.
-import { BATCH } from '../limits.ts'
+import { BATCH, SHORT_RUN } from '../limits.ts'
 import type { RowChannel } from '../rows.ts'
 import { joinMessages, NO_BYTES, splitMessages, withState } from './frame.ts'
 import type { MachineReply, MachineRequest, Usage } from './outcome.ts'
@@ -8,6 +8,11 @@ import type { MachineReply, MachineRequest, Usage } from './outcome.ts'
 /** What an event has cost in steps, with the sandbox's own work for its input and output. */
 export function workOf({ steps, instructions, loading = 0 }: Usage, frameBytes: number): number {
   return steps + instructions + Math.max(loading, BATCH.stepsPerByte * frameBytes)
+}
+
+/** Whether the run has exceeded one of the limits that the short lane lowers (../pool/lanes.ts). */
+export function isExceeded(reply: MachineReply): boolean {
+  return !reply.ok && reply.error.limit !== undefined && reply.error.limit in SHORT_RUN.limits
 }
 
 /** @returns the replies of as many events as ran, at least one */
@@ -33,6 +38,8 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
     const reply = run(request)
     replies.push(reply)
     work += workOf(reply.usage, request.frame.length)
+    // This event will run again with its own limits. The caller would not see later replies, so nobody would drop a handler that is suspended.
+    if (job.limits.isShort && isExceeded(reply)) break
     if (!reply.ok) continue
     if (reply.stored !== undefined) {
       if (changed !== undefined) replies[changed.index] = withoutMessage(replies[changed.index]!)

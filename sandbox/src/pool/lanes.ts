@@ -10,6 +10,7 @@
 import { sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
+import { isExceeded } from '../machine/in-turn.ts'
 import { isWaiting, type MachineReply, type MachineRequest } from '../machine/outcome.ts'
 import type { Executor, Job, WorkerId } from './job.ts'
 import { LongPool } from './long-pool.ts'
@@ -100,11 +101,6 @@ export class Lanes implements Executor {
 function isLarge({ frame, code, cache }: MachineRequest): boolean {
   if ((cache?.heap?.buffer.byteLength ?? 0) > SHORT_RUN.heapBytes) return true
   return frame.length > SHORT_RUN.frameBytes || code.length > SHORT_RUN.codeCharacters
-}
-
-/** Whether the run has exceeded one of the limits that the short lane lowers. */
-function isExceeded(reply: MachineReply): boolean {
-  return !reply.ok && reply.error.limit !== undefined && reply.error.limit in SHORT_RUN.limits
 }
 
 function lengthOf(reply: MachineReply): Length {
