@@ -162,10 +162,7 @@ function withOutput(
       : undefined
   let answer = storedReply === undefined ? readReply(reader) : undefined
   const raw = reader.next('the actions', ACTION_BYTES) as unknown as RawAction[] | undefined
-  const actions =
-    raw === undefined
-      ? []
-      : withData(raw, copies, ACTION_BYTES - reader.spent).map((action) => withOrigins(action, invocation))
+  const actions = raw === undefined ? [] : withData(raw, copies, ACTION_BYTES - reader.spent, invocation.code)
   for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
   if (hasAnswerData) answer = copies.resolve(readReply(reader), readReply)
   if (effects.localChanged) effects.local = local
@@ -265,8 +262,11 @@ type RawAction =
   | (Omit<Action & { type: 'send' }, 'args'> & { args: readonly { value?: Value }[] })
   | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: string | readonly string[] })
 
-/** Replaces the references to copies in the actions by their data. @param room the bytes that all the data may take @throws ValueError, SizeError */
-function withData(actions: readonly RawAction[], copies: Copies, room: number): Action[] {
+/**
+ * Replaces the references to copies in the actions by their data, and translates the positions in log lines.
+ * @param room the bytes that all the data may take @throws ValueError, SizeError
+ */
+function withData(actions: readonly RawAction[], copies: Copies, room: number, code: string): Action[] {
   let left = room
   const resolve = (data: Value | undefined, name: string) =>
     copies.resolve(data, (reader) => {
@@ -290,6 +290,8 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number): 
         const undefinedAt = action.args.flatMap(({ value }, index) => (value === undefined ? index : []))
         return { ...action, args, ...(undefinedAt.length > 0 && { undefinedAt }), ...optionsOf(action, name) }
       }
+      case 'log':
+        return { ...action, text: translated(action.text, code) }
       case 'webhook':
         return { ...action, ...optionsOf(action, `the webhook ${action.to}`) }
       case 'request':
@@ -385,10 +387,6 @@ function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): 
     stack: map.translate(stack),
     ...origin
   }
-}
-
-function withOrigins(action: Action, { code }: Invocation): Action {
-  return action.type === 'log' ? { ...action, text: translated(action.text, code) } : action
 }
 
 /** Translates the positions in a log line by the source map, because a handler may log the stack of an error that it has caught. */

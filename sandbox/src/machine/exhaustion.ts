@@ -18,11 +18,6 @@ export interface Budget {
 export const LARGEST_REMAINDER = 24
 
 export const HANDLER_NAMES = { instructions: 'instructions', steps: 'steps', memory: 'memoryBytes' } as const
-export const LOAD_NAMES = {
-  instructions: 'loadInstructions',
-  steps: 'loadSteps',
-  memory: 'loadMemoryBytes'
-} as const
 
 /** Sets the meters of an idle instance to a budget. */
 export function arm({ meters, stackPointer }: Instance, budget: Budget): void {

@@ -1,7 +1,7 @@
 // Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a context, and the sandbox's own
 // JavaScript (../guest/bootstrap/). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
 // which stay valid in all later snapshots of it (images).
-import { copyBytes } from '@halley/model'
+import { copyOf } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { withArrays } from '../values/collections.ts'
 import { markWritten } from '../wasm/marks.ts'
@@ -204,13 +204,6 @@ export function call(
   return instance.native.call(context, target, self, operands.length, argumentsAt)
 }
 
-/** Calls a function of the bootstrap with one argument. */
-export function callOwn(interpreter: Interpreter, target: Pointer, operand: Pointer): Pointer {
-  const { instance, context, argumentsAt, undefinedValue } = interpreter
-  instance.setWord(argumentsAt, operand)
-  return instance.native.call(context, target, undefinedValue, 1, argumentsAt)
-}
-
 /** Calls a function of the bootstrap that answers a question with a boolean. */
 export function ask(interpreter: Interpreter, question: keyof typeof BOOTSTRAP): boolean {
   return !same(interpreter, call(interpreter, interpreter.bootstrap[question]), interpreter.falseValue)
@@ -273,9 +266,7 @@ export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array 
   const buffer = native.encode(context, value)
   if (hasThrown(interpreter, buffer)) return serialiseCollections(instance, interpreter.heap, value)
   const at = native.getArrayBuffer(context, buffer)
-  const length = native.getArrayBufferLength(context, buffer)
-  const bytes = new Uint8Array(length)
-  copyBytes(memory, at, at + length, bytes, 0)
+  const bytes = copyOf(memory, at, at + native.getArrayBufferLength(context, buffer))
   native.freeValue(context, buffer)
   return bytes
 }

@@ -115,15 +115,19 @@ export class Machine {
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
     this.#journal = undefined
-    if (!isEvent(request)) return this.#again(request, started)
-    const meter = new InvocationMeter(this.#interpreter, request.limits)
-    let reply: MachineReply
     this.#cache = undefined
+    const chain = isEvent(request) ? undefined : this.#chains.take(request.chain)
+    // A suspended handler continues with the type and the limits of the event that began it.
+    const event = isEvent(request) ? request : chain?.running.request
+    if (event === undefined || request.type === 'drop') return chainLost()
+    const meter = new InvocationMeter(this.#interpreter, event.limits, chain?.used)
+    let reply: MachineReply
     try {
-      const program = this.#programs.get(request)
-      reply = this.#ended(program, this.#event(program, request, meter), meter, started)
+      const program = chain?.running.program ?? this.#programs.get(event)
+      const part = chain ? this.#resume(chain, request.frame, meter) : this.#event(program, event, meter)
+      reply = this.#ended(program, part, meter, started)
     } catch (stopped) {
-      reply = this.#stopped(stopped, handlerName(request.type), meter, started)
+      reply = this.#stopped(stopped, handlerName(event.type), meter, started)
     }
     return this.#cache === undefined ? reply : { ...reply, cache: this.#cache }
   }
@@ -169,19 +173,6 @@ export class Machine {
     }
     const steps = meter.steps + (this.#programs.loads - loads) * bounds.limits.loadSteps
     return reply === undefined ? { steps, isUnloaded: program === undefined } : { reply, steps }
-  }
-
-  /** Resumes or drops a suspended handler. */
-  #again({ chain: number, type, frame }: MachineRequest, started: number): MachineReply {
-    const chain = this.#chains.take(number)
-    if (chain === undefined || type === 'drop') return chainLost()
-    const { program, request } = chain.running
-    const meter = new InvocationMeter(this.#interpreter, request.limits, chain.used)
-    try {
-      return this.#ended(program, this.#resume(chain, frame, meter), meter, started)
-    } catch (stopped) {
-      return this.#stopped(stopped, handlerName(request.type), meter, started)
-    }
   }
 
   #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {

@@ -11,14 +11,7 @@ import { ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
-import {
-  callOwn,
-  deserialise,
-  type Interpreter,
-  type Pointer,
-  randomState,
-  seedRandom
-} from './interpreter.ts'
+import { call, deserialise, type Interpreter, type Pointer, randomState, seedRandom } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
@@ -71,14 +64,14 @@ export class Preparation {
       if (held === undefined) this.#images.restore(program.image)
       meter.beginInput(base, object)
       const received = deserialise(interpreter, object)
-      self = callOwn(interpreter, bootstrap.receive, received)
+      self = call(interpreter, bootstrap.receive, [received])
       this.#images.clearStack()
       if (repeated && instance.meters.memory.value - base <= HEAPS.imaged)
         this.#keep(program, object, self, meter.loading)
     }
     meter.beginInput(base, event)
     const prepared = deserialise(interpreter, event)
-    callOwn(interpreter, bootstrap.prepare, prepared)
+    call(interpreter, bootstrap.prepare, [prepared])
     seedRandom(interpreter, request.seed)
     return {
       self,

@@ -36,7 +36,7 @@ export function refuse(
 export function examine(interpreter: Interpreter, items: Pointer, names: readonly string[]): string {
   const operands = [items, deserialise(interpreter, encodeItems('a name', names))]
   const found = call(interpreter, interpreter.bootstrap.examine, operands)
-  return readTexts(interpreter, found)?.[0] ?? ''
+  return readTexts(interpreter, found)[0] ?? ''
 }
 
 /** Finds what else is invalid, such as NaN or a hole, by decoding the message. */

@@ -8,7 +8,7 @@ import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Globals, globalsFor } from '../web/globals.ts'
-import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
+import { arm, type Budget, disarm, explain, LARGEST_REMAINDER } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
 import { CLASS } from './heap.ts'
 import { hostFunctions } from './host-functions.ts'
@@ -163,7 +163,7 @@ function loadBudget(limits: Limits): Budget {
     steps: limits.loadSteps,
     memoryBytes: limits.loadMemoryBytes,
     stackBytes: limits.stackBytes,
-    names: LOAD_NAMES
+    names: { instructions: 'loadInstructions', steps: 'loadSteps', memory: 'loadMemoryBytes' }
   }
 }
 

@@ -14,7 +14,7 @@ import type { Running } from './chains.ts'
 import { invalidValue, NO_USAGE, valueFailure } from './failures.ts'
 import { joinMessages, NO_BYTES } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
-import { call, callOwn, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
+import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
 import { checkedBytes, type Item, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
@@ -41,8 +41,8 @@ export function results(
   const changed =
     refused || untouched
       ? NO_BYTES
-      : writer.state(callOwn(interpreter, bootstrap.wrap, state), object, replaced)
-  const rest = writer.rest(callOwn(interpreter, bootstrap.collect, reply))
+      : writer.state(call(interpreter, bootstrap.wrap, [state]), object, replaced)
+  const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
   const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
   const part = partOf(decision, frame, changed.length > 0)
   part.stored = writer.stored

@@ -82,7 +82,7 @@ const FRAME_PROGRAM_COUNTER = 28
 // here, or if the interpreter crashes on its own inconsistent state.
 function textsFrom(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
   try {
-    return readTexts(interpreter, call(interpreter, target, operands)) ?? []
+    return readTexts(interpreter, call(interpreter, target, operands))
   } catch (stopped) {
     // A trial run in the caller's thread has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
     if (isCausedByProgram(stopped) && !interpreter.instance.host.attempted) return []
@@ -112,11 +112,11 @@ function ownLines(stack: string): string {
     .join('\n')
 }
 
-/** Reads an array of strings, truncating each. */
-export function readTexts(interpreter: Interpreter, texts: Pointer): string[] | undefined {
-  if (thrownBy(interpreter, texts) !== 0) return undefined
+/** Reads an array of strings, truncating each. Returns none if `texts` is an exception, or cannot be serialised. */
+export function readTexts(interpreter: Interpreter, texts: Pointer): string[] {
+  if (thrownBy(interpreter, texts) !== 0) return []
   const bytes = serialise(interpreter, texts)
-  if (bytes === undefined) return undefined
+  if (bytes === undefined) return []
   const reader = new ValueReader(bytes)
   return Array.from({ length: reader.length }, () => reader.text().slice(0, MAX_TEXT))
 }

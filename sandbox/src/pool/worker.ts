@@ -24,7 +24,7 @@ const port = parentPort!
 const jobs = new JobReceiver(jobEnds)
 const replies = new ReplySender(replyEnds)
 
-// The thread loads its code while the caller's thread still rewrites the interpreter, which is the only message.
+// The thread loads its code while the caller's thread still rewrites the interpreter. The compiled interpreter then arrives as the only message.
 port.once('message', (module: WebAssembly.Module) => {
   const machines = new Machines(module)
   if (isForLongRuns) lowerPriority()

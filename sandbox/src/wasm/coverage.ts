@@ -42,7 +42,7 @@ export interface Coverage {
   readonly certain: boolean
 }
 
-/** What is known about a callee: `bounded` (bounded.ts), `certain` as above, or nothing. */
+/** What is known about a callee: `bounded` (placement.ts), `certain` as above, or nothing. */
 export type Callee = 'bounded' | 'certain' | 'unknown'
 
 /** A function entry, or a loop iteration with calls, also pays for the bounded functions that it calls. */

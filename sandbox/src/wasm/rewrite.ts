@@ -1,7 +1,7 @@
 // The rewriter: takes the WebAssembly binary of the QuickJS interpreter and returns one that meters itself. It inserts counters ("probes") and hooks:
 //
 //   dispatch site             spends one bytecode instruction                   dispatch.ts
-//   function entries, loops   spend native steps, where a bound needs it        placement.ts, coverage.ts, bounded.ts
+//   function entries, loops   spend native steps, where a bound needs it        placement.ts, coverage.ts
 //   memory.copy, .fill        spend a step, and one more for every 64 bytes     probes.ts
 //   stack pointer writes      note the lowest, trap below a limit               stack-pointer.ts
 //   malloc, realloc calls     note how far up the heap reaches                  appended.ts
@@ -51,19 +51,17 @@ export function* rewrite(binary: Uint8Array, layout: Layout): Sliced<Rewritten> 
       `the binary has ${module.globals} globals; only a stack pointer is expected`
     )
   }
-  const { instrumentation, appended } = yield* planFor(module, layout)
-  const additions = additionsTo(module, appended)
+  const plan = yield* planFor(module, layout)
+  const additions = additionsTo(module, plan)
   const writer = new Sink(binary.length * 2)
   writer.raw(binary.subarray(0, 8))
   for (const { id, start, end } of module.sections) {
     const content =
-      id === SECTION.code
-        ? yield* codeSection(instrumentation, appended)
-        : extended(binary.subarray(start, end), additions[id])
+      id === SECTION.code ? yield* codeSection(plan) : extended(binary.subarray(start, end), additions[id])
     writer.byte(id)
     writeSized(writer, content)
   }
-  const { dispatch, probes } = instrumentation
+  const { dispatch, probes } = plan
   return { binary: writer.written, module: compile(writer.written), dispatch, probes }
 }
 
@@ -75,9 +73,8 @@ function compile(binary: Uint8Array<ArrayBuffer>): WebAssembly.Module {
   }
 }
 
-interface Plan {
+interface Plan extends Instrumentation {
   readonly appended: readonly AppendedFunction[]
-  readonly instrumentation: Instrumentation
 }
 
 function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
@@ -92,21 +89,19 @@ function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
   const hookType = u32(module.types + APPENDED.indexOf('malloc'))
   return {
     appended: appendedFunctions({ appended: index, malloc, free, realloc }),
-    instrumentation: {
-      code,
-      deepen: index('deepen'),
-      dispatch,
-      sites,
-      redirected: new Map([
-        [malloc, index('malloc')],
-        [realloc, index('realloc')]
-      ]),
-      hook: {
-        at: layout.stackTextAt,
-        code: [OP.globalGet, ...meterIndex('stackHook'), OP.callIndirect, ...hookType, 0]
-      },
-      probes: { entries: 0, loops: 0, bulk: 0, stack: 0, marks: 0 }
-    }
+    code,
+    deepen: index('deepen'),
+    dispatch,
+    sites,
+    redirected: new Map([
+      [malloc, index('malloc')],
+      [realloc, index('realloc')]
+    ]),
+    hook: {
+      at: layout.stackTextAt,
+      code: [OP.globalGet, ...meterIndex('stackHook'), OP.callIndirect, ...hookType, 0]
+    },
+    probes: { entries: 0, loops: 0, bulk: 0, stack: 0, marks: 0 }
   }
 }
 
@@ -118,10 +113,7 @@ function exportedFunction(module: BinaryModule, field: string): number {
 }
 
 /** The new entries of each section, by its id. */
-function additionsTo(
-  module: BinaryModule,
-  appended: readonly AppendedFunction[]
-): Record<number, number[][]> {
+function additionsTo(module: BinaryModule, { appended }: Plan): Record<number, number[][]> {
   return {
     [SECTION.type]: appended.map(signature),
     [SECTION.function]: appended.map((_, index) => u32(module.types + index)),
@@ -150,12 +142,12 @@ function signature({ parameters, results }: AppendedFunction): number[] {
   return [0x60, parameters, ...Array(parameters).fill(I32), results, ...Array(results).fill(I32)]
 }
 
-function* codeSection(instrumentation: Instrumentation, appended: Plan['appended']): Sliced<Uint8Array> {
-  const { code } = instrumentation
+function* codeSection(plan: Plan): Sliced<Uint8Array> {
+  const { code, appended } = plan
   const writer = new Sink(code.bytes.length * 2)
   writer.unsigned(code.functions.length + appended.length)
   for (const body of code.functions) {
-    writeSized(writer, instrument(instrumentation, body))
+    writeSized(writer, instrument(plan, body))
     yield
   }
   for (const { locals, code } of appended)
