@@ -1,3 +1,5 @@
+// The swarms that the Mainline node serves, under the network's policy. They are kept apart from those of the trackers unless the operator
+// joins the two: the DHT answers anybody, and a tracker cannot tell which torrents are private (BEP 27).
 import { refused } from './errors.ts'
 import type { Rules } from './policy/rules.ts'
 import type { Swarms } from './swarms.ts'

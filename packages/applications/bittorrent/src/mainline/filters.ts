@@ -1,3 +1,5 @@
+// Builds the Bloom filters with which clients estimate the number of peers of a torrent, without fetching them (BEP 33). They are cached,
+// because building them is expensive and anybody may ask for them.
 import { createHash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { type Family, ipBytes } from '../addresses.ts'

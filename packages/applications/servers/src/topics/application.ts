@@ -1,3 +1,4 @@
+// The entry point of `halley serve topics`, a notification server with ntfy's API: its node's defaults, and its HTTP and WebSocket handlers.
 import { defineApplication } from '../common/serving.ts'
 import { Ntfy } from './ntfy.ts'
 
