@@ -6,6 +6,11 @@ import type { Endpoint, Family } from './addresses.ts'
 export const HASH_BYTES = 20
 export const EVENTS = ['started', 'stopped', 'completed'] as const
 
+/** The key of a swarm in a map: its family as one character, and then its info-hash. */
+export function swarmName(infoHash: Uint8Array, family: Family): string {
+  return family + Buffer.from(infoHash.buffer, infoHash.byteOffset, infoHash.length).toString('latin1')
+}
+
 export interface SwarmPeer extends Endpoint {
   /** Whether the peer has the complete download. */
   readonly seed: boolean

@@ -1,33 +1,37 @@
-// Answers the queries of BitTorrent's Mainline DHT: ping, find_node, get_peers and announce_peer (BEP 5), and sample_infohashes (BEP 51).
-// item-answers.ts handles get and put. This module knows nothing of sockets: it takes a query and its sender's address, and returns the
-// answer. If the swarm (the peers of one torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
+// Answers the queries of BitTorrent's Mainline DHT: ping, find_node, get_peers and announce_peer (BEP 5), sample_infohashes (BEP 51), and get
+// and put, with which clients store small values called items (BEP 44).
+//
+// This module knows nothing of sockets: it takes a query and its sender's address, and returns the answer. If the swarm (the peers of one
+// torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
 import { Shares } from '@halley/network'
 import { holderOf, isLocal, isUnicast } from '../addresses.ts'
+import { encode, isSorted } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'
+import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmPeer, Swarms } from '../swarms.ts'
-import { Filters } from './filters.ts'
-import { ItemAnswers, type ItemAnswersOptions } from './item-answers.ts'
-import { bytesOf, isInteger, type Query } from './krpc.ts'
-import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, MIN_SAMPLE_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
+import { cachedFilters } from './filters.ts'
+import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
+import * as limits from './limits.ts'
+import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import type { Proximity } from './proximity.ts'
 import {
   type Answer,
   type Answering,
-  BAD_TOKEN,
-  BUSY,
-  NO_HASH,
-  NO_TARGET,
   peersThatFit,
+  type Refused,
   type Reply,
-  type Requester,
-  unavailable
+  type Requester
 } from './reply.ts'
 import type { RoundTrip } from './round-trips.ts'
+import type { Tokens } from './tokens.ts'
 
-export interface AnswersOptions extends ItemAnswersOptions {
+export interface AnswersOptions {
   readonly swarms: Swarms
+  readonly items: Items
+  readonly tokens: Tokens
+  readonly nearest: Nearest
   /** Chooses the peers for clients whose round-trip time is known. Default: the store does. */
   readonly proximity?: Proximity | undefined
   /** Whether a peer at this private address is accepted (private-peers.ts). */
@@ -36,21 +40,26 @@ export interface AnswersOptions extends ItemAnswersOptions {
   readonly rates?: RateOptions | undefined
 }
 
+const NO_HASH: Refused = { error: 'protocol', text: 'info_hash is not 20 bytes' }
+const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 bytes' }
+const BUSY: Refused = { error: 'server', text: 'busy' }
+
 export class Answers {
   readonly #options: AnswersOptions
   readonly #announcements: RateLimit
-  readonly #filters: Filters
-  readonly #items: ItemAnswers
-  readonly #inFlight = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
+  readonly #announcementsInFlight = new Shares(limits.ANNOUNCEMENTS_IN_FLIGHT)
+  readonly #puts = new RateLimit(limits.PUTS)
+  readonly #gets = new RateLimit(limits.GETS)
+  readonly #itemsInFlight = new Shares(limits.ITEMS_IN_FLIGHT)
+  readonly #filtersOf: ReturnType<typeof cachedFilters>
   /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
   #sampledUntil = Number.NEGATIVE_INFINITY
 
   constructor(options: AnswersOptions) {
     this.#options = options
-    this.#filters = new Filters(options.swarms)
-    this.#announcements = new RateLimit({ ...ANNOUNCEMENTS, ...options.rates })
-    this.#items = new ItemAnswers(options)
+    this.#filtersOf = cachedFilters(options.swarms)
+    this.#announcements = new RateLimit({ ...limits.ANNOUNCEMENTS, ...options.rates })
   }
 
   /** Whether the answer depends on the round-trip time to the client. */
@@ -69,9 +78,9 @@ export class Answers {
       case 'announce_peer':
         return this.#announcePeer(query, from, now, roundTrip)
       case 'get':
-        return this.#items.get(query, from, now)
+        return this.#get(query, from, now)
       case 'put':
-        return this.#items.put(query, from, now)
+        return this.#put(query, from, now)
       case 'sample_infohashes':
         return this.#sampleHashes(query, from, now)
       default:
@@ -106,7 +115,7 @@ export class Answers {
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
     }
     if (isScrape) {
-      const filters = this.#filters.of(infoHash, from.family, now)
+      const filters = this.#filtersOf(infoHash, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {
         return { ...near, token, ...(made === undefined ? {} : { filters: made }), values: valuesOf(known) }
       }, unavailable)
@@ -115,24 +124,21 @@ export class Answers {
     return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), unavailable)
   }
 
-  #announcePeer({ args }: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
-    const { swarms, tokens, acceptsLocal, nearest, proximity } = this.#options
+  #announcePeer(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
+    const { args } = query
+    const { swarms, acceptsLocal, nearest, proximity } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
     const implied = args.get('implied_port')
     const port = isInteger(implied) && implied !== 0 ? from.port : args.get('port')
     if (typeof port !== 'number' || port < 1 || port > 65_535)
       return { error: 'protocol', text: 'port is not 1 to 65535' }
-    const hasToken = tokens.holds(args.get('token'), from.ip, now)
-    // The rate limit comes before the token check, so that it also limits token guessing.
-    const reached = this.#announcements.take(from.ip, now, hasToken)
-    if (reached === 'address') return { error: 'generic', text: 'too many announcements' }
-    if (reached === 'all') return BUSY
-    if (!hasToken) return BAD_TOKEN
+    const refusal = this.#admit(this.#announcements, 'announcements', query, from.ip, now)
+    if (refusal !== undefined) return refusal
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
     const seed = args.get('seed')
-    const release = this.#inFlight.tryTake([holderOf(from.ip)])
+    const release = this.#announcementsInFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
     const peer = { ip: from.ip, port }
     return swarms
@@ -150,10 +156,97 @@ export class Answers {
     if (now >= this.#sampledUntil) {
       this.#sample = sampleOf(this.#options.swarms.sample(Number.POSITIVE_INFINITY))
       // If all info-hashes fit into one answer, the sample need not stay the same for a minute.
-      this.#sampledUntil = now + (this.#sample.num > SAMPLES ? SAMPLE_SECONDS * 1_000 : MIN_SAMPLE_MS)
+      this.#sampledUntil =
+        now + (this.#sample.num > limits.SAMPLES ? limits.SAMPLE_SECONDS * 1_000 : limits.MIN_SAMPLE_MS)
     }
     return { ...this.#options.nearest.reply(target, query, from), sample: this.#sample }
   }
+
+  #get(query: Query, from: Requester, now: number): Answering {
+    const target = bytesOf(query.args, 'target', ID_BYTES)
+    if (target === undefined) return NO_TARGET
+    const { items, tokens, nearest } = this.#options
+    // The answer without the item, which a client also gets when a limit is reached.
+    const base = { ...nearest.reply(target, query, from), token: tokens.of(from.ip, now) }
+    if (this.#gets.take(from.ip, now) !== undefined) return base
+    const release = this.#itemsInFlight.tryTake([holderOf(from.ip)])
+    if (release === undefined) return base
+    const has = query.args.get('seq')
+    return items
+      .get(target)
+      .then((item): Answer => {
+        if (item === undefined) return base
+        const { seq } = item
+        // A client that already has this version gets only its sequence number.
+        if (seq !== undefined && isInteger(has) && has >= seq) return { ...base, seq }
+        return { ...base, item, ...(seq === undefined ? {} : { seq }) }
+      }, unavailable)
+      .finally(release)
+  }
+
+  /** The sizes and the signature are checked here, before the network is used. The item's object checks the sequence number (items/item.aso.js). */
+  #put(query: Query, from: Requester, now: number): Answering {
+    const { args } = query
+    const { items, nearest } = this.#options
+    const refusal = this.#admit(this.#puts, 'puts', query, from.ip, now)
+    if (refusal !== undefined) return refusal
+    const item = itemOf(args)
+    if ('error' in item) return item
+    const cas = args.get('cas')
+    if (cas !== undefined && !isInteger(cas)) return { error: 'protocol', text: 'cas is not an integer' }
+    const release = this.#itemsInFlight.tryTake([holderOf(from.ip)])
+    if (release === undefined) return BUSY
+    return items
+      .put(targetOf(item), item, item.k === undefined ? undefined : cas)
+      .then((kept): Answer => {
+        if (kept === 'stored') return { id: nearest.self(from.family) }
+        if (kept === 'refused') return unavailable()
+        return { error: kept, text: kept === 'casMismatch' ? 'CAS mismatch' : 'sequence number is old' }
+      }, unavailable)
+      .finally(release)
+  }
+
+  /** Checks the rate limit and the token (tokens.ts) of a write. The rate limit comes first, so that it also limits token guessing. */
+  #admit(limit: RateLimit, what: string, { args }: Query, ip: string, now: number): Refused | undefined {
+    const hasToken = this.#options.tokens.holds(args.get('token'), ip, now)
+    const reached = limit.take(ip, now, hasToken)
+    if (reached === 'address') return { error: 'generic', text: `too many ${what}` }
+    if (reached === 'all') return BUSY
+    return hasToken ? undefined : { error: 'protocol', text: 'bad token' }
+  }
+}
+
+function itemOf(args: Query['args']): Item | Refused {
+  const value = args.get('v')
+  if (value === undefined) return { error: 'protocol', text: 'v is missing' }
+  if (!isSorted(value)) return { error: 'protocol', text: 'v has keys that are not sorted' }
+  // A bencoded value has only one form, so these are the bytes that the sender has hashed and signed.
+  const v = encode(value)
+  if (v.length > limits.ITEM_BYTES) return { error: 'valueTooLarge', text: 'v is larger than 1000 bytes' }
+  const key = args.get('k')
+  if (key === undefined) return { v }
+  const k = bytesOf(args, 'k', 32)
+  const sig = bytesOf(args, 'sig', 64)
+  if (k === undefined || sig === undefined) return { error: 'protocol', text: 'k or sig has a wrong length' }
+  const seq = args.get('seq')
+  if (!isInteger(seq)) return { error: 'protocol', text: 'seq is not an integer' }
+  const salt = args.get('salt')
+  if (salt !== undefined && !isBytes(salt)) return { error: 'protocol', text: 'salt is not a string' }
+  if (salt !== undefined && salt.length > limits.SALT_BYTES)
+    return { error: 'saltTooLarge', text: 'salt is larger than 64 bytes' }
+  const item = {
+    v,
+    k: Buffer.from(k),
+    sig: Buffer.from(sig),
+    seq,
+    ...(salt?.length ? { salt: Buffer.from(salt) } : {})
+  }
+  return isSigned(item) ? item : { error: 'signatureInvalid', text: 'signature is invalid' }
+}
+
+/** The answer if the request to Halley failed: too few replicas were reachable, or a limit was reached. */
+function unavailable(): Refused {
+  return { error: 'server', text: 'unavailable' }
 }
 
 function refusalOf(error: unknown): Answer {
@@ -164,11 +257,11 @@ function refusalOf(error: unknown): Answer {
 /** A random sample. */
 function sampleOf(known: readonly Uint8Array[]): NonNullable<Reply['sample']> {
   const left = [...known]
-  const drawn = Array.from({ length: Math.min(SAMPLES, left.length) }, (_, at) => {
+  const drawn = Array.from({ length: Math.min(limits.SAMPLES, left.length) }, (_, at) => {
     const other = at + Math.floor(Math.random() * (left.length - at))
     const hash = left[other] as Uint8Array
     left[other] = left[at] as Uint8Array
     return hash
   })
-  return { interval: SAMPLE_SECONDS, num: known.length, hashes: Buffer.concat(drawn) }
+  return { interval: limits.SAMPLE_SECONDS, num: known.length, hashes: Buffer.concat(drawn) }
 }

@@ -3,41 +3,28 @@
 import { createHash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { type Family, ipBytes } from '../addresses.ts'
-import type { SwarmPeer, Swarms } from '../swarms.ts'
+import { type SwarmPeer, type Swarms, swarmName } from '../swarms.ts'
 import { FILTER_MS, FILTER_PEERS, FILTERED_SWARMS } from './limits.ts'
+import type { Reply } from './reply.ts'
 
-export interface SwarmFilters {
-  readonly seeds: Buffer
-  readonly peers: Buffer
-}
+type Filters = Reply['filters']
 
-interface Cached {
-  readonly until: number
-  /** Undefined for a swarm without peers. */
-  readonly filters: Promise<SwarmFilters | undefined>
-}
-
-export class Filters {
-  readonly #swarms: Swarms
-  readonly #cache = new LruMap<string, Cached>(FILTERED_SWARMS)
-
-  constructor(swarms: Swarms) {
-    this.#swarms = swarms
-  }
-
-  of(infoHash: Uint8Array, family: Family, now: number): Cached['filters'] {
-    const name = family + Buffer.from(infoHash).toString('latin1')
-    const cached = this.#cache.get(name)
+/** Returns a function that gets the filters of a swarm, or undefined if it has no peers. */
+export function cachedFilters(swarms: Swarms) {
+  const cache = new LruMap<string, { until: number; filters: Promise<Filters> }>(FILTERED_SWARMS)
+  return (infoHash: Uint8Array, family: Family, now: number): Promise<Filters> => {
+    const name = swarmName(infoHash, family)
+    const cached = cache.get(name)
     if (cached !== undefined && now < cached.until) return cached.filters
-    const filters = this.#swarms.allPeers(infoHash, family, FILTER_PEERS).then(filtersOf)
-    this.#cache.set(name, { filters, until: now + FILTER_MS })
-    filters.catch(() => this.#cache.delete(name))
+    const filters = swarms.allPeers(infoHash, family, FILTER_PEERS).then(filtersOf)
+    cache.set(name, { filters, until: now + FILTER_MS })
+    filters.catch(() => cache.delete(name))
     return filters
   }
 }
 
 /** An IP address counts once, even if several clients share it (BEP 33). */
-function filtersOf(all: readonly SwarmPeer[]): SwarmFilters | undefined {
+function filtersOf(all: readonly SwarmPeer[]): Filters {
   if (all.length === 0) return undefined
   const seeds = new Set(all.filter(({ seed }) => seed).map(({ ip }) => ip))
   const peers = new Set(all.map(({ ip }) => ip)).difference(seeds)

@@ -5,17 +5,17 @@ import { type Bencoded, type Dictionary, decode, decodeLoosely, encode } from '.
 import { PACKET_BYTES, TRANSACTION_BYTES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
 
-/** Error codes: those up to 204 are from BEP 5, the others from BEP 44. */
-const KRPC_ERRORS = {
-  generic: 201,
-  server: 202,
-  protocol: 203,
-  unknownMethod: 204,
-  valueTooLarge: 205,
-  signatureInvalid: 206,
-  saltTooLarge: 207,
-  casMismatch: 301,
-  sequenceOld: 302
+/** Each error with its code, and the counter that it increases. Codes up to 204 are from BEP 5, the others from BEP 44. */
+export const KRPC_ERRORS = {
+  generic: { code: 201, counter: 'refusedOften' },
+  server: { code: 202, counter: 'refusedBusy' },
+  protocol: { code: 203, counter: 'refusedWrong' },
+  unknownMethod: { code: 204, counter: 'refusedWrong' },
+  valueTooLarge: { code: 205, counter: 'refusedWrong' },
+  signatureInvalid: { code: 206, counter: 'refusedWrong' },
+  saltTooLarge: { code: 207, counter: 'refusedWrong' },
+  casMismatch: { code: 301, counter: 'refusedStale' },
+  sequenceOld: { code: 302, counter: 'refusedStale' }
 } as const
 
 export type KrpcErrorName = keyof typeof KRPC_ERRORS
@@ -108,7 +108,7 @@ function readQuery(message: Dictionary, transaction: Uint8Array): Query | Malfor
   return { kind: 'query', transaction, method, id, args, readOnly: message.get('ro') === 1 }
 }
 
-function readResponse(message: Dictionary, transaction: Uint8Array): Response | undefined {
+export function readResponse(message: Dictionary, transaction: Uint8Array): Response | undefined {
   const values = message.get('r')
   if (!(values instanceof Map)) return undefined
   const id = bytesOf(values, 'id', ID_BYTES)
@@ -141,5 +141,5 @@ function textOf(value: Bencoded | undefined): string | undefined {
 
 /** @param text is short, so that the packet is not longer than the query */
 export function encodeError(transaction: Uint8Array, name: KrpcErrorName, text: string): Buffer {
-  return encode({ e: [KRPC_ERRORS[name], text], t: transaction, y: 'e' })
+  return encode({ e: [KRPC_ERRORS[name].code, text], t: transaction, y: 'e' })
 }

@@ -24,9 +24,7 @@ export function makeNodeId(ip: string, random: Uint8Array): Buffer {
 
 /** Whether a node at this address may have this id. At a local address it may have any id. */
 export function isIdOf(id: Uint8Array, ip: string): boolean {
-  if (isLocal(ip)) return true
-  const sum = checksum(ip, id[19]! & 7)
-  return id[0] === sum >>> 24 && id[1] === ((sum >>> 16) & 0xff) && ((id[2]! ^ (sum >>> 8)) & 0xf8) === 0
+  return isLocal(ip) || makeNodeId(ip, id).equals(id)
 }
 
 function checksum(ip: string, three: number): number {
@@ -37,15 +35,12 @@ function checksum(ip: string, three: number): number {
   return crc32c(masked)
 }
 
-const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let sum = byte
-  for (let bit = 0; bit < 8; bit++) sum = (sum >>> 1) ^ (sum & 1 ? 0x82f63b78 : 0)
-  return sum
-})
-
 /** The CRC-32C (Castagnoli) checksum, which Node.js lacks. */
 function crc32c(bytes: readonly number[]): number {
   let sum = 0xffffffff
-  for (const byte of bytes) sum = (sum >>> 8) ^ TABLE[(sum ^ byte) & 0xff]!
+  for (const byte of bytes) {
+    sum ^= byte
+    for (let bit = 0; bit < 8; bit++) sum = (sum >>> 1) ^ (sum & 1 ? 0x82f63b78 : 0)
+  }
   return (sum ^ 0xffffffff) >>> 0
 }

@@ -11,9 +11,9 @@ import {
   readCompact,
   showEndpoint
 } from '../addresses.ts'
-import type { BittorrentCount, BittorrentCounts } from '../counts.ts'
+import type { BittorrentCounts } from '../counts.ts'
 import type { Answers } from './answers.ts'
-import { encodeError, type KrpcErrorName, type Query, type Response, readMessage } from './krpc.ts'
+import { encodeError, KRPC_ERRORS, type Query, type Response, readMessage } from './krpc.ts'
 import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
 import { isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
@@ -56,9 +56,9 @@ export class MainlineNode {
       options.send(packet, to)
     }
     this.#queries = new Queries(send, draw)
-    this.#proofs = new Proofs({ send, challenge: (to) => this.#ping(to, undefined, now()) })
+    this.#proofs = new Proofs({ send, challenge: (to) => this.#ping(to) })
     this.#roundTrips = new RoundTrips({
-      ping: (to, done) => this.#ping(to, undefined, now(), (response) => done(response !== undefined)),
+      ping: (to, done) => this.#ping(to, (response) => done(response !== undefined)),
       mayChallenge: (ip, at) => this.#proofs.mayChallenge(ip, at),
       now
     })
@@ -94,7 +94,7 @@ export class MainlineNode {
   }
 
   /** Finds the nodes nearest to our own id. @param entries nodes to ask first, besides those in the routing table */
-  join(entries: readonly Endpoint[], done: (found: number) => void): void {
+  join(entries: readonly Endpoint[], done: () => void): void {
     this.#search(this.#options.table.self, entries, done)
   }
 
@@ -102,17 +102,14 @@ export class MainlineNode {
   maintain(): void {
     const { table, draw, now } = this.#options
     for (const contact of table.questionable(now(), MAX_CONCURRENT_PINGS))
-      this.#ping(contact, contact.id, now())
+      this.#ping(contact, undefined, contact.id)
     for (const target of table.refreshed(now(), () => draw(20))) this.#search(target, [], () => {})
   }
 
   /** Pings an address, and reports whether the node with this id has replied. Nothing happens if too many pings were sent. */
   probe(contact: Contact, done: (isThere: boolean) => void): void {
-    const now = this.#options.now()
-    if (this.#proofs.mayChallenge(contact.ip, now))
-      this.#ping(contact, undefined, now, (response) =>
-        done(response !== undefined && contact.id.equals(response.id))
-      )
+    if (this.#proofs.mayChallenge(contact.ip, this.#options.now()))
+      this.#ping(contact, (response) => done(response !== undefined && contact.id.equals(response.id)))
   }
 
   #receiveQuery(query: Query, from: Requester, bytes: number): void {
@@ -139,7 +136,7 @@ export class MainlineNode {
     const { counts } = this.#options
     const now = this.#options.now()
     if ('error' in result) {
-      counts.add(REFUSALS[result.error])
+      counts.add(KRPC_ERRORS[result.error].counter)
       const full = encodeError(transaction, result.error, result.text)
       this.#proofs.deliver({ to: from, bytes, full, readOnly, shorten: () => undefined }, now)
       return
@@ -164,15 +161,15 @@ export class MainlineNode {
     if (!this.#options.table.wants(id, from)) return
     const name = showEndpoint(from)
     if (now < (this.#pinged.get(name) ?? 0) || !this.#proofs.mayChallenge(from.ip, now)) return
-    this.#ping(from, undefined, now)
+    this.#ping(from)
   }
 
-  #ping(to: Endpoint, id: Uint8Array | undefined, now: number, answered: OnResponse = () => {}): void {
-    this.#pinged.set(showEndpoint(to), now + MUTE_MS)
+  #ping(to: Endpoint, answered: OnResponse = () => {}, id?: Buffer): void {
+    this.#pinged.set(showEndpoint(to), this.#options.now() + MUTE_MS)
     this.#ask('ping', {}, to, id, answered)
   }
 
-  #search(target: Uint8Array, entries: readonly Endpoint[], done: (found: number) => void): void {
+  #search(target: Uint8Array, entries: readonly Endpoint[], done: () => void): void {
     const { family, table } = this.#options
     // This search asks only for nodes of its own family. A node of the other family, if there is one, searches for itself (BEP 32).
     search({
@@ -186,17 +183,11 @@ export class MainlineNode {
   }
 
   /** Sends a query, and tells the routing table the result. @param id that of the node in the table; undefined if the table has none there */
-  #ask(
-    method: string,
-    args: Readonly<Record<string, Uint8Array>>,
-    to: Endpoint,
-    id: Uint8Array | undefined,
-    answered: OnResponse
-  ): void {
+  #ask(method: string, args: object, to: Endpoint, id: Buffer | undefined, answered: OnResponse): void {
     const { table, now } = this.#options
     this.#queries.ask(to, method, { id: table.self, ...args }, now(), (response) => {
       // If the answer has another id, another node has taken over the address.
-      if (id !== undefined && !(response && Buffer.from(id).equals(response.id))) table.silent(id)
+      if (id !== undefined && !(response && id.equals(response.id))) table.silent(id)
       if (response !== undefined) {
         table.heard(response.id, to, now())
         this.#learnOwnAddress(response, to)
@@ -229,19 +220,6 @@ const ANSWERED = {
   put: 'itemPuts',
   sample_infohashes: 'samples'
 } as const
-
-/** The counter for each error. */
-const REFUSALS: Readonly<Record<KrpcErrorName, BittorrentCount>> = {
-  generic: 'refusedOften',
-  server: 'refusedBusy',
-  protocol: 'refusedWrong',
-  unknownMethod: 'refusedWrong',
-  valueTooLarge: 'refusedWrong',
-  signatureInvalid: 'refusedWrong',
-  saltTooLarge: 'refusedWrong',
-  casMismatch: 'refusedStale',
-  sequenceOld: 'refusedStale'
-}
 
 /**
  * Finds out the address at which other nodes see this one. Each answer contains it (BEP 42). When enough nodes agree, our id has to belong

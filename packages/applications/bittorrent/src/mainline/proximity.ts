@@ -15,7 +15,7 @@ import { hash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { familyOf, holderOf, isLocal, showEndpoint } from '../addresses.ts'
 import { SILENT_MS } from '../swarm/limits.ts'
-import type { PeerQuery, SwarmPeer } from '../swarms.ts'
+import { type PeerQuery, type SwarmPeer, swarmName } from '../swarms.ts'
 import { PROXIMITY } from './limits.ts'
 import type { Requester } from './reply.ts'
 import type { RoundTrip } from './round-trips.ts'
@@ -61,7 +61,7 @@ export class Proximity {
   /** Records an announcement that the store has accepted. */
   add(infoHash: Uint8Array, peer: SwarmPeer, client: MeasuredClient): void {
     const { roundTrip } = client
-    const swarm = nameOf(infoHash, peer.ip)
+    const swarm = swarmName(infoHash, familyOf(peer.ip))
     const peers = this.#swarms.get(swarm) ?? new Map<string, MeasuredPeer>()
     const [name, node, holder] = [showEndpoint(peer), showEndpoint(client), holderOf(peer.ip)]
     const now = this.#options.now()
@@ -105,7 +105,7 @@ export class Proximity {
 
   /** The measured peers without the client itself, and the stored ones that were not measured. */
   #candidates(infoHash: Uint8Array, client: Requester, stored: readonly SwarmPeer[]): Candidate[] {
-    const measured = this.#swarms.get(nameOf(infoHash, client.ip))
+    const measured = this.#swarms.get(swarmName(infoHash, familyOf(client.ip)))
     const node = showEndpoint(client)
     const now = this.#options.now()
     const candidates: Candidate[] = []
@@ -159,10 +159,6 @@ function isMostlyUnmeasured(candidates: readonly Candidate[]): boolean {
   const unmeasured = candidates.filter(({ roundTrip }) => roundTrip === undefined)
   const addresses = new Set(unmeasured.map(({ peer }) => peer.ip))
   return addresses.size > 3 * (candidates.length - unmeasured.length)
-}
-
-function nameOf(infoHash: Uint8Array, ip: string): string {
-  return familyOf(ip) + Buffer.from(infoHash).toString('latin1')
 }
 
 /** FNV-1a, 32 bits. */

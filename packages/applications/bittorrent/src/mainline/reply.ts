@@ -38,16 +38,6 @@ export type Answer = Reply | Refused
 /** An answer that needs no request to Halley comes without a promise. */
 export type Answering = Answer | Promise<Answer>
 
-export const NO_HASH: Refused = { error: 'protocol', text: 'info_hash is not 20 bytes' }
-export const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 bytes' }
-export const BAD_TOKEN: Refused = { error: 'protocol', text: 'bad token' }
-export const BUSY: Refused = { error: 'server', text: 'busy' }
-
-/** The answer if the request to Halley failed: too few replicas were reachable, or a limit was reached. */
-export function unavailable(): Refused {
-  return { error: 'server', text: 'unavailable' }
-}
-
 /** Size of a compact node, with its id of 20 bytes. */
 export const NODE_BYTES = { 4: 26, 6: 38 } as const
 

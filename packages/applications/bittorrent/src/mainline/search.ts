@@ -21,8 +21,7 @@ export interface SearchOptions {
   readonly entries: readonly Endpoint[]
   /** Asks a node for nodes near the target. */
   ask(to: Endpoint, id: Buffer | undefined, answered: (response: Response | undefined) => void): void
-  /** @param found number of nodes that answered */
-  done(found: number): void
+  done(): void
 }
 
 export function search({ target, family, contacts, entries, ask, done }: SearchOptions): void {
@@ -30,7 +29,6 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
   const candidates: Candidate[] = []
   let inFlight = 0
   let asked = 0
-  let found = 0
   let over = false
 
   const add = (contact: Contact) => {
@@ -47,16 +45,15 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
     ask(to, candidate?.id, (response) => {
       inFlight--
       if (response !== undefined) {
-        found++
-        for (const contact of contactsOf(response, family)) add(contact)
+        const named = nodesIn(response, family).slice(0, 2 * BUCKET_NODES)
+        for (const contact of named) if (contact.port > 0 && isUnicast(contact.ip)) add(contact)
       } else if (candidate !== undefined) candidates.splice(candidates.indexOf(candidate), 1)
       step()
     })
   }
 
   const step = () => {
-    const nearest = candidates.slice(0, BUCKET_NODES)
-    for (const candidate of nearest) {
+    for (const candidate of candidates.slice(0, BUCKET_NODES)) {
       if (inFlight >= SEARCH_CONCURRENCY || asked >= SEARCH_NODES) break
       if (candidate.asked) continue
       candidate.asked = true
@@ -64,7 +61,7 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
     }
     if (inFlight > 0 || over) return
     over = true
-    done(found)
+    done()
   }
 
   for (const contact of contacts) add(contact)
@@ -75,16 +72,15 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
 /** The most nodes that one search remembers. */
 const SEEN = 500
 
-/** The first 16 nodes in an answer, without those whose addresses are invalid. */
-function contactsOf({ values }: Response, family: Family): Contact[] {
+/** The nodes that a response names. Their addresses may be invalid. */
+export function nodesIn({ values }: Response, family: Family): Contact[] {
   const nodes = values.get(family === 4 ? 'nodes' : 'nodes6')
   if (!isBytes(nodes)) return []
-  const contacts: Contact[] = []
-  const max = Math.min(nodes.length - NODE_BYTES[family], (2 * BUCKET_NODES - 1) * NODE_BYTES[family])
-  for (let at = 0; at <= max; at += NODE_BYTES[family]) {
-    const { ip, port } = readCompact(nodes, at + ID_BYTES, family)
-    if (port > 0 && isUnicast(ip))
-      contacts.push({ id: Buffer.from(nodes.subarray(at, at + ID_BYTES)), ip, port })
-  }
-  return contacts
+  return Array.from({ length: Math.floor(nodes.length / NODE_BYTES[family]) }, (_, index) => {
+    const at = index * NODE_BYTES[family]
+    return {
+      id: Buffer.from(nodes.subarray(at, at + ID_BYTES)),
+      ...readCompact(nodes, at + ID_BYTES, family)
+    }
+  })
 }

@@ -171,7 +171,7 @@ class Listener {
     const entries = await this.#resolved()
     if (entries.length === 0 || this.#stopped) return
     await new Promise<void>((resolve) => {
-      this.#node.join(entries, () => resolve())
+      this.#node.join(entries, resolve)
       this.#startExpiryTimer()
     })
   }
@@ -231,15 +231,11 @@ class Listener {
 
   /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried again until the node has joined. */
   async #resolved(): Promise<Endpoint[]> {
-    const found = await Promise.allSettled(
-      this.#parts.entries.map(async ({ host, port }) => {
-        const { address } = await lookup(host, { family: this.#family })
-        return { ip: canonicalIp(address), port }
-      })
-    )
-    return found.flatMap((one) =>
-      one.status === 'fulfilled' && familyOf(one.value.ip) === this.#family ? one.value : []
-    )
+    const resolving = this.#parts.entries.map(async ({ host, port }) => {
+      const found = await lookup(host, { family: this.#family }).catch(() => undefined)
+      return found === undefined ? [] : { ip: canonicalIp(found.address), port }
+    })
+    return (await Promise.all(resolving)).flat().filter(({ ip }) => familyOf(ip) === this.#family)
   }
 }
 

@@ -196,9 +196,9 @@ export function sortByDistance(entries: readonly Contact[], target: Uint8Array):
   return [...entries].sort((a, b) => compareDistance(a.id, b.id, target))
 }
 
-/** A random id that shares exactly the first `bits` bits with ours. */
-function withPrefix(self: Uint8Array, bits: number, random: Uint8Array): Buffer {
-  const id = Buffer.from(random)
+/** An id that shares exactly the first `bits` bits with `self`. The bits after the first different one are those of `rest`. */
+export function withPrefix(self: Uint8Array, bits: number, rest = self): Buffer {
+  const id = Buffer.from(rest)
   for (let bit = 0; bit <= bits && bit < ID_BYTES * 8; bit++) {
     const mask = 0x80 >> (bit & 7)
     const own = self[bit >> 3]! & mask

@@ -3,14 +3,14 @@ import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
 import type { Mutable } from '@halley/model'
-import { canonicalIp, isLocal, isUnicast, parseEndpoint, readCompact, showEndpoint } from '../addresses.ts'
-import { type Dictionary, encode } from '../bencode.ts'
+import { canonicalIp, isLocal, isUnicast, parseEndpoint, showEndpoint } from '../addresses.ts'
+import { type Bencoded, encode } from '../bencode.ts'
 import { invalidAddress } from '../errors.ts'
 import { listenUdp } from '../udp.ts'
-import { bytesOf, dictionaryOf, isBytes } from './krpc.ts'
+import { dictionaryOf, isBytes, type Response, readResponse } from './krpc.ts'
 import { ID_BYTES } from './node-id.ts'
-import { NODE_BYTES } from './reply.ts'
-import { hexOf } from './table.ts'
+import { nodesIn } from './search.ts'
+import { hexOf, withPrefix } from './table.ts'
 
 export interface WalkedNode {
   /** In hexadecimal. */
@@ -42,11 +42,8 @@ const EMPTY = 2
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
 
-interface Answer {
-  readonly id: Uint8Array
-  readonly agent?: string
-  readonly nodes: readonly WalkedNode[]
-}
+/** A response, with the name and the version of the node's program. */
+type Answer = Response & { readonly version: Bencoded | undefined }
 
 /**
  * @param address HOST:PORT of a node
@@ -68,9 +65,11 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
       const message = dictionaryOf(packet)
       const transaction = message?.get('t')
       if (message === undefined || !isBytes(transaction)) return
-      waiting.get(`${hexOf(transaction)} ${showEndpoint({ ip: from.address, port: from.port })}`)?.(
-        readAnswer(message)
+      const response = readResponse(message, transaction)
+      const answered = waiting.get(
+        `${hexOf(transaction)} ${showEndpoint({ ip: from.address, port: from.port })}`
       )
+      answered?.(response && { ...response, version: message.get('v') })
     },
     (error) => process.emitWarning(error as Error)
   )
@@ -105,17 +104,17 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
       for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY && !signal.aborted; bucket++) {
         visit.requests++
         const began = steadyMs()
-        const answer = await ask(node, inBucket(position, bucket), signal)
+        const answer = await ask(node, withPrefix(position, bucket), signal)
         if (answer === undefined) {
           visit.timeouts++
           break
         }
         visit.ms ??= steadyMs() - began
-        if (answer.agent !== undefined) visit.agent = answer.agent
+        if (isBytes(answer.version) && answer.version.length > 0) visit.agent = nameOf(answer.version)
         const before = contacts.size
-        for (const contact of answer.nodes) {
-          const { host: ip } = parseEndpoint(contact.addresses[0] as string)
-          if (isUnicast(ip) && scopeOf(ip) === scope) contacts.set(contact.id, contact)
+        for (const contact of nodesIn(answer, 4)) {
+          const named = { id: hexOf(contact.id), addresses: [showEndpoint(contact)] }
+          if (isUnicast(contact.ip) && scopeOf(contact.ip) === scope) contacts.set(named.id, named)
         }
         empty = contacts.size === before ? empty + 1 : 0
       }
@@ -133,34 +132,9 @@ function scopeOf(ip: string): 'loopback' | 'private' | 'public' {
   return ip.startsWith('127.') ? 'loopback' : 'private'
 }
 
-/** A position that shares exactly `bits` leading bits with this one. */
-function inBucket(position: Uint8Array, bits: number): Buffer {
-  const other = Buffer.from(position)
-  other[bits >> 3] = (other[bits >> 3] as number) ^ (0x80 >> (bits & 7))
-  return other
-}
-
-function readAnswer(message: Dictionary): Answer | undefined {
-  const values = message.get('r')
-  if (!(values instanceof Map)) return undefined
-  const id = bytesOf(values, 'id', ID_BYTES)
-  if (id === undefined) return undefined
-  const [nodes, version] = [values.get('nodes'), message.get('v')]
-  const agent = isBytes(version) && version.length > 0 ? { agent: nameOf(version) } : {}
-  return { id, nodes: isBytes(nodes) ? readNodes(nodes) : [], ...agent }
-}
-
 /** `UT 176.72`: two letters for the program, and its version. */
 function nameOf(version: Uint8Array): string {
   const letters = Buffer.from(version.subarray(0, 2)).toString('latin1')
   const numbers = [...version.subarray(2, 8)].join('.')
   return /^[!-~]{2}$/.test(letters) ? `${letters} ${numbers}`.trim() : hexOf(version.subarray(0, 8))
-}
-
-function readNodes(bytes: Uint8Array): WalkedNode[] {
-  const each = NODE_BYTES[4]
-  return Array.from({ length: Math.floor(bytes.length / each) }, (_, at) => {
-    const id = hexOf(bytes.subarray(at * each, at * each + ID_BYTES))
-    return { id, addresses: [showEndpoint(readCompact(bytes, at * each + ID_BYTES, 4))] }
-  })
 }
