@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import { TRACKER_PREFIX } from '@halley/model'
+import { defined, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
@@ -200,9 +200,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       networkLeechers: table.index.totals.leechers,
       trackerSockets: tracker?.sockets ?? 0
     })),
-    ...(tracker === undefined ? {} : { tracker: tracker.address }),
+    ...defined({ tracker: tracker?.address, pkarr: relay?.address }),
     trackers: tracker?.addresses ?? [],
-    ...(relay === undefined ? {} : { pkarr: relay.address }),
     stop: () => {
       stopped ??= stop()
       return stopped

@@ -58,7 +58,23 @@ const TOO_OFTEN: Reply = { status: 429, headers: { 'retry-after': '1' }, body: '
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
 export async function startRelay(options: RelayOptions): Promise<Relay> {
   const { counts } = options
-  const requests = new Requests(options)
+  const proxies = new Proxies(options.proxies)
+  const gets = new RateLimit(GETS)
+  const puts = new RateLimit(PUTS)
+  const inFlight = new Shares(ITEMS_IN_FLIGHT)
+  const answer = async (request: IncomingMessage): Promise<Reply> => {
+    const { method, url = '' } = request
+    if (method === 'OPTIONS') return { status: 204 }
+    if (method !== 'GET' && method !== 'HEAD' && method !== 'PUT')
+      return { status: 405, headers: { allow: 'GET, HEAD, PUT, OPTIONS' } }
+    const k = parsePublicKey(url.slice(1).split('?')[0] as string)
+    if (k === undefined) return { status: 400, body: 'the path is a public key in z-base-32' }
+    const ip = proxies.senderOf(request)
+    if ((method === 'PUT' ? puts : gets).take(ip, steadyMs()) !== undefined) return TOO_OFTEN
+    const release = inFlight.tryTake([holderOf(ip)])
+    if (release === undefined) return TOO_OFTEN
+    return (method === 'PUT' ? put : get)(options, k, request).finally(release)
+  }
   const respond = (response: ServerResponse, { status, headers, body }: Reply): void => {
     if (status >= 400 && status !== 404)
       counts.add(status === 429 || status >= 500 ? 'pkarrBusy' : 'pkarrRefused')
@@ -68,7 +84,7 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
     response.writeHead(status, { ...CORS, ...type, ...closing, ...headers }).end(body)
   }
   const server = createHttpServer({ counts, busy: 'pkarrBusy' }, (request, response) =>
-    requests.answer(request).then(
+    answer(request).then(
       (reply) => respond(response, reply),
       (error: unknown) => {
         if (!request.socket.destroyed) respond(response, failureOf(error, counts))
@@ -80,78 +96,50 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
   return { address: showEndpoint({ ...endpoint, port }), stop: () => closeHttp(server) }
 }
 
-class Requests {
-  readonly #options: RelayOptions
-  readonly #gets = new RateLimit(GETS)
-  readonly #puts = new RateLimit(PUTS)
-  readonly #inFlight = new Shares(ITEMS_IN_FLIGHT)
-  readonly #proxies: Proxies
-
-  constructor(options: RelayOptions) {
-    this.#options = options
-    this.#proxies = new Proxies(options.proxies)
+async function get({ items, counts }: RelayOptions, k: Buffer, { headers }: IncomingMessage): Promise<Reply> {
+  const item = await items.get(targetOf({ k, v: k }))
+  const packet = item && packetOf(item)
+  counts.add('pkarrGets')
+  if (item === undefined) return { status: 404, body: 'there is no packet' }
+  if (packet === undefined) {
+    const invalid = { 'pkarr-invalid-signed-packet-seq': String(item.seq) }
+    return { status: 404, headers: invalid, body: 'the item of this key is not a signed packet' }
   }
-
-  async answer(request: IncomingMessage): Promise<Reply> {
-    const { method, url = '' } = request
-    if (method === 'OPTIONS') return { status: 204 }
-    if (method !== 'GET' && method !== 'HEAD' && method !== 'PUT')
-      return { status: 405, headers: { allow: 'GET, HEAD, PUT, OPTIONS' } }
-    const k = parsePublicKey(url.slice(1).split('?')[0] as string)
-    if (k === undefined) return { status: 400, body: 'the path is a public key in z-base-32' }
-    const ip = this.#proxies.senderOf(request)
-    if ((method === 'PUT' ? this.#puts : this.#gets).take(ip, steadyMs()) !== undefined) return TOO_OFTEN
-    const release = this.#inFlight.tryTake([holderOf(ip)])
-    if (release === undefined) return TOO_OFTEN
-    return (method === 'PUT' ? this.#put(k, request) : this.#get(k, request)).finally(release)
+  const caching = {
+    'cache-control': `public, max-age=${Math.min(packet.ttl, MAX_AGE)}`,
+    'last-modified': httpDate(Number(packet.timestamp / 1_000n)),
+    'memento-datetime': httpDate(item.heardAt ?? wallMs())
   }
-
-  async #get(k: Buffer, { headers }: IncomingMessage): Promise<Reply> {
-    const { items, counts } = this.#options
-    const item = await items.get(targetOf({ k, v: k }))
-    const packet = item && packetOf(item)
-    counts.add('pkarrGets')
-    if (item === undefined) return { status: 404, body: 'there is no packet' }
-    if (packet === undefined) {
-      const invalid = { 'pkarr-invalid-signed-packet-seq': String(item.seq) }
-      return { status: 404, headers: invalid, body: 'the item of this key is not a signed packet' }
-    }
-    const caching = {
-      'cache-control': `public, max-age=${Math.min(packet.ttl, MAX_AGE)}`,
-      'last-modified': httpDate(Number(packet.timestamp / 1_000n)),
-      'memento-datetime': httpDate(item.heardAt ?? wallMs())
-    }
-    // The timestamp is not rounded to a second, as in pkarr's own relay. The client may have an earlier packet of the same second.
-    if (packet.timestamp <= 1_000 * Date.parse(headers['if-modified-since'] ?? ''))
-      return { status: 304, headers: caching }
-    return {
-      status: 200,
-      headers: { ...caching, 'content-type': 'application/pkarr.org/relays#payload' },
-      body: packet.payload
-    }
+  // The timestamp is not rounded to a second, as in pkarr's own relay. The client may have an earlier packet of the same second.
+  if (packet.timestamp <= 1_000 * Date.parse(headers['if-modified-since'] ?? ''))
+    return { status: 304, headers: caching }
+  return {
+    status: 200,
+    headers: { ...caching, 'content-type': 'application/pkarr.org/relays#payload' },
+    body: packet.payload
   }
+}
 
-  async #put(k: Buffer, request: IncomingMessage): Promise<Reply> {
-    const { items, copies, counts } = this.#options
-    const payload = await bodyOf(request)
-    if (payload === undefined)
-      return { status: 413, body: `a signed packet has at most ${PAYLOAD_BYTES} bytes` }
-    // The specification has dropped If-Match, but earlier clients still send it, and rely on it.
-    const match = request.headers['if-match']?.replace(/^"(.*)"$/, '$1')
-    if (match !== undefined && !/^\d{1,20}$/.test(match))
-      return { status: 400, body: 'If-Match is a timestamp in microseconds' }
-    const item = itemOf(k, payload)
-    if (typeof item === 'string') return { status: 400, body: item }
-    const cas = match === undefined ? undefined : seqOf(BigInt(match))
-    const result = await items.put(targetOf(item), item, cas)
-    if (result === 'sequenceOld')
-      return { status: 409, body: 'the timestamp has to be later than that of the stored packet' }
-    if (result === 'casMismatch')
-      return { status: 412, body: 'the stored packet has another timestamp than If-Match' }
-    if (result === 'refused') return { status: 500, body: 'another object has taken the key of this item' }
-    counts.add('pkarrPuts')
-    return { status: 204, headers: { 'pkarr-dht-stored-nodes': String(copies) } }
-  }
+async function put(options: RelayOptions, k: Buffer, request: IncomingMessage): Promise<Reply> {
+  const { items, copies, counts } = options
+  const payload = await bodyOf(request)
+  if (payload === undefined)
+    return { status: 413, body: `a signed packet has at most ${PAYLOAD_BYTES} bytes` }
+  // The specification has dropped If-Match, but earlier clients still send it, and rely on it.
+  const match = request.headers['if-match']?.replace(/^"(.*)"$/, '$1')
+  if (match !== undefined && !/^\d{1,20}$/.test(match))
+    return { status: 400, body: 'If-Match is a timestamp in microseconds' }
+  const item = itemOf(k, payload)
+  if (typeof item === 'string') return { status: 400, body: item }
+  const cas = match === undefined ? undefined : seqOf(BigInt(match))
+  const result = await items.put(targetOf(item), item, cas)
+  if (result === 'sequenceOld')
+    return { status: 409, body: 'the timestamp has to be later than that of the stored packet' }
+  if (result === 'casMismatch')
+    return { status: 412, body: 'the stored packet has another timestamp than If-Match' }
+  if (result === 'refused') return { status: 500, body: 'another object has taken the key of this item' }
+  counts.add('pkarrPuts')
+  return { status: 204, headers: { 'pkarr-dht-stored-nodes': String(copies) } }
 }
 
 function failureOf(error: unknown, counts: BittorrentCounts): Reply {

@@ -4,49 +4,38 @@
 //
 // The same table also stores each client's last report as a session. There the first total is the report's time in milliseconds, and `at`
 // holds the flags SEEDS and HAS_COMPLETED.
-import type { Ledger } from '../ledger/ledger.ts'
 import type { Report } from '../swarms.ts'
-import { increaseOf, isZero, NOTHING, Sessions, type SessionsOptions, type Totals } from './sessions.ts'
+import { increaseOf, isZero, NOTHING, Sessions, type Totals } from './sessions.ts'
 
 const SEEDS = 1
 const HAS_COMPLETED = 2
 
-export class Seeding {
-  readonly #ledger: Ledger
-  readonly #sessions: Sessions
-
-  constructor(ledger: Ledger, options: Omit<SessionsOptions, 'type'>) {
-    this.#ledger = ledger
-    this.#sessions = ledger.add(new Sessions(ledger, { ...options, type: 7 }))
-  }
-
-  /** Call this only within `Ledger.commit`. @returns the seconds and the completed downloads that the report adds */
-  report({ key, infoHash, peerId, event, seed, lifetimeMs }: Report): Totals {
-    const torrent = Buffer.from(infoHash).toString('latin1')
-    const client = Sessions.nameOf(key, torrent + Buffer.from(peerId).toString('latin1'))
-    const last = this.#sessions.read(client)
-    const lastMs = last?.to[0] ?? 0
-    const flags = last?.at ?? 0
-    const nowMs = Math.max(this.#ledger.now, lastMs + 1)
-    const wasSeed = (flags & SEEDS) !== 0
-    const isSeed = seed ?? (event === 'completed' || wasSeed)
-    // A client that starts to download again can complete again.
-    const hadCompleted = (flags & HAS_COMPLETED) !== 0 && (isSeed || event !== 'started')
-    const completes = event === 'completed' && isSeed && !hadCompleted
-    const at = (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
-    if (at !== 0 || flags !== 0)
-      this.#sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
-    // Time counts only if the peer has not expired since its last report, because an expired peer was offered to nobody.
-    const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
-    if (!hasSeeded && !completes) return NOTHING
-    const name = Sessions.nameOf(key, torrent)
-    const credited = this.#sessions.read(name)?.to ?? NOTHING
-    // Seconds that the user's other clients have already earned are skipped.
-    const secondAt = (ms: number) => Math.max(credited[0], hasSeeded ? Math.floor(ms / 1_000) : 0)
-    const from = [secondAt(lastMs), credited[1]] as const
-    const session = { start: 0, from, to: [secondAt(nowMs), from[1] + Number(completes)] as const, at: 0 }
-    const increase = increaseOf(session)
-    if (!isZero(increase)) this.#sessions.raise(name, key, session, torrent)
-    return increase
-  }
+/** Call this only within `Ledger.commit`. @param now the ledger's @returns the seconds and the completed downloads that the report adds */
+export function creditSeeding(sessions: Sessions, report: Report, now: number): Totals {
+  const { key, infoHash, peerId, event, seed, lifetimeMs } = report
+  const torrent = Buffer.from(infoHash).toString('latin1')
+  const client = Sessions.nameOf(key, torrent + Buffer.from(peerId).toString('latin1'))
+  const last = sessions.read(client)
+  const lastMs = last?.to[0] ?? 0
+  const flags = last?.at ?? 0
+  const nowMs = Math.max(now, lastMs + 1)
+  const wasSeed = (flags & SEEDS) !== 0
+  const isSeed = seed ?? (event === 'completed' || wasSeed)
+  // A client that starts to download again can complete again.
+  const hadCompleted = (flags & HAS_COMPLETED) !== 0 && (isSeed || event !== 'started')
+  const completes = event === 'completed' && isSeed && !hadCompleted
+  const at = (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
+  if (at !== 0 || flags !== 0) sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
+  // Time counts only if the peer has not expired since its last report, because an expired peer was offered to nobody.
+  const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
+  if (!hasSeeded && !completes) return NOTHING
+  const name = Sessions.nameOf(key, torrent)
+  const credited = sessions.read(name)?.to ?? NOTHING
+  // Seconds that the user's other clients have already earned are skipped.
+  const secondAt = (ms: number) => Math.max(credited[0], hasSeeded ? Math.floor(ms / 1_000) : 0)
+  const from = [secondAt(lastMs), credited[1]] as const
+  const session = { start: 0, from, to: [secondAt(nowMs), from[1] + Number(completes)] as const, at: 0 }
+  const increase = increaseOf(session)
+  if (!isZero(increase)) sessions.raise(name, key, session, torrent)
+  return increase
 }

@@ -39,7 +39,7 @@ const TAKE_BACK_SECONDS = 10
 
 export const NOTHING: Totals = [0, 0]
 
-export interface SessionsOptions {
+interface SessionsOptions {
   /** Marks the table's records in the logs. */
   readonly type: number
   /** How long a session is kept after its last report. */

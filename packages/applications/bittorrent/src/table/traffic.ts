@@ -21,7 +21,7 @@ import type { Ledger } from '../ledger/ledger.ts'
 import { NEVER, Table } from '../ledger/table.ts'
 import { KEY_BYTES, keyBytes, keyText } from '../policy/keys.ts'
 import type { Report } from '../swarms.ts'
-import { Seeding } from './seeding.ts'
+import { creditSeeding } from './seeding.ts'
 import {
   each,
   increaseOf,
@@ -65,7 +65,8 @@ export class Traffic {
   readonly #sessions: Sessions
   /** The increases of the last minute, to recognize twins. Each is a session of its own, whose `at` holds a checksum of the info-hash. */
   readonly #twins: Sessions
-  readonly #seeding: Seeding
+  /** Seeding times and completed downloads (seeding.ts). */
+  readonly #seeding: Sessions
   readonly #credits: Credits
   readonly #feed: Feed
 
@@ -88,11 +89,11 @@ export class Traffic {
         canOverlap: (a, b) => a.at !== b.at
       })
     )
-    this.#seeding = new Seeding(ledger, {
-      seconds: SESSION_SECONDS,
-      credit: (key, change, torrent) =>
-        isTakenBack(change) && feed.add(key, Buffer.from(torrent, 'latin1'), NOTHING, change)
-    })
+    const creditTime = (key: string, change: Totals, torrent: string) =>
+      isTakenBack(change) && feed.add(key, Buffer.from(torrent, 'latin1'), NOTHING, change)
+    this.#seeding = ledger.add(
+      new Sessions(ledger, { type: 7, seconds: SESSION_SECONDS, credit: creditTime })
+    )
   }
 
   /** Uploaded and downloaded. */
@@ -111,7 +112,8 @@ export class Traffic {
       throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_SESSIONS })
     if (this.#feed.isFull) throw new BittorrentError('SWARM_BUSY', 'the feed cannot be written')
     return this.#ledger.commit(() => {
-      const [bytes, seeding] = [this.#report(report, name, channel), this.#seeding.report(report)]
+      const bytes = this.#report(report, name, channel)
+      const seeding = creditSeeding(this.#seeding, report, this.#ledger.now)
       if (!isZero(bytes) || !isZero(seeding)) this.#feed.add(report.key, report.infoHash, bytes, seeding)
     })
   }

@@ -20,13 +20,10 @@ import {
   REQUEST_RATES
 } from './limits.ts'
 
-export interface AnnounceRequest {
+export interface AnnounceRequest extends Pick<Announcement, 'peerId' | 'event' | 'rttMs'> {
   readonly infoHash: Uint8Array
-  /** 20 bytes that the client chose for itself. */
-  readonly peerId?: Uint8Array | undefined
   /** The user's key, from the tracker's URL. */
   readonly passkey?: string | undefined
-  readonly event?: Announcement['event']
   /** Whether the client has nothing left to download; absent if it does not say. */
   readonly isSeed?: boolean | undefined
   /** Bytes since the client started the torrent. */
@@ -35,8 +32,6 @@ export interface AnnounceRequest {
   readonly isLibtorrent?: Report['isLibtorrent']
   /** Number of peers that the client wants; if absent or negative, PEERS_DEFAULT. */
   readonly max?: number | undefined
-  /** Round-trip time to the client, if it was measured. */
-  readonly rttMs?: number | undefined
 }
 
 export interface CoreOptions {

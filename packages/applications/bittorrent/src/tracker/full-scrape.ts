@@ -8,7 +8,7 @@ import { HASH_BYTES } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 import { FULL_SCRAPE_REUSE, MIN_SECONDS } from './limits.ts'
 
-export interface AllSwarms {
+interface AllSwarms {
   readonly plain: Buffer
   readonly gzipped: Buffer
 }

@@ -6,7 +6,7 @@ import { type Encodable, encode } from '../bencode.ts'
 import { refused } from '../errors.ts'
 import { createHttpServer, releaseConnection } from '../http.ts'
 import { filesOf, isTransient, type TrackerCore } from './core.ts'
-import type { AllSwarms, FullScrape } from './full-scrape.ts'
+import type { FullScrape } from './full-scrape.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
 import { FULL_SCRAPE_COST, MIN_SECONDS } from './limits.ts'
 import type { Proxies } from './proxies.ts'
@@ -35,7 +35,13 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
       const files = filesOf(hashes, await core.scrape(ip, hashes, url.passkey))
       return encode({ files, flags: { min_request_interval: MIN_SECONDS } })
     }
-    const { plain, gzipped } = await scrapeAll(core, ip, url.passkey, fullScrape)
+    await core.rules.loading(url.passkey)
+    if (fullScrape === undefined || !core.rules.settings.fullScrape)
+      throw refused('info_hash is missing: this tracker does not list all swarms')
+    // Charges the rate limits, and leaves at once: all clients share the one answer that is built.
+    core.enter(ip, FULL_SCRAPE_COST)()
+    core.check(url.passkey)
+    const { plain, gzipped } = await fullScrape.answer()
     if (!/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?(?:,|$))/i.test(request.headers['accept-encoding'] ?? ''))
       return plain
     response.setHeader('content-encoding', 'gzip')
@@ -73,13 +79,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
   return server
 }
 
-type ResponseBody = Readonly<Record<string, Encodable>>
-
-async function announce(
-  core: TrackerCore,
-  ip: string,
-  { query, passkey }: TrackerUrl
-): Promise<ResponseBody> {
+async function announce(core: TrackerCore, ip: string, { query, passkey }: TrackerUrl): Promise<Encodable> {
   const announcement = parseAnnounce(query)
   const { peers, counts } = await core.announce({ ip, port: announcement.port }, { ...announcement, passkey })
   const { interval } = core.rules.settings
@@ -106,7 +106,7 @@ function peerList(
   ip: string,
   bytes: Buffer,
   { infoHash, compact, ids }: HttpAnnouncement
-): ResponseBody | undefined {
+): { peers: Encodable } | undefined {
   if (compact) return undefined
   const width = COMPACT_BYTES[familyOf(ip)]
   const peers = Array.from({ length: bytes.length / width }, (_, at) => {
@@ -116,22 +116,7 @@ function peerList(
   return ids && peers.some((peer) => peer['peer id'] === undefined) ? undefined : { peers }
 }
 
-async function scrapeAll(
-  core: TrackerCore,
-  ip: string,
-  passkey: string | undefined,
-  fullScrape: FullScrape | undefined
-): Promise<AllSwarms> {
-  await core.rules.loading(passkey)
-  if (fullScrape === undefined || !core.rules.settings.fullScrape)
-    throw refused('info_hash is missing: this tracker does not list all swarms')
-  // Charges the rate limits, and leaves at once: all clients share the one answer that is built.
-  core.enter(ip, FULL_SCRAPE_COST)()
-  core.check(passkey)
-  return fullScrape.answer()
-}
-
-function failureOf(core: TrackerCore, error: unknown): ResponseBody {
+function failureOf(core: TrackerCore, error: unknown): Encodable {
   // `retry in` is in minutes (BEP 31).
   return { 'failure reason': core.reasonOf(error), ...(isTransient(error) ? { 'retry in': '1' } : {}) }
 }

@@ -18,6 +18,8 @@ const RETRY_WITHIN = 60
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
 export class Telephone {
+  /** Resolves when phones can register. */
+  readonly listening: Promise<void>
   readonly #id: string
   readonly #users: Users
   readonly #transactions: Transactions
@@ -31,13 +33,9 @@ export class Telephone {
     this.#id = node.id
     this.#users = users
     this.#transactions = new Transactions(binding, (asked) => void this.#answer(asked))
+    this.listening = this.#transactions.sockets.listening
     this.#flows = new Flows(this.#transactions.sockets)
     this.#targets = new Targets(node, users, this.#flows, redirect)
-  }
-
-  /** Resolves when phones can register. */
-  get listening(): Promise<unknown> {
-    return this.#transactions.sockets.listening
   }
 
   async #answer(asked: ServerTransaction): Promise<void> {
