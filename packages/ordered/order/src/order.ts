@@ -256,14 +256,15 @@ export class Order {
    * found. `done` gets the groups in their state before the recovery.
    */
   recover(done: (groups: readonly GroupView[]) => void): void {
+    const { self, mayExport } = this.#init
     this.#statusPoll.begin((groups) => {
       if (groups.length === 0) this.#members?.create()
       for (const { group, state, survivor, revision, era: found } of groups) {
         if (state !== 'lost') continue
         const epoch = epochAfter(Math.max(found, this.#router.epochOf(group)), sha256(this.#unique()))
-        // Only this node may begin a recovery epoch without entries (groups/local-groups.ts).
-        const to = survivor !== undefined && revision > 0 ? survivor : this.#init.self
-        this.#send(to, { type: 'recover', group, epoch })
+        if (survivor !== undefined && revision > 0) this.#send(survivor, { type: 'recover', group, epoch })
+        // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger must not, since the members may merely be restarting.
+        else if (mayExport(self)) this.#send(self, { type: 'recover', group, epoch })
       }
       done(groups)
     })

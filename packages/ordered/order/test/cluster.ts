@@ -105,6 +105,8 @@ export class Cluster {
   readonly readOnly = new Set<NodeId>()
   /** Whether the nodes are strangers to each other. */
   isOpen = false
+  /** The nodes that take themselves for trusted, as a modified one would. */
+  modified: readonly NodeId[] = []
   listOf: (group: number) => NodeId[] = () => this.list
   /** Whether a message is lost. */
   isCut: (from: NodeId, to: NodeId, messages: readonly GroupMessage[]) => boolean = () => false
@@ -165,7 +167,7 @@ export class Cluster {
       broken: assert.fail,
       indexes: () => this.indexes,
       prove: (_, caller) => caller,
-      mayExport: () => !this.isOpen,
+      mayExport: (node) => !this.isOpen || (node === self && this.modified.includes(self)),
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {

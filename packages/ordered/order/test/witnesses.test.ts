@@ -118,11 +118,12 @@ test('it cannot recover a group in a partition, as a member can', () => {
   assert.equal(answerIn(cluster.request('d', GET)), 'v')
 })
 
-test('while all members are down, only a node near the group can begin it again', () => {
-  const outcomes = ['abcde', 'abcdex'].map((list) => {
+test('while all members are down, it takes a modified node near the group to begin it again', () => {
+  const outcomeOf = (list: string, modified: NodeId[]) => {
     const cluster = new Cluster({}, [...'abcdex'])
     cluster.isOpen = true
     cluster.listOf = () => [...list]
+    cluster.modified = modified
     assert.ok(cluster.request('a', PUT).ok)
     cluster.pass(601_000)
     for (const node of NODES) cluster.stop(node)
@@ -132,11 +133,10 @@ test('while all members are down, only a node near the group can begin it again'
     for (const node of NODES) cluster.start(node)
     cluster.pass(30_000)
     return [meanwhile, answerIn(cluster.request('d', GET))]
-  })
-  assert.deepEqual(outcomes, [
-    ['NO_MAJORITY', 'v'],
-    ['not found', 'not found']
-  ])
+  }
+  assert.deepEqual(outcomeOf('abcdex', []), ['NO_MAJORITY', 'v'])
+  assert.deepEqual(outcomeOf('abcde', ['x']), ['NO_MAJORITY', 'v'])
+  assert.deepEqual(outcomeOf('abcdex', ['x']), ['not found', 'not found'])
 })
 
 test('a node far from a group can create it', () => {
