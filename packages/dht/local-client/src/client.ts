@@ -52,7 +52,6 @@ import {
   type Value,
   type VersionVector,
   WAIT_MS,
-  type WriteResponse,
   withUnknownOutcome
 } from '@halley/model'
 import type { WatchCursor } from '@halley/request-path'
@@ -133,6 +132,8 @@ export interface SignIn {
 
 /** A state that a watch yields. If a method is watched, `reads` names the other instances that the method has read. */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
+
+type Success = Exclude<ClientResponse, FailedResponse>
 
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
@@ -231,8 +232,35 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
-  #putRequest(key: string, options: PutOptions): PutRequest {
-    return putRequest(this.#key(key), options, this.#quorum, this.#limits, this.#node)
+  #putRequest(name: string, options: PutOptions): PutRequest {
+    const key = this.#key(name)
+    const { code, signature, value, context, n, r, w, ttl, pin, update, ...conditions } = options
+    checkGuards(conditions, 'dryRun')
+    if (code === undefined && value === undefined)
+      throw invalidRequest('a put needs code, or a value, or both')
+    if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
+      throw invalidRequest('an update changes an object that is there; it cannot ask for none')
+    if (code !== undefined) checkCode(code, this.#limits)
+    if (signature !== undefined) checkSignature(code, signature)
+    if (code !== undefined && value !== undefined && !isPlainObject(value))
+      throw invalidRequest(
+        'the value of an active object sets properties of its state: give an object with named properties'
+      )
+    const lifetime = ttl === undefined ? undefined : durationMs(ttl)
+    const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : this.#limits.stateBytes
+    const chosen = n !== undefined || r !== undefined || w !== undefined
+    return {
+      op: 'put',
+      key,
+      ...defined({ code, signature }),
+      ...(value === undefined ? {} : { value: encodeValue(value, 'the value', valueBytes) }),
+      ...decodedContext(key, context),
+      ...pinOf(pin),
+      ...(update === true ? { update } : {}),
+      ...conditionsOf(key, conditions),
+      ...(chosen ? { quorum: parseQuorum({ n, r, w }, this.#quorum) } : {}),
+      ...(lifetime === undefined ? {} : { expiresAt: this.#node.now() + lifetime })
+    }
   }
 
   /** Calls a method of an instance. The caller has already looked up its class (packages/ordered/classes/src/calls/calls.ts). */
@@ -295,13 +323,8 @@ export class Client {
     const caller = callerOf(this.#self, others)
     const { jwt } = others
     const decode = decoderOf(others)
-    return abortable(
-      (aborted) =>
-        jwt === undefined
-          ? this.#changes(request, caller, decode, aborted)
-          : this.#changesWhileValid(request, caller, jwt, decode, aborted),
-      signal
-    )
+    if (jwt === undefined) return abortable((ended) => this.#changes(request, caller, decode, ended), signal)
+    return abortable((ended) => this.#changesWhileValid(request, caller, jwt, decode, ended), signal)
   }
 
   /** The changes for a user who has signed in. They end with an error as soon as the JWT is no longer valid. */
@@ -437,11 +460,7 @@ export class Client {
     return (await this.#signIn.verify(jwt)).login.user
   }
 
-  async #send(
-    request: ClientRequest,
-    options: SendOptions = {},
-    waitMs?: number
-  ): Promise<Exclude<ClientResponse, FailedResponse>> {
+  async #send(request: ClientRequest, options: SendOptions = {}, waitMs?: number): Promise<Success> {
     // While a class is being undone, its instances are on hold. Calls have waited for that already, but a put or a get by key may change one too.
     const isPut = request.op === 'put' && request.restored === undefined
     if (isPut || (request.op === 'get' && !request.instance && mayTakeEffect(request)))
@@ -462,20 +481,10 @@ export class Client {
       throw invalidRequest('a call that follows another one needs an idempotency key')
     const caller = callerOf(this.#self, options)
     if (connection !== undefined) caller.connection = connection
-    return jwt === undefined
-      ? this.#askAs(caller, request, options, waitMs)
-      : this.#askSignedIn(jwt, caller, request, options, waitMs)
-  }
-
-  async #askSignedIn(
-    jwt: string,
-    caller: Caller,
-    request: ClientRequest,
-    options: SendOptions,
-    waitMs: number | undefined
-  ): Promise<ClientResponse> {
-    const { login } = await this.#signIn.verify(jwt)
-    return this.#askAs({ ...caller, login }, request, options, waitMs)
+    if (jwt === undefined) return this.#askAs(caller, request, options, waitMs)
+    return this.#signIn
+      .verify(jwt)
+      .then(({ login }) => this.#askAs({ ...caller, login }, request, options, waitMs))
   }
 
   #askAs(
@@ -560,40 +569,6 @@ function checkedWaitMs(wait: string | number): number {
   throw new HalleyError('DURATION_INVALID', `a wait of ${ms} ms; at most ${WAIT_MS} are allowed`)
 }
 
-function putRequest(
-  key: Key,
-  { code, signature, value, context, n, r, w, ttl, pin, update, ...conditions }: PutOptions,
-  base: Quorum,
-  limits: ObjectLimits,
-  clock: Pick<Asked, 'now'>
-): PutRequest {
-  checkGuards(conditions, 'dryRun')
-  if (code === undefined && value === undefined) throw invalidRequest('a put needs code, or a value, or both')
-  if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
-    throw invalidRequest('an update changes an object that is there; it cannot ask for none')
-  if (code !== undefined) checkCode(code, limits)
-  if (signature !== undefined) checkSignature(code, signature)
-  if (code !== undefined && value !== undefined && !isPlainObject(value))
-    throw invalidRequest(
-      'the value of an active object sets properties of its state: give an object with named properties'
-    )
-  const lifetime = ttl === undefined ? undefined : durationMs(ttl)
-  const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes
-  const chosen = n !== undefined || r !== undefined || w !== undefined
-  return {
-    op: 'put',
-    key,
-    ...defined({ code, signature }),
-    ...(value === undefined ? {} : { value: encodeValue(value, 'the value', valueBytes) }),
-    ...decodedContext(key, context),
-    ...pinOf(pin),
-    ...(update === true ? { update } : {}),
-    ...conditionsOf(key, conditions),
-    ...(chosen ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
-    ...(lifetime === undefined ? {} : { expiresAt: clock.now() + lifetime })
-  }
-}
-
 function checkCode(code: unknown, limits: ObjectLimits): void {
   if (typeof code !== 'string')
     throw new HalleyError('CODE_INVALID', `code is the text of an ES module, not ${typeof code}`)
@@ -645,11 +620,7 @@ function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'conte
   return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
 }
 
-function toGetResult(
-  key: Key,
-  response: Exclude<ClientResponse, FailedResponse>,
-  decode: ResultDecoder
-): GetResult {
+function toGetResult(key: Key, response: Success, decode: ResultDecoder): GetResult {
   if (response.op !== 'get') throw wrongResponse(response)
   const { coordinator, usage, context } = response
   const answer = { ...encodedContext(key, context), usage, coordinator }
@@ -662,10 +633,9 @@ function toGetResult(
   return { ...answer, found: true, ...last, ...(replies.length > 1 ? { siblings: replies } : {}) }
 }
 
-function toWriteResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): WriteResult {
+function toWriteResult(key: Key, response: Success): WriteResult {
   if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
-  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent }: WriteResponse =
-    response
+  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent } = response
   return {
     versions: dots.map(showDot),
     ...encodedContext(key, context),

@@ -159,7 +159,8 @@ interface Cursor {
   readonly answered?: number
 }
 
-const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
+/** Every number of copies that an object can have. */
+export const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
 /**
  * Which nodes to ask for the page at the cursor `next`, and for which objects.

@@ -90,22 +90,9 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
   }
   const storage = createStorage(engine, disk.actor)
 
-  function alive<A extends unknown[], R>(method: (...args: A) => R): (...args: A) => R {
-    return (...args) => {
-      if (crashed) throw new StorageError('CLOSED', 'the storage crashed')
-      return method(...args)
-    }
-  }
-
   return {
-    actor: disk.actor,
-    read: alive(storage.read),
-    write: async (changes) => alive(storage.write)(changes),
-    recover: async () => alive(storage.recover)(),
-    compact: async () => alive(storage.compact)(),
-    scan: alive(storage.scan),
-    count: alive(storage.count),
-    copy: alive(storage.copy),
+    ...storage,
+    // After a crash, `storage.close` would wait forever for the lost commit.
     close: async () => (crashed ? undefined : storage.close()),
     faults: {
       failCommit(n, code = 'DISK_FULL') {
@@ -130,6 +117,7 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
     },
     crash() {
       crashed = true
+      void storage.close()
       return disk
     }
   }

@@ -127,7 +127,8 @@ export type {
   ResendOptions,
   Resent
 } from './api/failed-sends.ts'
-export type { KeysOptions, KeysPage, ListedKey } from './api/keys.ts'
+export type { KeysPage, ListedKey } from './api/keys.ts'
+export type { KeysOptions } from './api/keys-options.ts'
 export {
   downgradeFolder,
   findNewerClasses,

@@ -4,7 +4,8 @@ import { describe, it } from 'node:test'
 import { bytesByOwner, digestOf, type Key, keyBytes, sha256 } from '@halley/model'
 import { createMemoryStorage, type MemoryStorage } from '@halley/storage'
 import { record, sourceOf } from '../../../dht/model/test/words.ts'
-import { type KeysOptions, listKeys } from '../src/api/keys.ts'
+import { listKeys } from '../src/api/keys.ts'
+import type { KeysOptions } from '../src/api/keys-options.ts'
 import { store } from '../src/driver/disk/disk.ts'
 
 async function put(storage: MemoryStorage, key: Key, text = '{a1} a1=x'): Promise<void> {

@@ -7,10 +7,10 @@ import {
   isPlainObject,
   JOIN_METHOD,
   LEAVE_METHOD,
-  ModelError,
   NOT_THE_HANDLERS_FAULT,
   PLAIN_VALUE_BYTES,
-  parseStub
+  parseStub,
+  unlessInvalid
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 
@@ -21,17 +21,12 @@ const NAME_CHARACTERS = 64
 export function methodOf({ event, source, payload, incoming }: Invocation): string | undefined {
   const input = event === 'get' ? payload : event === 'message' ? incoming : undefined
   if (input === undefined || (parseStub(source) ?? classNameOf(source)) === undefined) return undefined
-  try {
-    const call = decodeBoxed(input, 'the call', PLAIN_VALUE_BYTES)
-    // A call is `[method, ...arguments]`. A message may also be an object that names its method.
-    const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
-    if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
-    return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
-  } catch (error) {
-    // The invocation fails with the same error.
-    if (error instanceof ModelError) return undefined
-    throw error
-  }
+  // If the call cannot be decoded, the invocation fails with that error.
+  const call = unlessInvalid(() => decodeBoxed(input, 'the call', PLAIN_VALUE_BYTES))
+  // A call is `[method, ...arguments]`. A message may also be an object that names its method.
+  const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
+  if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
+  return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
 }
 
 /** The failure of an invocation, in the terms of the class that it ran. */

@@ -45,7 +45,8 @@ function* checkPages(file: string, walk: boolean): Generator<void> {
     const { size } = fstatSync(descriptor)
     const pages = Math.floor(size / pageSize)
     // A file that is too short may still be complete: LMDB does not always write free pages at the end. Checking all pages decides.
-    const waiting = walk || size <= WALK_BYTES || pages <= lastPage ? [...trees] : []
+    if (!walk && size > WALK_BYTES && pages > lastPage) return
+    const waiting = [...trees]
     for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop())
       yield* walkTree({ descriptor, pageSize, pages, transaction }, tree, waiting)
   } catch (error) {

@@ -25,6 +25,7 @@
 
 import { type FileHandle, open as openFile } from 'node:fs/promises'
 import { constants } from 'node:os'
+import { defined } from '@halley/model'
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb'
 import type { Engine, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
@@ -280,10 +281,9 @@ function readChunk(
   const found: Entry[] = []
   let left = bytes
   const [first, last] = reverse ? [before, after] : [after, before]
-  const start = first === undefined ? {} : { start: first, exclusiveStart: true }
-  const end = last === undefined ? {} : { end: last }
-  const within = transaction === undefined ? {} : { transaction }
-  for (const { key, value } of tree.getRange({ ...start, ...end, ...within, reverse, limit: entries })) {
+  const start = first && { start: first, exclusiveStart: true }
+  const range = { ...start, ...defined({ end: last, transaction }), reverse, limit: entries }
+  for (const { key, value } of tree.getRange(range)) {
     found.push({ key: plain(key), value })
     left -= key.length + value.length
     if (left <= 0) break

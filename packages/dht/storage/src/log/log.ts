@@ -19,19 +19,15 @@ export class Log {
   #segment = 0
   /** Where in the segment the next frame begins. */
   #at = 0
-  #last: number
+  /** The number of the last frame. */
+  last: number
   #buffer = Buffer.alloc(0)
 
   /** @param last the highest number that a frame has had so far */
   constructor(file: LogFile, salt: Uint8Array, last: number) {
     this.#file = file
     this.salt = salt
-    this.#last = last
-  }
-
-  /** The number of the last frame. */
-  get last(): number {
-    return this.#last
+    this.last = last
   }
 
   fits(length: number): boolean {
@@ -46,12 +42,12 @@ export class Log {
   async append(changes: readonly Change[], length: number): Promise<void> {
     const blocks = Math.ceil(length / LOG_BLOCK_BYTES) * LOG_BLOCK_BYTES
     if (this.#buffer.length < blocks) this.#buffer = Buffer.alloc(2 * blocks)
-    writeFrame(this.#buffer, length, this.salt, this.#last + 1, changes)
+    writeFrame(this.#buffer, length, this.salt, this.last + 1, changes)
     const start = LOG_BLOCK_BYTES + this.#segment * LOG_SEGMENT_BYTES + this.#at
     // Only whole blocks are written. To write a part of one, the system would have to read the rest first.
     await this.#file.write(this.#buffer.subarray(0, blocks), start)
     this.#at += blocks
-    this.#last++
+    this.last++
   }
 
   /** Continues at the beginning of the other segment. The database must already have all frames that are there. */

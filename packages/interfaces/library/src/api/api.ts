@@ -43,7 +43,8 @@ import type { GroupView, HintsState } from '@halley/request-path'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { RepairReport } from '../driver/operator-requests.ts'
 import type { FailedSends } from './failed-sends.ts'
-import type { KeysOptions, KeysPage } from './keys.ts'
+import type { KeysPage } from './keys.ts'
+import type { KeysOptions } from './keys-options.ts'
 
 export interface StopOptions {
   /** Leave for good: first hand over all copies and places in groups. In a ring, that is `leave()`. Default: the node's option `leaveOnStop`. */

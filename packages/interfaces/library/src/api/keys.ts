@@ -4,19 +4,19 @@
 // records, since only these tell whether an object still exists. Other requests are served in between.
 import { setImmediate } from 'node:timers/promises'
 import {
+  defined,
   distinctSiblings,
   type Key,
   keyBytes,
   keyFromBytes,
   liveSiblings,
   type Millis,
-  ModelError
+  type ObjectRecord,
+  unlessInvalid
 } from '@halley/model'
 import type { Storage } from '@halley/storage'
 import { readCopy } from '../driver/disk/disk.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
-
-export type { KeysOptions }
 
 /** An object of which the node has a copy. */
 export interface ListedKey {
@@ -66,8 +66,9 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
   const onCorrupt = (corrupt: { readonly key: Uint8Array }): void => damaged(keyFromBytes(corrupt.key))
   for (const { key: name, value } of storage.scan('record', { ...spanOf(prefix, after), onCorrupt })) {
     const key = keyFromBytes(name)
-    const found = read(key, value, now)
-    if (found === 'damaged') damaged(key)
+    const record = unlessInvalid(() => readCopy(value).record)
+    const found = record && listed(key, record, now)
+    if (record === undefined) damaged(key)
     else if (found !== undefined && keys.push(found) > limit)
       return { keys: keys.slice(0, limit), unread, next: last as Key }
     last = key
@@ -80,23 +81,14 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
   return { keys, unread }
 }
 
-function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' | undefined {
-  try {
-    const versions = distinctSiblings(liveSiblings(readCopy(value).record, now))
-    const latest = versions.at(-1)
-    if (latest === undefined) return undefined
-    const { state, code, writtenAt } = latest
-    return {
-      key,
-      versions: versions.length,
-      stateBytes: state.length,
-      ...(code === undefined ? {} : { codeHash: code.hash }),
-      writtenAt
-    }
-  } catch (error) {
-    if (error instanceof ModelError) return 'damaged'
-    throw error
-  }
+/** Undefined if the object is deleted or has expired. */
+function listed(key: Key, record: ObjectRecord, now: Millis): ListedKey | undefined {
+  const versions = distinctSiblings(liveSiblings(record, now))
+  const latest = versions.at(-1)
+  if (latest === undefined) return undefined
+  const { state, code, writtenAt } = latest
+  const codeHash = code?.hash
+  return { key, versions: versions.length, stateBytes: state.length, ...defined({ codeHash }), writtenAt }
 }
 
 /** The key range between `after` and the last key with the prefix. */

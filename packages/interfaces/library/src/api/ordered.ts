@@ -137,11 +137,8 @@ export function orderedApi({
     export: async (cursor, { classes } = {}) => {
       const prefixes =
         classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
-      return exportOrdered(
-        { ask, groupCount, objects: (...asked) => listing.exportPage(...asked) },
-        cursor,
-        prefixes && [RESERVED_PREFIX, ...prefixes]
-      )
+      const wanted = prefixes && [RESERVED_PREFIX, ...prefixes]
+      return exportOrdered(ask, groupCount, (...asked) => listing.exportPage(...asked), cursor, wanted)
     },
     importSends: async (lines, { dryRun = false } = {}) => {
       const sends = readSendLines(lines)

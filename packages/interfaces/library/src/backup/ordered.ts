@@ -8,22 +8,18 @@ import type { Ask } from './ask.ts'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
 import { isCutId, raiseRevisions, takeCut } from './snapshot.ts'
 
-export interface ExportParts {
-  readonly ask: Ask
-  readonly groupCount: () => Promise<number>
-  /** A page of objects. `cursor` is the `next` of the page before. */
-  readonly objects: (
-    cursor: string | undefined,
-    cut: string | undefined,
-    prefix: string
-  ) => Promise<ExportPage>
-}
+/** Reads a page of objects. `cursor` is the `next` of the page before. */
+type ReadObjects = (
+  cursor: string | undefined,
+  cut: string | undefined,
+  prefix: string
+) => Promise<ExportPage>
 
 interface Cursor {
   /** The id of the consistent snapshot. Absent if none could be taken. */
   readonly cut?: string | undefined
   readonly renewedAt: number
-  /** The cursor of `ExportParts.objects`. */
+  /** The cursor of `ReadObjects`. */
   readonly objects?: string | undefined
   /** The index of the prefix that is being read. */
   readonly prefix?: number
@@ -40,11 +36,12 @@ const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
  * @param prefixes only the objects whose keys begin with one of these
  */
 export async function exportOrdered(
-  parts: ExportParts,
+  ask: Ask,
+  groupCount: () => Promise<number>,
+  objects: ReadObjects,
   text?: string,
   prefixes: readonly string[] = ['']
 ): Promise<ExportPage> {
-  const { ask, groupCount, objects } = parts
   const given = text === undefined ? undefined : decodeCursor(text, isCursor)
   const groups = await groupCount()
   if (groups === 0 && given === undefined) return EMPTY_PAGE

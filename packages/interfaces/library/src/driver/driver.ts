@@ -61,8 +61,7 @@ import type { Poster } from './webhooks/poster.ts'
 export interface DriverInit extends HandlerParts {
   readonly storage: Storage
   readonly requests: OperatorRequests
-  /** Receives log events. If absent, nothing is logged. */
-  readonly log?: (event: UntimedEvent) => void
+  readonly log: (event: UntimedEvent) => void
   /** Absent in a node without classes, such as one in a test of other things. */
   readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'stragglers' | 'receiverOf'>
   /** Takes the messages that gather the logs and counts of classes. */
@@ -106,8 +105,8 @@ export class Driver {
   #queuedHandlers: { readonly effect: RunEffect; readonly request: string | undefined }[] = []
   /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
-  readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
-  readonly #logRefusal = refusalLog((entry) => this.#init.log?.(entry), steadyMs)
+  readonly #logFault = faultLog((entry) => this.#init.log(entry), steadyMs)
+  readonly #logRefusal = refusalLog((entry) => this.#init.log(entry), steadyMs)
   readonly #validators = new Validators({ invoke: (run) => this.#init.sandbox.invoke(run) }, steadyMs)
   readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
@@ -118,7 +117,7 @@ export class Driver {
 
   constructor(init: DriverInit) {
     this.#init = init
-    this.#tracer = new RequestTracer(init.log ?? (() => {}))
+    this.#tracer = new RequestTracer(init.log)
     this.#alarm = new Alarm(
       init.node,
       () => this.feed({ type: 'time.reached' }),
@@ -141,14 +140,14 @@ export class Driver {
     onProgress: (peer) => this.#progressed('peer.transferring', peer),
     onRelayed: (peer) => this.#progressed('peer.delayed', peer),
     onMismatch: ({ clash, message, remedy }) =>
-      this.#init.log?.({
+      this.#init.log({
         level: 'warn',
         event: clash === 'quorum' ? 'quorum-differs' : 'node-refused',
         message,
         remedy
       }),
     onBootstrapFailed: (address, cause) =>
-      this.#init.log?.({
+      this.#init.log({
         level: 'warn',
         event: 'bootstrap-failed',
         message: `cannot join the network at ${address}`,
@@ -439,7 +438,7 @@ export class Driver {
         return this.#init.logs.rejected({ ...effect, event: 'answer' })
       case 'order.damaged':
       case 'order.foreign':
-        return this.#init.log?.(orderEvent(effect))
+        return this.#init.log(orderEvent(effect))
       case 'storage.owe':
         return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
@@ -458,7 +457,7 @@ export class Driver {
       case 'operator.answered':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
-        return this.#init.log?.({
+        return this.#init.log({
           level: 'error',
           event: 'invariant-broken',
           message: effect.message,
@@ -516,7 +515,7 @@ export class Driver {
     // Logged with the key, because the counter of damaged copies cannot say which objects need attention.
     if (answer.type === 'storage.unloaded' && answer.damage !== undefined) {
       const isOnlyCopy = answer.damage.mark?.n === 1
-      this.#init.log?.({
+      this.#init.log({
         level: 'error',
         event: isOnlyCopy ? 'object-lost' : 'copy-damaged',
         message: `the ${isOnlyCopy ? 'only ' : ''}copy of ${JSON.stringify(bareKey(answer.key))} on this disk is damaged and is dropped`,

@@ -32,9 +32,9 @@ import {
   everyChange,
   handoverError,
   handoverFailed,
-  Neighbours,
   onProbation,
-  PROBATION_ENDED
+  PROBATION_ENDED,
+  watchNeighbours
 } from '../driver/cluster/overlay.ts'
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
@@ -293,7 +293,7 @@ async function connect(
     }
   })
   const { standing } = node
-  let neighbours: Neighbours | undefined
+  let neighbours: ReturnType<typeof watchNeighbours> | undefined
   const role = {
     stores: !settings.isVisitor,
     isNewcomer: () => standing !== undefined && trust.isOpenNetwork && countHeld() === 0,
@@ -319,7 +319,7 @@ async function connect(
   started.resolve()
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
-  if (standing !== undefined) neighbours = new Neighbours(network, feed)
+  if (standing !== undefined) neighbours = watchNeighbours(network, feed)
   closers.push(() => neighbours?.stop())
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
   if (storedRing === undefined && isJoining && !isRefusedByCluster) await waitForRingPeer(node)

@@ -7,7 +7,7 @@ import { type Key, LruMap, unshared } from '@halley/model'
 import type { Input } from '@halley/request-path'
 import { perStorage } from '../disk/per-storage.ts'
 
-type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
+export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
 
 interface CachedCopy {
   readonly copy: Copy

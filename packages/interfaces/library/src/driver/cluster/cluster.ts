@@ -9,9 +9,9 @@ import {
   encodeMessage,
   FORMS,
   type Membership,
-  ModelError,
   parsePeerVersion,
   quorumSettingsOf,
+  unlessInvalid,
   whyOutdated
 } from '@halley/model'
 import {
@@ -36,13 +36,8 @@ const PROBE = {
   request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
   answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
   isAnswer(frame: Uint8Array): boolean {
-    try {
-      const { type, id } = decodeMessage(frame)
-      return id === 0 && (type === 'record' || type === 'failed')
-    } catch (error) {
-      if (!(error instanceof ModelError)) throw error
-      return false
-    }
+    const { type, id } = unlessInvalid(() => decodeMessage(frame)) ?? {}
+    return id === 0 && (type === 'record' || type === 'failed')
   }
 }
 
@@ -75,7 +70,8 @@ export async function clusterOptions(init: ClusterInit) {
   const others = new Set([...addressBook.nodes.keys(), ...members])
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = settings.placement === 'xor' && ringStatusOf(storedRing, self) === 'left'
-  const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
+  const stored = hasLeft ? undefined : readJsonNote<StoredCluster>(storage, NOTE)
+  const kept = stored ?? unknownCluster(!hasLeft && others.size > 0)
   let last = kept
   let yielding: Promise<void> | undefined
   const keep = async (next: StoredCluster): Promise<void> => {
@@ -128,7 +124,7 @@ export function creationFactsOf(
  */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   // `maker` is the node that generated the cluster id.
-  const { maker, ...kept } = read(storage) ?? {}
+  const { maker, ...kept } = readJsonNote<StoredCluster>(storage, NOTE) ?? {}
   if (maker === self) await writeNote(storage, NOTE, JSON.stringify(kept))
 }
 
@@ -137,11 +133,6 @@ function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
   return isOfFirstRelease
     ? { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true }
     : { former: [], isShared: false }
-}
-
-/** Undefined if nothing is stored, or if it is damaged. */
-function read(storage: Storage): StoredCluster | undefined {
-  return readJsonNote(storage, NOTE)
 }
 
 /** @throws HalleyError CLUSTER_INVALID */

@@ -19,32 +19,23 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
   })
 }
 
-/** Tells the cores the node's neighbours when these have changed. The neighbours determine for which keys the node is a home. */
-export class Neighbours {
-  readonly stop: () => void
-  readonly #network: Network
-  readonly #feed: (input: Input) => void
+/**
+ * Tells the cores the node's neighbours now, and whenever they change. They determine for which keys the node is a home.
+ * `check` looks for a change at once, instead of at the next poll.
+ */
+export function watchNeighbours(network: Network, feed: (input: Input) => void) {
   /** What the cores were last told, as text for comparing. */
-  #reported: string | undefined
-
-  constructor(network: Network, feed: (input: Input) => void) {
-    this.#network = network
-    this.#feed = feed
-    this.check()
-    this.stop = everyChange(network, POLL_MS, () => this.check())
+  let reported: string | undefined
+  const check = (): void => {
+    const [neighbours, unmet] = [network.neighbours(), network.unmet ?? 0]
+    const names = neighbours.map(({ id, machine }) => `${id} ${machine}`).sort()
+    const found = [...names, unmet].join(' ')
+    if (found === reported) return
+    reported = found
+    feed({ type: 'placement.neighbours', neighbours, unmet })
   }
-
-  check(): void {
-    const [neighbours, unmet] = [this.#network.neighbours(), this.#network.unmet ?? 0]
-    const found = neighbours
-      .map(({ id, machine }) => `${id} ${machine}`)
-      .sort()
-      .concat(String(unmet))
-      .join(' ')
-    if (found === this.#reported) return
-    this.#reported = found
-    this.#feed({ type: 'placement.neighbours', neighbours, unmet })
-  }
+  check()
+  return { check, stop: everyChange(network, POLL_MS, check) }
 }
 
 export function onProbation(probation: string): UntimedEvent {

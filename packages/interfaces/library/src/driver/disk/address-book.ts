@@ -3,7 +3,7 @@
 
 import type { PeerView } from '@halley/network'
 import type { Storage } from '@halley/storage'
-import { noteChange, readJsonNote, tryWrite } from './notes.ts'
+import { type NoteWriter, noteWriter, readJsonNote } from './notes.ts'
 
 /** The maximum number of nodes in the book. One that is still up is enough to join. */
 const NODES = 32
@@ -11,24 +11,20 @@ const NODES = 32
 const ADDRESSES = 8
 
 export class AddressBook {
-  readonly #storage: Storage
-  readonly #onFailure: () => void
   /** Multiaddrs of each node, each ending in /p2p/ID. Nodes that were connected last come first. */
   nodes: ReadonlyMap<string, readonly string[]>
-  #written: string
+  /** The ports that this node listened on before this start. Undefined at its first. */
+  readonly ports: number[] | undefined
+  readonly #writeAddresses: NoteWriter
+  readonly #writePorts: NoteWriter
 
-  /** @param onFailure called if the disk refuses the book. The node keeps running without it */
+  /** @param onFailure called if the disk refuses the book */
   constructor(storage: Storage, onFailure: () => void) {
-    this.#storage = storage
-    this.#onFailure = onFailure
-    this.nodes = byNode(this.#read('addresses').filter((address) => typeof address === 'string'))
-    this.#written = this.#text
-  }
-
-  /** The ports that this node last listened on. Undefined before its first start. */
-  get ports(): number[] | undefined {
-    const ports = this.#read('ports').filter((port) => typeof port === 'number')
-    return ports.length === 0 ? undefined : ports
+    this.nodes = byNode(readList(storage, 'addresses').filter((address) => typeof address === 'string'))
+    const ports = readList(storage, 'ports').filter((port) => typeof port === 'number')
+    this.ports = ports.length === 0 ? undefined : ports
+    this.#writeAddresses = noteWriter(storage, 'addresses', onFailure, this.#text)
+    this.#writePorts = noteWriter(storage, 'ports', onFailure, JSON.stringify(this.ports))
   }
 
   /** Adds addresses. Those without a node id are ignored. */
@@ -51,29 +47,22 @@ export class AddressBook {
     }
     const others = [...this.nodes].filter(([id]) => !connected.has(id))
     this.nodes = new Map([...connected, ...others].slice(0, NODES))
-    const text = this.#text
-    if (text !== this.#written && (await this.#write('addresses', text))) this.#written = text
+    await this.#writeAddresses(this.#text)
   }
 
   async writePorts(ports: readonly number[]): Promise<void> {
-    if (ports.join() !== this.ports?.join()) await this.#write('ports', JSON.stringify(ports))
+    await this.#writePorts(JSON.stringify(ports))
   }
 
   get #text(): string {
     return JSON.stringify([...this.nodes.values()].flat())
   }
+}
 
-  /** A damaged entry counts as missing. The node then needs bootstrap addresses. */
-  #read(name: 'addresses' | 'ports'): unknown[] {
-    const found = readJsonNote(this.#storage, name)
-    return Array.isArray(found) ? found : []
-  }
-
-  async #write(name: 'addresses' | 'ports', text: string): Promise<boolean> {
-    const isWritten = await tryWrite(this.#storage, [noteChange(name, text)])
-    if (!isWritten) this.#onFailure()
-    return isWritten
-  }
+/** A damaged entry counts as missing. The node then needs bootstrap addresses. */
+function readList(storage: Storage, name: string): unknown[] {
+  const found = readJsonNote(storage, name)
+  return Array.isArray(found) ? found : []
 }
 
 /** Groups addresses by the id that they end in. Those without one are left out. */

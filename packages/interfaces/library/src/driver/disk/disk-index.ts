@@ -1,7 +1,7 @@
 // Reads the storage's index of copies (dht/model/src/stored/index-entry.ts). It has each copy's digest, ordered by the key's hash. The node
 // reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
 
-import type { Counters } from '@halley/local-client'
+import { type Counters, EVERY_N } from '@halley/local-client'
 import {
   type IndexEntry,
   type IndexMark,
@@ -9,7 +9,6 @@ import {
   indexKey,
   indexStart,
   type Key,
-  REPLICAS,
   readIndexEntry
 } from '@halley/model'
 import type { Effect, Input } from '@halley/request-path'
@@ -94,8 +93,6 @@ export function markOf(storage: Storage, key: Key): IndexMark | undefined {
 export function noteN(storage: Storage, n: number): void {
   indexOf(storage).ns.add(n)
 }
-
-const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
 /** Each N that the copies of a storage have, and whether its index was read completely. */
 const indexOf = perStorage(() => ({ ns: new Set<number>(), isRead: false }))

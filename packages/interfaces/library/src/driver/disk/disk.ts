@@ -22,7 +22,7 @@ import {
 } from '@halley/model'
 import type { Effect, Input } from '@halley/request-path'
 import { type Change, type Storage, StorageError } from '@halley/storage'
-import { recentCopies } from '../caches/recent-copies.ts'
+import { type Copy, recentCopies } from '../caches/recent-copies.ts'
 import { loadDebts } from './debts.ts'
 import { diskForm } from './disk-form.ts'
 import { list, markOf, noteN } from './disk-index.ts'
@@ -31,7 +31,6 @@ import { perStorage } from './per-storage.ts'
 import { diskSources } from './sources.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
-type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
 type UptimeRecord = Extract<Effect, { type: 'storage.remember' }>['uptime']
 
 /** Answers `storage.load`. @param fresh reads the disk even if the copy is in the cache */
@@ -297,9 +296,8 @@ export function read(storage: Storage, effect: Read): Input {
 
 // The next timers. Corrupt entries are skipped.
 function nextTimers(storage: Storage, { after, max }: TimerListing): Input {
-  const entries = [
-    ...storage.scan('timer', { after: after && timerEntryKey(after), limit: max, onCorrupt: () => {} })
-  ]
+  const span = { after: after && timerEntryKey(after), limit: max, onCorrupt: () => {} }
+  const entries = [...storage.scan('timer', span)]
   const timers = entries.map(({ key }) => readTimerEntry(key)).filter((timer) => timer !== undefined)
   return { type: 'storage.upcoming', timers, last: entries.length < max }
 }

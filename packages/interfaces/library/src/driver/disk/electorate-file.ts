@@ -4,23 +4,20 @@
 import type { PeerView } from '@halley/network'
 import { type Electorate, nextElectorate } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
-import { noteChange, readJsonNote, tryWrite, writeNote } from './notes.ts'
+import { type NoteWriter, noteWriter, readJsonNote, writeNote } from './notes.ts'
 
 const NOTE = 'electorate'
 
 export class ElectorateFile {
-  readonly #storage: Storage
-  readonly #onFailure: () => void
   current: Electorate
-  #written: string | undefined
+  readonly #write: NoteWriter
 
   /**
    * @param known the electorate of a database that has none stored
    * @param onFailure called if the disk refuses the electorate. The next update tries again
    */
   constructor(storage: Storage, known: readonly string[], onFailure: () => void) {
-    this.#storage = storage
-    this.#onFailure = onFailure
+    this.#write = noteWriter(storage, NOTE, onFailure)
     const { nodes = known, mayHaveForgotten = false } = read(storage)
     this.current = { nodes, mayHaveForgotten }
   }
@@ -30,10 +27,7 @@ export class ElectorateFile {
     const { nodes: before } = this.current
     const awaited = isSettled ? [] : before.map((id) => ({ id, connected: false }))
     this.current = { ...this.current, nodes: nextElectorate(before, [...peers, ...awaited]) }
-    const text = JSON.stringify(this.current)
-    if (text === this.#written || this.current.nodes.length === 0) return
-    if (await tryWrite(this.#storage, [noteChange(NOTE, text)])) this.#written = text
-    else this.#onFailure()
+    if (this.current.nodes.length > 0) await this.#write(JSON.stringify(this.current))
   }
 }
 

@@ -22,6 +22,23 @@ export async function tryWrite(storage: Storage, changes: readonly Change[]): Pr
   }
 }
 
+/**
+ * Returns a function that stores the text of a note unless the disk has it already, and resolves to whether the disk has it then.
+ * @param onFailure called if the disk refuses the text. The node keeps running, and the next call tries again
+ * @param stored what the disk has now, if that is known
+ */
+export function noteWriter(storage: Storage, name: string, onFailure: () => void, stored?: string) {
+  return async (text: string): Promise<boolean> => {
+    if (text === stored) return true
+    const isWritten = await tryWrite(storage, [noteChange(name, text)])
+    if (isWritten) stored = text
+    else onFailure()
+    return isWritten
+  }
+}
+
+export type NoteWriter = ReturnType<typeof noteWriter>
+
 /** The text of a note, or undefined if there is none. @throws StorageError */
 export function readNote(storage: Storage, name: string): string | undefined {
   const bytes = storage.read('meta', keyBytes(name))

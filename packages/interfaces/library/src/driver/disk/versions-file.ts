@@ -4,32 +4,25 @@
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
-import { ifReadable, noteChange, readNote, tryWrite, writeNote } from './notes.ts'
+import { ifReadable, type NoteWriter, noteWriter, readNote, writeNote } from './notes.ts'
 
 const NOTE = 'versions'
 
 export class VersionsFile {
   /** The versions that were stored when the node started. A damaged entry counts as empty. */
   readonly initial: StoredVersions
-  readonly #storage: Storage
-  readonly #onFailure: () => void
-  #written: { readonly versions: StoredVersions; readonly text: string }
+  readonly #write: NoteWriter
+  #written: StoredVersions | undefined
 
   /** @param onFailure called if the disk refuses the versions. The next update tries again */
   constructor(storage: Storage, onFailure: () => void) {
-    this.#storage = storage
-    this.#onFailure = onFailure
     const lines = (ifReadable(() => readNote(storage, NOTE)) ?? '').matchAll(/^(\S+) (.+)$/gm)
     this.initial = new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
-    this.#written = { versions: this.initial, text: textOf(this.initial) }
+    this.#write = noteWriter(storage, NOTE, onFailure, textOf(this.initial))
   }
 
   async update(versions: StoredVersions): Promise<void> {
-    if (versions === this.#written.versions) return
-    const text = textOf(versions)
-    const isWritten = text === this.#written.text || (await tryWrite(this.#storage, [noteChange(NOTE, text)]))
-    if (isWritten) this.#written = { versions, text }
-    else this.#onFailure()
+    if (versions !== this.#written && (await this.#write(textOf(versions)))) this.#written = versions
   }
 }
 

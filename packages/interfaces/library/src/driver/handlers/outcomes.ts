@@ -3,7 +3,7 @@
 
 import type { RowTransaction } from '@halley/class-model'
 import {
-  checkDuration,
+  durationMs,
   type EncodedValue,
   encodeValue,
   type Failure,
@@ -11,7 +11,6 @@ import {
   ModelError,
   type Mutable,
   PLAIN_VALUE_BYTES,
-  parseDuration,
   type Usage,
   VALUE_BYTES,
   withinSize
@@ -173,21 +172,17 @@ function timerAction(call: TimerCall): TimerAction {
     name,
     ...(after === undefined ? {} : { after: delay(after) }),
     ...(at === undefined ? {} : { at: moment }),
-    ...(every === undefined ? {} : { every: duration(every) }),
+    ...(every === undefined ? {} : { every: durationMs(every) }),
     on
   }
 }
 
 /** Unlike an interval, the time until the first tick may be 0. */
 function delay(time: number | string): Millis {
-  return time === 0 || (typeof time === 'string' && ZERO_DURATION.test(time)) ? 0 : duration(time)
+  return time === 0 || (typeof time === 'string' && ZERO_DURATION.test(time)) ? 0 : durationMs(time)
 }
 
 const ZERO_DURATION = /^\s*0+(\.0+)?\s*[a-z]*\s*$/i
-
-function duration(time: number | string): Millis {
-  return typeof time === 'string' ? parseDuration(time) : checkDuration(time)
-}
 
 function invalid(name: string, what: string): ModelError {
   return new ModelError('TIMER_INVALID', `the timer "${name}" ${what}`)

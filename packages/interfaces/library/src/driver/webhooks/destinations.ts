@@ -10,9 +10,9 @@ import {
   isClassName,
   isPlainObject,
   type Millis,
-  ModelError,
   mayUse,
-  route
+  route,
+  unlessInvalid
 } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'
 import { credentialsIn, type Header } from './credentials.ts'
@@ -131,14 +131,10 @@ function destinationOf(options: unknown): Destination {
     throw invalid(`there is no field "${unknown}"; the fields are ${FIELDS.join(', ')}`)
   const { classes, secret = [], headers = {}, private: allowsPrivate = false } = options
   const { timeout, quoteKey = false, mask = [], reveal = [] } = options
-  const url = URL.parse(readCredential(options.url, '"url"'))
-  if (url === null || !/^https?:$/.test(url.protocol))
-    throw invalid('"url" has to begin with https:// or http://')
+  const url = httpUrlOf(readCredential(options.url, '"url"'), '"url"')
   if (url.username + url.password !== '')
     throw invalid('"url" has a user or a password; give an Authorization in "headers"')
-  const alias = options.alias === undefined ? url : URL.parse(String(options.alias))
-  if (alias === null || !/^https?:$/.test(alias.protocol))
-    throw invalid('"alias" has to begin with https:// or http://')
+  const alias = options.alias === undefined ? url : httpUrlOf(String(options.alias), '"alias"')
   if (
     !Array.isArray(classes) ||
     classes.length === 0 ||
@@ -167,13 +163,15 @@ function destinationOf(options: unknown): Destination {
   }
 }
 
+function httpUrlOf(text: string, what: string): URL {
+  const url = URL.parse(text)
+  if (url !== null && /^https?:$/.test(url.protocol)) return url
+  throw invalid(`${what} has to begin with https:// or http://`)
+}
+
 function timeoutOf(given: unknown): Millis {
-  try {
-    const ms = durationMs(given as string | number)
-    if (ms >= 100 && ms <= LONGEST_TIMEOUT_MS) return ms
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-  }
+  const ms = unlessInvalid(() => durationMs(given as string | number))
+  if (ms !== undefined && ms >= 100 && ms <= LONGEST_TIMEOUT_MS) return ms
   throw invalid('"timeout" has to be from 100 ms to ten minutes: text such as "90s", or milliseconds')
 }
 

@@ -12,10 +12,10 @@ import {
   type DestinationUsers,
   encodeValue,
   type MissingBody,
-  ModelError,
   parseJsonText,
   route,
   SEND_BYTES,
+  unlessInvalid,
   urlOf
 } from '@halley/model'
 import type { HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/request-path'
@@ -161,13 +161,11 @@ function retryAfterOf(header: string, now: number): number | undefined {
 function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
   if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))
   const text = bytes.toString()
-  try {
+  const encoded = unlessInvalid(() => {
     const isJson = /^application\/([\w.-]+\+)?json\b/i.test(contentType)
     const value = isJson ? parseJsonText(text.replace(/^\ufeff/, ''), 'the body', 'exact') : text
     checkAnswer(value)
     return encodeValue(value)
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    return encodeValue(text)
-  }
+  })
+  return encoded ?? encodeValue(text)
 }
