@@ -83,7 +83,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     if (!isValid) throw invalidRequest('"key" is the key of a sender, "id" the id of a send, and "to" a name')
     const sender = key === undefined ? undefined : orderedKey(checked(() => parseKey(key)))
     // A cursor is `GROUP`, or `GROUP-SERIAL` to continue after that send.
-    const [, first, cursor] = /^(\d{1,2})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
+    const [, first, cursor] = /^(\d{1,4})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
     if (first === undefined) throw invalidRequest('"next" is that of the page before')
     const groups = await groupCount()
     for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups; ) {

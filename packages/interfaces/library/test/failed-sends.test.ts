@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { MAX_GROUPS } from '@halley/request-path'
+import { failedSends } from '../src/api/failed-sends.ts'
+import type { Ask } from '../src/backup/ask.ts'
+
+test('the pages of failed sends reach the last of the most groups that a cluster can have', async () => {
+  const ask = async ({ group }: { group: number }) => ({ letters: [{ id: `send-${group}`, envelope: {} }] })
+  const failed = failedSends(ask as unknown as Ask, async () => MAX_GROUPS)
+  const ids: string[] = []
+  let next: string | undefined
+  do {
+    const page = await failed.list({ next })
+    ids.push(...page.sends.map(({ id }) => id))
+    next = page.next
+  } while (next !== undefined)
+  assert.deepEqual(
+    ids,
+    Array.from({ length: MAX_GROUPS }, (_, group) => `send-${group}`)
+  )
+})
