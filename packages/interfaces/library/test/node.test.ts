@@ -83,6 +83,15 @@ test('a write that waits when its node stops has an unknown outcome, and a later
   await assert.rejects(node.ordered.set('k', 2), { code: 'STOPPING', details: {} })
 })
 
+test('a node that has stopped refuses the requests of operators', async () => {
+  const node = await start({ n: 1, r: 1, w: 1 })
+  await node.stop()
+  await assert.rejects(node.health(), { code: 'STOPPING' })
+  await assert.rejects(node.repair(), { code: 'STOPPING' })
+  await assert.rejects(node.export(), { code: 'STOPPING' })
+  await assert.rejects(node.ordered.keys(), { code: 'STOPPING' })
+})
+
 test('what a node cannot start with is refused with a code', async () => {
   const file = join(folder, 'file')
   await writeFile(file, 'not a folder')

@@ -25,13 +25,14 @@ type AnswerOf<Type> = Extract<Answer, { type: Type }>
  */
 export type RepairReport = Extract<Effect, { type: 'operator.repaired' }>['report']
 
-/** Each request rejects with the HalleyError STOPPING if the node stops. */
+/** Each request rejects with the HalleyError STOPPING if the node stops, or has stopped. */
 export class OperatorRequests {
   readonly #feed: (input: Input) => void
   readonly #gone = Promise.withResolvers<void>()
   readonly #left = Promise.withResolvers<number>()
   readonly #pending = new Map<number, PromiseWithResolvers<Answer>>()
   #nextId = 1
+  #isStopped = false
   #backgroundSurvey: Promise<unknown> | undefined
   /** Resolves when this node has left the ring and holds no copies any more. */
   readonly gone = this.#gone.promise
@@ -88,6 +89,7 @@ export class OperatorRequests {
 
   /** Gives the cores a request with a new number. Resolves to the effect that answers it, which has the type `Type`. */
   #send<Type extends Answer['type']>(request: WithoutId<Input>): Promise<AnswerOf<Type>> {
+    if (this.#isStopped) return Promise.reject(stopping())
     const id = this.#nextId++
     const pending = Promise.withResolvers<Answer>()
     this.#pending.set(id, pending)
@@ -104,10 +106,12 @@ export class OperatorRequests {
   }
 
   stop(): void {
-    for (const { reject } of this.#pending.values())
-      reject(new HalleyError('STOPPING', 'this node is shutting down'))
+    this.#isStopped = true
+    for (const { reject } of this.#pending.values()) reject(stopping())
     this.#pending.clear()
   }
 }
+
+const stopping = (): HalleyError => new HalleyError('STOPPING', 'this node is shutting down')
 
 type WithoutId<Request> = Request extends { readonly id: number } ? Omit<Request, 'id'> : never
