@@ -5,6 +5,7 @@ import { createPrng, type Prng } from '@halley/model'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { type Churn, createChurn, createDraw, type Draw, readTrace, type Session } from './overlay/churn.ts'
+import { createLatency, type Latency } from './overlay/latency.ts'
 import { Queue } from './overlay/queue.ts'
 
 /** Times are milliseconds since the start of the run. */
@@ -13,7 +14,7 @@ export type ScriptStep = { readonly at: number } & (
   /** `isLost`: the node does not come back, and its data is lost. `isGraceful`: it shuts down in good order. */
   | { readonly type: 'leave'; readonly node: number; readonly isLost: boolean; readonly isGraceful: boolean }
   | ({ readonly type: 'ask'; readonly from: number; readonly isMeasured: boolean } & ClientOperation)
-  | { readonly type: 'phase'; readonly phase: Phase }
+  | { readonly type: 'phase'; readonly phase: Phase; readonly startsMeasuring: boolean }
 )
 
 type ClientOperation =
@@ -24,23 +25,21 @@ type ClientOperation =
 /** A node that leaves a ring gracefully waits to hand its copies to homes that are down. After this time it is switched off. */
 export const HANDOVER_MS = 60_000
 
-/** Event kinds, with the meaning of their argument. */
-const PHASE = 0 // the phase
-const ARRIVE = 1 // the node
-const LEAVE = 2 // the node
-const WORK = 3 // none
-
 export class Script {
+  readonly settings: Settings
+  readonly seed: number
+  readonly latency: Latency
+  /** Chooses the nodes through which a node joins. */
+  readonly contacts: Prng
   /** The nodes with which the run begins. */
   readonly first: readonly number[]
   /** How long the run lasts, in milliseconds. */
   readonly lasts: number
   /** Objects that are stored before the run: 0, 1 and so on. */
   readonly objects: number
-  readonly #seed: number
   readonly #size: Draw | undefined
-  readonly #settings: Settings
-  readonly #queue = new Queue()
+  /** An event is a function that carries it out, and returns its steps. */
+  readonly #queue = new Queue<() => Iterable<ScriptStep>>()
   readonly #random: Readonly<Record<'churn' | 'work' | 'nat' | 'graceful', Prng>>
   readonly #online: number[] = []
   readonly #leavesAt: number[] = []
@@ -48,14 +47,12 @@ export class Script {
   #trace: Session[][] | undefined
   #churn: Churn
   #phase: Phase
-  /** Set when a phase begins, which is the first event. */
-  #demand!: Demand
 
   constructor(settings: Settings, seed: number) {
     const prng = createPrng(`lab ${seed}`)
-    this.#seed = seed
+    this.seed = seed
     this.#size = createDraw(settings.workload.sizes)
-    this.#settings = settings
+    this.settings = settings
     this.#random = {
       churn: prng.fork('churn'),
       work: prng.fork('work'),
@@ -67,19 +64,21 @@ export class Script {
     this.lasts = settings.phases.reduce((sum, { duration }) => sum + duration, 0)
     this.objects = Math.max(...settings.phases.map(({ workload }) => workload.objects))
     let at = 0
-    for (const [number, { duration }] of settings.phases.entries()) {
-      this.#queue.add(at, PHASE, number)
-      at += duration
+    for (const phase of settings.phases) {
+      this.#queue.add(at, () => this.#beginPhase(phase))
+      at += phase.duration
     }
     this.#populate()
     this.first = [...this.#online]
+    this.latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
+    this.contacts = prng.fork('contacts')
   }
 
   /** Bytes of an object. */
   sizeOf(object: number): number {
-    if (this.#size === undefined) return this.#settings.workload.size
-    const drawn = this.#size(createPrng(`lab ${this.#seed} object ${object}`))
-    const max = this.#settings.program === undefined ? MAX_BYTES : MAX_STATE_BYTES
+    if (this.#size === undefined) return this.settings.workload.size
+    const drawn = this.#size(createPrng(`lab ${this.seed} object ${object}`))
+    const max = this.settings.program === undefined ? MAX_BYTES : MAX_STATE_BYTES
     return Math.round(Math.min(max, Math.max(1, drawn)))
   }
 
@@ -95,21 +94,12 @@ export class Script {
 
   /** All events, in order. */
   *acts(): Generator<ScriptStep> {
-    const queue = this.#queue
-    while (queue.next() && queue.now < this.lasts) {
-      const { now: at, argument } = queue
-      if (queue.kind === PHASE) yield* this.#beginPhase(argument)
-      else if (queue.kind === ARRIVE) {
-        this.#enter(argument, this.#trace?.[argument]?.shift()?.to)
-        yield { at, type: 'come', node: argument }
-      } else if (queue.kind === WORK) yield* this.#work()
-      // A LEAVE is stale if the node has failed since, or a phase has given it a new session.
-      else if (this.#leavesAt[argument] === at) yield this.#leave(argument, false)
-    }
+    for (let run = this.#queue.next(); run && this.#queue.now < this.lasts; run = this.#queue.next())
+      yield* run()
   }
 
   #create(): number {
-    const { share } = this.#settings.nat
+    const { share } = this.settings.nat
     return this.#isHidden.push(this.#random.nat.chance(share)) - 1
   }
 
@@ -127,14 +117,21 @@ export class Script {
     for (const { isOnline, left } of this.#churn.firstNodes()) {
       const node = this.#create()
       if (isOnline) this.#enter(node, left)
-      else this.#queue.add(left, ARRIVE, node)
+      else this.#queue.add(left, () => this.#arrive(node))
     }
+  }
+
+  *#arrive(node: number): Generator<ScriptStep> {
+    this.#enter(node, this.#trace?.[node]?.shift()?.to)
+    yield { at: this.#queue.now, type: 'come', node }
   }
 
   #enter(node: number, leavesAt = this.#queue.now + this.#churn.session()): void {
     this.#online.push(node)
     this.#leavesAt[node] = leavesAt
-    if (leavesAt < this.lasts) this.#queue.add(leavesAt, LEAVE, node)
+    // The event is stale if the node has failed since, or a phase has given it a new session.
+    const leave = () => (this.#leavesAt[node] === leavesAt ? [this.#leave(node, false)] : [])
+    if (leavesAt < this.lasts) this.#queue.add(leavesAt, leave)
   }
 
   /** @param isPermanent whether it leaves without a replacement */
@@ -145,7 +142,7 @@ export class Script {
     const isSame = this.#phase.churn.identity === 'same' && !isPermanent
     if (!isPermanent) {
       const next = isSame ? node : this.#create()
-      if (this.#trace === undefined) this.#queue.add(at + this.#churn.absence(), ARRIVE, next)
+      if (this.#trace === undefined) this.#queue.add(at + this.#churn.absence(), () => this.#arrive(next))
       else {
         this.#trace[next] = this.#trace[node] as Session[]
         this.#rejoin(next)
@@ -158,35 +155,34 @@ export class Script {
   /** Schedules the next session of a trace. */
   #rejoin(node: number): void {
     const from = this.#trace?.[node]?.[0]?.from
-    if (from !== undefined) this.#queue.add(from, ARRIVE, node)
+    if (from !== undefined) this.#queue.add(from, () => this.#arrive(node))
   }
 
-  *#beginPhase(number: number): Generator<ScriptStep> {
+  *#beginPhase(phase: Phase): Generator<ScriptStep> {
     const before = this.#phase
-    const phase = this.#settings.phases[number] as Phase
     this.#phase = phase
-    this.#demand = createDemand(phase, this.#queue.now, phase.workload.objects, this.#random.work)
-    yield { at: this.#queue.now, type: 'phase', phase }
+    const startsMeasuring = phase === this.settings.phases.find(({ measured }) => measured)
+    yield { at: this.#queue.now, type: 'phase', phase, startsMeasuring }
     if (JSON.stringify(phase.churn) !== JSON.stringify(before.churn)) {
-      this.#churn = createChurn(phase.churn, this.#settings.nodes, this.#random.churn)
+      this.#churn = createChurn(phase.churn, this.settings.nodes, this.#random.churn)
       // Online nodes start a new session now.
       for (const node of this.#online.splice(0)) this.#enter(node)
     }
     const failing = Math.round(phase.failures * this.#online.length)
     for (let count = 0; count < failing; count++)
       yield this.#leave(this.#random.churn.pick(this.#online), true)
-    this.#scheduleRequest()
+    this.#scheduleRequest(createDemand(phase, this.#queue.now, phase.workload.objects, this.#random.work))
   }
 
-  #scheduleRequest(): void {
-    const at = this.#demand.nextAt(this.#queue.now, this.#online.length)
-    if (at !== undefined) this.#queue.add(at, WORK)
+  #scheduleRequest(demand: Demand): void {
+    const at = demand.nextAt(this.#queue.now, this.#online.length)
+    if (at !== undefined) this.#queue.add(at, () => this.#work(demand))
   }
 
-  *#work(): Generator<ScriptStep> {
+  *#work(demand: Demand): Generator<ScriptStep> {
     const { work } = this.#random
     const { workload, measured: isMeasured } = this.#phase
-    this.#scheduleRequest()
+    this.#scheduleRequest(demand)
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, draw, how] = [work.next(), work.next(), work.next()]
     const from = this.#online[Math.floor(who * this.#online.length)]
@@ -194,7 +190,7 @@ export class Script {
     const act = { at: this.#queue.now, type: 'ask', from, isMeasured } as const
     if (workload.objects > 0) {
       const kind = how < workload.puts ? 'put' : 'get'
-      yield { ...act, kind, object: this.#demand.objectFor(draw) }
+      yield { ...act, kind, object: demand.objectFor(draw) }
     } else if (workload.targets === 'keys') yield { ...act, kind: 'lookup', draw }
     else {
       const node = this.#online[Math.floor(draw * this.#online.length)] as number

@@ -114,12 +114,12 @@ describe('shares of the keys', () => {
 })
 
 it('events come in the order of their times, and then of their adding', () => {
-  const queue = new Queue()
+  const queue = new Queue<number>()
   const times = Array.from({ length: 5_000 }, (_, at) => (at * 7_919) % 100)
-  for (const [at, time] of times.entries()) queue.add(time, 1, at)
+  for (const [at, time] of times.entries()) queue.add(time, at)
   const expected = [...times.keys()].sort((a, b) => times[a]! - times[b]! || a - b)
-  for (const one of expected) assert.ok(queue.next() && queue.argument === one)
-  assert.equal(queue.next(), false)
+  for (const one of expected) assert.equal(queue.next(), one)
+  assert.equal(queue.next(), undefined)
 })
 
 it('a Weibull distribution with shape 0.5 and a mean of 10,000 s has a median of 2,402 s', () => {

@@ -3,6 +3,7 @@
 // identifies itself.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { defined } from '@halley/model'
 import { countByBucket, type Runner } from '../rows.ts'
 
 /** A node that the crawler has heard of. */
@@ -124,9 +125,8 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
       )
       // Only the node itself knows its traffic.
       const unknown = { served: Number.NaN, sentBytes: Number.NaN, receivedBytes: Number.NaN }
-      const { addresses } = contact
-      const agent = visit.agent === undefined ? {} : { agent: visit.agent }
-      recorder.node({ node: number, id: contact.id, ...unknown, ...table, addresses, ...agent })
+      const { id, addresses } = contact
+      recorder.node({ node: number, id, ...unknown, ...table, addresses, ...defined({ agent: visit.agent }) })
     }
   }
 }

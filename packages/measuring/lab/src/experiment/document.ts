@@ -81,10 +81,22 @@ export class ExperimentDocument {
     return entries
   }
 
-  /** The items of a list that must not be empty. */
-  items({ name, value, line }: Entry, what: string): (Node | null)[] {
-    if (isSeq(value) && value.items.length > 0) return value.items.map((item) => this.#resolved(item))
-    return this.addFault(line, `${name} needs ${what}, such as [a, b]`) ?? []
+  /** The entries below an entry, or none if its value is no mapping. */
+  below({ name, value, line }: Entry, allowed: readonly string[], what = name): Entry[] {
+    return this.entries(value, what, allowed, line) ?? []
+  }
+
+  /** The items of a list that must not be empty, each with the name of the list and its own line. */
+  items({ name, value: list, line }: Entry, what: string): Entry[] {
+    if (!isSeq(list) || list.items.length === 0)
+      return this.addFault(line, `${name} needs ${what}, such as [a, b]`) ?? []
+    const values = list.items.map((item) => this.#resolved(item))
+    return values.map((value) => ({ name, value, line: this.lineOf(value) || line }))
+  }
+
+  /** Like `items`, but a single value is a list of one. */
+  oneOrMore(entry: Entry, what: string): Entry[] {
+    return isScalar(entry.value) ? [entry] : this.items(entry, what)
   }
 
   /** The texts in a list. Undefined if the value is no list. */

@@ -1,5 +1,6 @@
 // The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what these should be.
-import { isMap, isScalar, type Node, Scalar } from 'yaml'
+import { defined } from '@halley/model'
+import { isMap, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import type { LayerReader } from './layers.ts'
 import { joinWithOr, type Outcome, readAny } from './quantities.ts'
@@ -30,12 +31,11 @@ const NOTES = ['variant', 'published', 'missed']
 
 export function readMeasure(entry: Entry | undefined, { document, metricFault }: Scope): string[] {
   if (entry === undefined) return []
-  const items = isScalar(entry.value) ? [entry.value] : document.items(entry, 'a list of metrics')
-  return items.flatMap((item) => {
-    const name = scalarText(item) ?? ''
+  return document.oneOrMore(entry, 'a list of metrics').map(({ value, line }) => {
+    const name = scalarText(value) ?? ''
     const wrong = metricFault(name)
-    if (wrong !== undefined) document.addFault(document.lineOf(item) || entry.line, wrong)
-    return [name]
+    if (wrong !== undefined) document.addFault(document.lineOf(value) || line, wrong)
+    return name
   })
 }
 
@@ -50,21 +50,16 @@ export function readExpectations(
   const { document } = scope
   // A mapping holds one expectation in each entry, a list one in each item.
   const items = isMap(entry.value)
-    ? (document.entries(entry.value, 'expect', ['a metric'], entry.line) ?? []).map((one) => [one])
-    : document
-        .items(entry, 'a list of expectations')
-        .map(
-          (item) =>
-            sentenceAsEntries(document, item) ??
-            document.entries(item, 'an expectation', ['a metric', ...BOUNDS, ...NOTES], entry.line)
-        )
+    ? document.below(entry, ['a metric']).map((one) => [one])
+    : document.items(entry, 'a list of expectations').map((item) => entriesOf(item, document))
   return items.flatMap((entries) => (entries && readExpectation(entries, scope, reader, hasSource)) ?? [])
 }
 
-/** `success above 95 %` is another way to write `success: above 95 %`. */
-function sentenceAsEntries(document: ExperimentDocument, item: Node | null): Entry[] | undefined {
-  const [, name = '', rest = ''] = /^([^\s<>=]+)\s*=?\s*(.+)$/.exec(scalarText(item) ?? '') ?? []
-  return name === '' ? undefined : [{ name, line: document.lineOf(item), value: new Scalar(rest) }]
+/** The entries of one expectation. `success above 95 %` is another way to write `success: above 95 %`. */
+function entriesOf({ value, line }: Entry, document: ExperimentDocument): Entry[] | undefined {
+  const [, name = '', rest = ''] = /^([^\s<>=]+)\s*=?\s*(.+)$/.exec(scalarText(value) ?? '') ?? []
+  if (name !== '') return [{ name, line, value: new Scalar(rest) }]
+  return document.entries(value, 'an expectation', ['a metric', ...BOUNDS, ...NOTES], line)
 }
 
 function readExpectation(
@@ -106,8 +101,7 @@ function readExpectation(
   const published = entries.find(({ name }) => name === 'published')
   const isPublished = published ? reader.value('published', PUBLISHED, published)?.value === true : hasSource
   const missed = document.text(entries.find(({ name }) => name === 'missed'))
-  const notes = { isPublished, ...(missed !== undefined && { missed }) }
-  return { metric, variants, ...range.value, text, line, ...notes }
+  return { metric, variants, ...range.value, text, line, isPublished, ...defined({ missed }) }
 }
 
 /** Reads `1.9 within 3 %`, `above 95 %`, `below 2 s` or `between 1 s and 2 s`, also with signs such as ± and ≥. */

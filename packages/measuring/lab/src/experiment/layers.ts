@@ -5,7 +5,7 @@ import { isScalar, isSeq, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import { childrenOf, type Fields, fieldAt, unknownField, valueForGroup } from './field-paths.ts'
 import { joinWithOr } from './quantities.ts'
-import { EXCLUSIVE_FIELDS, type Field, isProtocolFile } from './settings.ts'
+import { EXCLUSIVE_FIELDS, FILE, type Field, isProtocolFile } from './settings.ts'
 import { valueForSynonym } from './synonyms.ts'
 
 /** A field's value in one layer. */
@@ -32,7 +32,7 @@ export class LayerReader {
   constructor(document: ExperimentDocument, file: string, files: Entry | undefined) {
     this.document = document
     this.#folder = dirname(file)
-    for (const entry of (files && document.entries(files.value, 'files', ['paths'], files.line)) ?? [])
+    for (const entry of files ? document.below(files, ['paths']) : [])
       this.#locations.set(entry.written ?? entry.name, document.text(entry))
   }
 
@@ -56,8 +56,7 @@ export class LayerReader {
       const quorum = path === 'quorum' ? quorumEntries(entry) : undefined
       if (quorum === undefined && isScalar(value))
         return document.addFault(line, valueForGroup(path, scalarText(value) ?? '', fields))
-      for (const child of quorum ?? document.entries(value, path, children, line) ?? [])
-        visit(child, `${path}.`)
+      for (const child of quorum ?? document.below(entry, children, path)) visit(child, `${path}.`)
     }
     for (const entry of entries) visit(entry, '')
     for (const rivals of EXCLUSIVE_FIELDS) {
@@ -91,7 +90,7 @@ export class LayerReader {
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
       return refuse(`'${written}'`, intended === undefined ? outcome.wrong : `did you mean ${intended}?`)
     }
-    const isPath = isFile(field) || (path === 'overlay.protocol' && isProtocolFile(written))
+    const isPath = field.allowed === FILE || (path === 'overlay.protocol' && isProtocolFile(written))
     return { value: isPath ? this.#pathOf(written) : outcome.value, written, line }
   }
 
@@ -127,8 +126,4 @@ function quorumEntries({ value, line }: Entry): Entry[] | undefined {
   return (
     numbers && Object.entries(numbers).map(([name, number]) => ({ name, line, value: new Scalar(number) }))
   )
-}
-
-function isFile({ allowed }: Field<unknown>): boolean {
-  return allowed === 'the path of a file'
 }

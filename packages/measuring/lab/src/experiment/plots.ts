@@ -43,23 +43,24 @@ export function isNamedPlot(name: string): name is NamedPlot {
 }
 
 export function readPlots(section: Entry, scope: Scope): Plot[] {
-  return itemsOf(scope, section, 'a list of plots').flatMap((item) => {
-    const entries = isScalar(item.value) ? [{ ...item, name: 'plot' }] : entriesOf(scope, item, OPTIONS)
+  const { document } = scope
+  return document.oneOrMore(section, 'a list of plots').flatMap((item) => {
+    const entries = isScalar(item.value) ? [{ ...item, name: 'plot' }] : document.below(item, OPTIONS)
     for (const { name, line } of entries)
       if (!OPTIONS.includes(name))
-        scope.document.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
+        document.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
     const field = (name: string) => entries.find((one) => one.name === name)
     const checked = (name: string, faultOf: (text: string) => string | undefined) => {
-      const text = scope.document.text(field(name))
+      const text = document.text(field(name))
       const fault = text === undefined ? undefined : faultOf(text)
-      return fault === undefined ? text : scope.document.addFault(field(name)?.line ?? item.line, fault)
+      return fault === undefined ? text : document.addFault(field(name)?.line ?? item.line, fault)
     }
     const scale = (name: string) =>
       checked(name, (text) =>
         text === 'linear' || text === 'log' ? undefined : `${name} is '${text}'; allowed: linear or log`
       ) as Plot['xScale']
     if (field('plot') === undefined)
-      scope.document.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')
+      document.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')
     const of = checked('plot', (text) => {
       const fault = isNamedPlot(text) ? undefined : scope.metricFault(text)
       return fault && `${fault} (a plot shows a metric, or is one of ${joinWithOr(NAMED_PLOTS)})`
@@ -78,9 +79,9 @@ export function readPlots(section: Entry, scope: Scope): Plot[] {
           ? undefined
           : `name is '${text}'; allowed: a file name of letters, digits, '.', '_' and '-'`
       )?.replace(/\.svg$/, ''),
-      title: scope.document.text(field('title')),
-      xLabel: scope.document.text(field('xLabel')),
-      yLabel: scope.document.text(field('yLabel')),
+      title: document.text(field('title')),
+      xLabel: document.text(field('xLabel')),
+      yLabel: document.text(field('yLabel')),
       xScale: scale('xScale'),
       yScale: scale('yScale')
     }
@@ -89,7 +90,7 @@ export function readPlots(section: Entry, scope: Scope): Plot[] {
 }
 
 export function readLabels(section: Entry, scope: Scope): Labels {
-  const entries = entriesOf(scope, section, ['a variant, swept field or metric, and its label'])
+  const entries = scope.document.below(section, ['a variant, swept field or metric, and its label'])
   const swept = sweptPaths(scope)
   const hint = `. A label can also be for ${joinWithOr([...swept, 'a metric'])}`
   for (const { name, line } of entries)
@@ -100,18 +101,16 @@ export function readLabels(section: Entry, scope: Scope): Labels {
 
 /** A list of variants, or a mapping from variants to their labels. */
 function readSeries(entry: Entry, scope: Scope): Pick<Plot, 'variants' | 'labels'> {
-  const labelled = isMap(entry.value) ? entriesOf(scope, entry, []) : []
+  const { document } = scope
+  const labelled = isMap(entry.value) ? document.below(entry, []) : []
   const chosen = isMap(entry.value)
     ? labelled.flatMap(({ name, line }) => selectVariants(scope, name, line))
-    : itemsOf(scope, entry, 'a list of variants').flatMap((item) => {
-        const words = scope.document.text(item)
+    : document.oneOrMore(entry, 'a list of variants').flatMap((item) => {
+        const words = document.text(item)
         return words === undefined ? [] : selectVariants(scope, words, item.line)
       })
-  const labels = labelsOf(
-    labelled.filter(({ value }) => value !== null),
-    scope
-  )
-  return { variants: [...new Set(chosen)], labels }
+  const withLabels = labelled.filter(({ value }) => value !== null)
+  return { variants: [...new Set(chosen)], labels: labelsOf(withLabels, scope) }
 }
 
 function labelsOf(entries: readonly Entry[], scope: Scope): Labels {
@@ -120,16 +119,4 @@ function labelsOf(entries: readonly Entry[], scope: Scope): Labels {
 
 function sweptPaths({ variants }: Scope): string[] {
   return [...new Set(variants.flatMap(({ swept }) => Object.keys(swept)))]
-}
-
-function entriesOf({ document }: Scope, { name, value, line }: Entry, allowed: readonly string[]): Entry[] {
-  return document.entries(value, name, allowed, line) ?? []
-}
-
-/** The items of a list, each with the name of the list. A single value is a list of one. */
-function itemsOf({ document }: Scope, entry: Entry, what: string): Entry[] {
-  if (isScalar(entry.value)) return [entry]
-  return document
-    .items(entry, what)
-    .map((value) => ({ ...entry, value, line: document.lineOf(value) || entry.line }))
 }

@@ -3,6 +3,7 @@
 //
 //   document.ts ──► layers.ts ──► variants.ts ──► resolve.ts ──► expectations.ts, plots.ts
 //   the YAML        the values    the runs        their settings   what to do with the results
+import { defined } from '@halley/model'
 import { type Entry, ExperimentDocument, type Fault } from './document.ts'
 import { type Expectation, readExpectations, readMeasure } from './expectations.ts'
 import { ALL_FIELDS } from './field-paths.ts'
@@ -82,34 +83,24 @@ export function readExperiment(
   on: Place = 'sim'
 ): Experiment {
   const document = new ExperimentDocument()
+  const failure = (): ExperimentError => {
+    const byLine = document.faults.sort((a, b) => a.line - b.line)
+    return new ExperimentError(file, byLine)
+  }
   const entries = document.parse(text, SECTIONS)
-  const experiment = entries && experimentOf(document, entries, file, metricFault, on)
-  if (experiment !== undefined && document.faults.length === 0) return experiment
-  const byLine = document.faults.sort((a, b) => a.line - b.line)
-  throw new ExperimentError(file, byLine)
-}
-
-function experimentOf(
-  document: ExperimentDocument,
-  entries: readonly Entry[],
-  file: string,
-  metricFault: Scope['metricFault'],
-  on: Place
-): Experiment | undefined {
+  if (entries === undefined) throw failure()
   const section = (name: string): Entry | undefined => entries.find((entry) => entry.name === name)
   const reader = new LayerReader(document, file, section('files'))
-  const base = reader.layer(
-    entries.filter(({ name }) => !SECTIONS.includes(name)),
-    ALL_FIELDS,
-    SECTIONS
-  )
+  const fields = entries.filter(({ name }) => !SECTIONS.includes(name))
+  const base = reader.layer(fields, ALL_FIELDS, SECTIONS)
   const phases = readPhases(reader, section('phases'), base)
   const variants = readVariants(reader, section('variants'), section('sweep'), base)
   const seeds = readSeeds(document, section('seeds'))
   const runs = variants.length * seeds.length
   if (runs > MAX_RUNS) {
     const line = (section('sweep') ?? section('seeds'))?.line ?? 0
-    return document.addFault(line, `these are ${runs} runs; allowed are ${MAX_RUNS}`)
+    document.addFault(line, `these are ${runs} runs; allowed are ${MAX_RUNS}`)
+    throw failure()
   }
 
   // Resolving loads the users' protocols, which may declare metrics of their own.
@@ -125,10 +116,9 @@ function experimentOf(
   const [plotsSection, labelsSection] = [section('plots'), section('labels')]
   const plots = plotsSection && readPlots(plotsSection, scope)
   const plottedMetrics = (plots ?? []).flatMap(({ of }) => (isNamedPlot(of) ? [] : of))
-  return {
+  const experiment: Experiment = {
     title: document.text(section('title')) ?? (file.split('/').at(-1) ?? '').replace(/\.ya?ml$/, ''),
-    ...(source !== undefined && { source }),
-    ...(about !== undefined && { about }),
+    ...defined({ source, about }),
     runs: resolved.flatMap(({ name, swept, settings }) =>
       seeds.map((seed) => ({ variant: name, seed, settings, swept }))
     ),
@@ -139,4 +129,6 @@ function experimentOf(
     files: reader.files,
     ignored: new Map(resolved.map(({ name, ignored }) => [name, ignored]))
   }
+  if (document.faults.length > 0) throw failure()
+  return experiment
 }

@@ -133,16 +133,13 @@ function yesNo(value: boolean, text: string, more?: More<boolean>): Field<boolea
   return field(text, 'yes or no', read, value, more, (one) => (one ? 'yes' : 'no'))
 }
 
-/** A file. Its path is relative to the experiment file; the reader makes it absolute. */
+const anyText = (value: string): Outcome<string> => ({ value })
+
+/** What a field for a file allows. The path is relative to the experiment file; the reader makes it absolute. */
+export const FILE = 'the path of a file'
+
 function file(text: string, more?: More<string | undefined>): Field<string | undefined> {
-  return field<string | undefined>(
-    text,
-    'the path of a file',
-    (value) => ({ value }),
-    undefined,
-    more,
-    () => ''
-  )
+  return field<string | undefined>(text, FILE, anyText, undefined, more, () => '')
 }
 
 export function isProtocolFile(name: string): boolean {
@@ -591,7 +588,7 @@ export const FIELDS = {
     NAME: field<string | undefined>(
       'A [parameter of your own protocol](../more/lab-protocols.md#parameters).',
       'a number, quantity, yes, no or text',
-      (value) => ({ value }),
+      anyText,
       undefined
     )
   }

@@ -138,29 +138,28 @@ const STATISTICS: Readonly<Record<string, string>> = {
 
 /** The metric for a synonym: `stretch.mean` for `RDP`, `latency.p50` for `latency.median`. */
 export function metricForSynonym(word: string): string | undefined {
-  const whole = Object.keys(METRICS).find((name) => isIn(METRICS[name], word))
+  const [whole] = namesFor(METRICS, word)
   if (whole !== undefined) return whole
   const [, quantity = '', statistic = ''] = /^(.+)[._ ](.+)$/.exec(word) ?? []
   const [, percentile] =
     /^(?:p|percentile)?\s*(\d\d?(?:\.\d+)?)(?:th|st|nd|rd|%|percentile)*$/i.exec(statistic) ?? []
-  const known = Object.keys(STATISTICS).find((name) => isIn(STATISTICS[name], statistic))
+  const [known] = namesFor(STATISTICS, statistic)
   const intended = percentile === undefined ? known : `p${percentile}`
   return intended === undefined ? undefined : `${quantity}.${intended}`
 }
 
 /** The fields or sections for a synonym. */
 export function fieldsForSynonym(word: string): string[] {
-  return Object.keys(OTHER_FIELDS).filter((path) => isIn(OTHER_FIELDS[path], word))
+  return namesFor(OTHER_FIELDS, word)
 }
 
 /** A field's value for a synonym. */
 export function valueForSynonym(path: string, word: string): string | undefined {
-  const values = OTHER_VALUES[path] ?? {}
-  return Object.keys(values).find((value) => isIn(values[value], word))
+  return namesFor(OTHER_VALUES[path] ?? {}, word)[0]
 }
 
-function isIn(words = '', word: string): boolean {
-  return words.split(', ').some((one) => plain(one) === plain(word))
+function namesFor(synonyms: Readonly<Record<string, string>>, word: string): string[] {
+  return Object.keys(synonyms).filter((name) => synonyms[name]?.split(', ').map(plain).includes(plain(word)))
 }
 
 /** `log-normal`, `Log normal` and `lognormal` are one word. */

@@ -41,11 +41,12 @@ export function readVariants(
   if (named !== undefined) {
     const entries = isSeq(named.value)
       ? document.addFault(named.line, "variants is a list; write each name before its fields, without '-'")
-      : document.entries(named.value, 'variants', ['a name for each variant, and its fields'], named.line)
-    variants = (entries ?? []).map(({ name, value, line }) => {
+      : document.below(named, ['a name for each variant, and its fields'])
+    variants = (entries ?? []).map((entry) => {
+      const { name, value } = entry
       const fields =
-        value === null ? [] : document.entries(value, `variant ${name}`, childrenOf(ALL_FIELDS, ''), line)
-      return { name, layers: [base, reader.layer(fields ?? [], ALL_FIELDS)], swept: {} }
+        value === null ? [] : document.below(entry, childrenOf(ALL_FIELDS, ''), `variant ${name}`)
+      return { name, layers: [base, reader.layer(fields, ALL_FIELDS)], swept: {} }
     })
   }
   if (sweep !== undefined)
@@ -73,7 +74,7 @@ function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
     const items = () => document.items(entry, `a list of values for ${path}`)
     const field = fieldAt(ALL_FIELDS, path)
     if (field !== undefined) {
-      const values = items().flatMap((value) => reader.value(path, field, { ...entry, value }) ?? [])
+      const values = items().flatMap(({ value }) => reader.value(path, field, { ...entry, value }) ?? [])
       return [
         values.map((given) => ({
           name: nameOf(path, given),
@@ -86,19 +87,15 @@ function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
     if (children.length === 0)
       return document.addFault(entry.line, unknownField(entry.name, prefix, ALL_FIELDS, [])) ?? []
     if (!isSeq(entry.value))
-      return (document.entries(entry.value, path, children, entry.line) ?? []).flatMap((child) =>
-        visit(child, `${path}.`)
-      )
-    const groups = items().map((value) => {
-      const line = document.lineOf(value) || entry.line
-      const layer = reader.layer([{ name: path, line, value }], ALL_FIELDS)
+      return document.below(entry, children, path).flatMap((child) => visit(child, `${path}.`))
+    const groups = items().map((item) => {
+      const layer = reader.layer([{ ...item, name: path }], ALL_FIELDS)
       const name = [...layer].map(([child, given]) => nameOf(child, given)).join(',')
       return { name, layers: [layer], swept: { [path]: name } }
     })
     return [groups]
   }
-  const entries = document.entries(sweep.value, 'sweep', childrenOf(ALL_FIELDS, ''), sweep.line) ?? []
-  return entries.flatMap((entry) => visit(entry, ''))
+  return document.below(sweep, childrenOf(ALL_FIELDS, '')).flatMap((entry) => visit(entry, ''))
 }
 
 /** A swept value in the name of a variant: `k=10`. */
@@ -163,15 +160,10 @@ export function readPhases(reader: LayerReader, entry: Entry | undefined, base: 
         `${path} has no meaning beside phases: write it in the phase that it belongs to`
       )
   }
-  const items = document.items(entry, 'a list of phases')
-  return items.map((item, at) => {
-    const fields = [...childrenOf(FIELDS_OF_PHASES, ''), 'name']
-    const entries = document.entries(item, 'a phase', fields, entry.line) ?? []
-    const layer = reader.layer(
-      entries.filter(({ name }) => name !== 'name'),
-      FIELDS_OF_PHASES,
-      ['name']
-    )
+  return document.items(entry, 'a list of phases').map((item, at) => {
+    const entries = document.below(item, [...childrenOf(FIELDS_OF_PHASES, ''), 'name'], 'a phase')
+    const fields = entries.filter(({ name }) => name !== 'name')
+    const layer = reader.layer(fields, FIELDS_OF_PHASES, ['name'])
     return { name: document.text(entries.find(({ name }) => name === 'name')) ?? `phase ${at + 1}`, layer }
   })
 }

@@ -7,23 +7,68 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { createPrng, type Mutable, type Prng } from '@halley/model'
 import type { PeerId, Transport, Upgrader } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
+import type { Settings } from '../experiment/settings.ts'
+import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
+import { NO_DELAYS, sumOf } from './delays.ts'
 
-/** What the emulation needs to know about nodes, which are identified by peer id. */
-export interface Distances {
-  /** The one-way delay between two nodes, in milliseconds. */
-  delayMs(from: string, to: string): number
-  /** The node's incarnation, which changes each time it rejoins. Undefined while it is offline. */
-  incarnationOf(node: string): number | undefined
-  /** The node that listens on a port. Undefined if it is not known yet. */
-  at(port: number): string | undefined
+interface OnlineNode {
+  readonly number: number
+  /** Changes each time that the node rejoins. */
+  readonly incarnation: number
   /** Whether others can dial the node. */
-  isOpen(node: string): boolean
-  /** Records traffic. */
-  count(from: string, to: string, bytes: number): void
-  /** Records the delay that a packet was to have, and how much later it was delivered. */
-  delivered(delayMs: number, lateMs: number): void
+  readonly isOpen: boolean
+}
+
+export interface Traffic {
+  readonly sent: number
+  readonly received: number
+}
+
+/** What the emulation of one process knows about the nodes of all processes, and what it has counted. Nodes are identified by peer id. */
+export class Distances {
+  readonly online = new Map<string, OnlineNode>()
+  /** The node that listens on each port, once that is known. */
+  readonly ports = new Map<number, string>()
+  /** The bytes of each node, over the connections that this process has dialled. */
+  readonly traffic = new Map<string, Mutable<Traffic>>()
+  readonly latency: Latency
+  /** Off at first, so that the initial nodes join quickly. */
+  hasLatency = false
+  delays = NO_DELAYS
+  readonly #settings: Settings
+  readonly #jitter: Prng
+
+  constructor(settings: Settings, seed: number) {
+    const prng = createPrng(`lab ${seed}`)
+    this.#settings = settings
+    this.latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
+    this.#jitter = prng.fork('jitter')
+  }
+
+  /** The one-way delay in milliseconds. A node is undefined until its port is known. */
+  delayMs(from: string | undefined, to: string | undefined): number {
+    const [a, b] = [this.online.get(from ?? ''), this.online.get(to ?? '')]
+    if (!this.hasLatency || a === undefined || b === undefined) return 0
+    const { latency, loss } = this.#settings
+    const roundTrip = this.latency.roundTrip(a.number, b.number)
+    const usual = (roundTrip / 2) * (1 + latency.jitter * (2 * this.#jitter.next() - 1))
+    return usual + retransmitDelay(loss, roundTrip, this.#jitter)
+  }
+
+  count(from: string | undefined, to: string | undefined, bytes: number): void {
+    if (from === undefined || to === undefined) return
+    this.#trafficOf(from).sent += bytes
+    this.#trafficOf(to).received += bytes
+  }
+
+  #trafficOf(node: string): Mutable<Traffic> {
+    const traffic = this.traffic.get(node) ?? { sent: 0, received: 0 }
+    this.traffic.set(node, traffic)
+    return traffic
+  }
 }
 
 /** The factory of a libp2p transport. */
@@ -42,9 +87,9 @@ export function delayedTcp(distances: Distances): Tcp {
       const named = /\/p2p\/(\w+)$/.exec(address.toString())?.[1]
       const port = Number(/\/tcp\/(\d+)/.exec(address.toString())?.[1])
       // Halley's reachability test dials without a peer id, and may keep that connection.
-      const peer = () => named ?? distances.at(port)
+      const peer = () => named ?? distances.ports.get(port)
       // The node is offline or behind NAT, so the dial hangs until the caller aborts it.
-      if (named !== undefined && (!distances.isOpen(named) || distances.incarnationOf(named) === undefined)) {
+      if (named !== undefined && !distances.online.get(named)?.isOpen) {
         if (!signal.aborted) await once(signal, 'abort')
         signal.throwIfAborted()
       }
@@ -72,24 +117,19 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   const incarnations = new Map<string, number | undefined>()
   const isGone = (node: string | undefined): boolean => {
     if (node === undefined) return false
-    const incarnation = distances.incarnationOf(node)
+    const incarnation = distances.online.get(node)?.incarnation
     if (!incarnations.has(node)) incarnations.set(node, incarnation)
     return incarnations.get(node) !== incarnation
   }
   const isSilent = (): boolean => [self, peer()].some(isGone)
   // The first call records the incarnations with which the connection begins.
   isSilent()
-  const between = (from: string | undefined, to: string | undefined): number =>
-    from === undefined || to === undefined ? 0 : distances.delayMs(from, to)
-  const ways = { there: () => between(self, peer()), back: () => between(peer(), self) }
+  const ways = { there: () => distances.delayMs(self, peer()), back: () => distances.delayMs(peer(), self) }
   const carryThere = delayLine(ways.there, isSilent, distances)
   const carryBack = delayLine(ways.back, isSilent, distances)
-  const count = (from: string | undefined, to: string | undefined, bytes: number): void => {
-    if (from !== undefined && to !== undefined) distances.count(from, to, bytes)
-  }
   const { push, write, destroySoon, resetAndDestroy } = socket
   socket.push = (chunk: Buffer | null) => {
-    count(peer(), self, chunk?.length ?? 0)
+    distances.count(peer(), self, chunk?.length ?? 0)
     carryBack(() => {
       if (socket.destroyed) return
       push.call(socket, chunk)
@@ -99,7 +139,7 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
     return true
   }
   socket.write = (chunk: Uint8Array | string) => {
-    count(self, peer(), chunk.length)
+    distances.count(self, peer(), chunk.length)
     carryThere(() => socket.writable && write.call(socket, chunk))
     return true
   }
@@ -125,7 +165,8 @@ function delayLine(nextDelayMs: () => number, isSilent: () => boolean, distances
     const now = steadyMs() + 0.5
     for (let due = inFlight[0]; due !== undefined && due.at <= now; due = inFlight[0]) {
       inFlight.shift()
-      distances.delivered(due.delayMs, steadyMs() - due.at)
+      const packet = { packets: 1, delayMs: due.delayMs, lateMs: steadyMs() - due.at }
+      distances.delays = sumOf([distances.delays, packet])
       if (!isSilent()) due.arrive()
     }
     wait()

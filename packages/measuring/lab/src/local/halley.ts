@@ -3,6 +3,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
+import { defined } from '@halley/model'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { createNode, type HalleyError } from 'halley'
@@ -26,7 +27,6 @@ export async function startHalley(
   await mkdir(folder, { recursive: true })
   // A node that rejoins finds its identity and its objects there.
   await writeFile(join(folder, 'identity.key'), privateKeyToProtobuf(privateKey), { mode: 0o600 })
-  const { n, r, w } = quorum
   const node = await createNode({
     data: folder,
     bootstrap: contacts,
@@ -34,16 +34,13 @@ export async function startHalley(
     transports: [transport],
     ...(isHidden && { listen: [] }),
     placement: overlay.protocol === 'ring' ? 'ring' : 'xor',
-    ...(n !== undefined && { n }),
-    ...(r !== undefined && { r }),
-    ...(w !== undefined && { w })
+    ...defined(quorum)
   })
   const execute = async (request: Request): Promise<Omit<Outcome, 'ms'>> => {
     if (request.kind === 'lookup') throw new Error('a node of Halley is asked for objects')
     if (request.kind === 'get') {
-      const { found, coordinator, context, value, siblings } = await node.get(request.key, {
-        ...(request.payload !== undefined && { payload: payloadOf(request.payload) })
-      })
+      const options = request.payload === undefined ? {} : { payload: payloadOf(request.payload) }
+      const { found, coordinator, context, value, siblings } = await node.get(request.key, options)
       if (!found) return { coordinator, context, error: 'NOT_FOUND' }
       const known = { coordinator, context, versions: siblings?.length ?? 1 }
       if (code === undefined) return known

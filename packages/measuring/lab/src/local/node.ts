@@ -46,7 +46,7 @@ export type Request =
 export interface RealNode {
   readonly addresses: readonly string[]
   /** The number of RPCs that it has served. Undefined if the implementation does not report it. */
-  readonly served?: number
+  readonly served?: number | undefined
   /** Instructions that handlers have executed on it. */
   readonly instructions?: number | undefined
   ask(request: Request, timeoutMs: number): Promise<Outcome>

@@ -5,16 +5,15 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { createPrng, DEFAULT_QUORUM, decodeContext, encodeContext, type Prng } from '@halley/model'
+import { DEFAULT_QUORUM, decodeContext, encodeContext } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
-import { createLatency, type Latency } from '../overlay/latency.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner } from '../rows.ts'
 import { Script, type ScriptStep } from '../script.ts'
 import { Users } from '../users.ts'
 import { busyWarning, sumOf } from './delays.ts'
+import type { Traffic } from './distances.ts'
 import { identityOf, keyOf, positionOf } from './identities.ts'
-import type { Request } from './node.ts'
-import type { NodeStats, Traffic } from './process.ts'
+import type { RealNode, Request } from './node.ts'
 import { Processes } from './processes.ts'
 
 /** The number of initial objects that are stored concurrently. */
@@ -31,7 +30,7 @@ export const runLocally: Runner = async (settings, seed, recorder, signal) => {
   const folder = await mkdtemp(join(tmpdir(), 'halley-lab-'))
   const processes = new Processes(Math.min(PROCESSES, availableParallelism()))
   try {
-    await new Run(settings, seed, recorder, signal, processes).execute(folder)
+    await new Run(new Script(settings, seed), recorder, signal, processes).execute(folder)
   } finally {
     await processes.close()
     await rm(folder, { recursive: true, force: true })
@@ -51,19 +50,14 @@ interface Online {
 
 class Run {
   readonly #settings: Settings
-  readonly #seed: number
   readonly #recorder: Recorder
   readonly #signal: AbortSignal
   readonly #processes: Processes
   readonly #script: Script
-  readonly #random: Prng
   readonly #online = new Map<number, Online>()
-  /** The latest incarnation of each node that was ever online. */
-  readonly #incarnations = new Map<number, number>()
   readonly #users = new Users()
   /** In a kad-dht: the nodes that have each object. */
   readonly #holders = new Map<string, ReadonlySet<string>>()
-  readonly #latency: Latency
   /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
   /** Each node's pending join or leave. A node does one at a time. */
@@ -74,32 +68,22 @@ class Run {
   #phase: Phase
   /** The traffic and each node's counters when measuring began. */
   #trafficBefore: ReadonlyMap<string, Traffic> = new Map()
-  readonly #before = new Map<number, NodeStats>()
-  #hasMeasured = false
+  readonly #before = new Map<number, Pick<RealNode, 'served' | 'instructions'>>()
   #nextLookupNumber = 0
+  #nextIncarnation = 0
   #beganAt = 0
 
-  constructor(
-    settings: Settings,
-    seed: number,
-    recorder: Recorder,
-    signal: AbortSignal,
-    processes: Processes
-  ) {
-    this.#settings = settings
-    this.#seed = seed
+  constructor(script: Script, recorder: Recorder, signal: AbortSignal, processes: Processes) {
+    this.#script = script
+    this.#settings = script.settings
     this.#recorder = recorder
     this.#signal = AbortSignal.any([signal, this.#failed.signal])
     this.#processes = processes
-    this.#script = new Script(settings, seed)
-    const prng = createPrng(`lab ${seed}`)
-    this.#random = prng.fork('contacts')
-    this.#latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
-    this.#phase = settings.phases[0] as Phase
+    this.#phase = script.settings.phases[0] as Phase
   }
 
   async execute(folder: string): Promise<void> {
-    await this.#processes.all('begin', this.#settings, this.#seed, folder)
+    await this.#processes.all('begin', this.#settings, this.#script.seed, folder)
     await this.#begin()
     const { lasts } = this.#script
     for (const act of this.#script.acts()) {
@@ -185,8 +169,7 @@ class Run {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
-        if (!act.phase.measured || this.#hasMeasured) return
-        this.#hasMeasured = true
+        if (!act.startsMeasuring) return
         for (const node of this.#online.keys()) this.#since.set(node, steadyMs())
         this.#trafficBefore = await this.#traffic()
         await this.#processes.all('takeDelays')
@@ -209,12 +192,10 @@ class Run {
   }
 
   async #join(node: number): Promise<void> {
-    const { id } = await identityOf(this.#seed, node)
-    const incarnation = (this.#incarnations.get(node) ?? 0) + 1
+    const { id } = await identityOf(this.#script.seed, node)
     const isOpen = !this.#script.isHidden(node)
-    this.#incarnations.set(node, incarnation)
-    this.#latency.place(node)
-    await this.#processes.all('know', id, node, incarnation, isOpen)
+    this.#script.latency.place(node)
+    await this.#processes.all('know', id, node, this.#nextIncarnation++, isOpen)
     const isClient = !isOpen && !this.#settings.nat.listed
     for (;;) {
       const addresses = await this.#processes.of('start', node, this.#contacts(), isClient)
@@ -234,7 +215,7 @@ class Run {
   #contacts(): string[] {
     const others = [...this.#online.values()].filter(({ isOpen }) => isOpen)
     if (others.length === 0) return []
-    const chosen = Array.from({ length: CONTACTS }, () => this.#random.pick(others))
+    const chosen = Array.from({ length: CONTACTS }, () => this.#script.contacts.pick(others))
     return [...new Set(chosen.map(({ addresses }) => addresses[0] as string))]
   }
 
@@ -286,7 +267,7 @@ class Run {
     const { workload } = this.#phase
     const name = act.kind === 'lookup' ? undefined : this.#keyOf(act.object)
     const target = act.kind === 'lookup' && act.node !== undefined ? this.#online.get(act.node) : undefined
-    const drawn = Buffer.from(name ?? `${this.#seed} ${act.kind === 'lookup' ? act.draw : ''}`)
+    const drawn = Buffer.from(name ?? `${this.#script.seed} ${act.kind === 'lookup' ? act.draw : ''}`)
     const key = target === undefined ? drawn : keyOf(target.id)
     const position = positionOf(key)
     const aimsNow = (count: number): Online[] => {
@@ -337,11 +318,11 @@ class Run {
   ): Promise<Result | undefined> {
     const key = this.#keyOf(object)
     const known = this.#users.contextOf(key)
-    const context = known === undefined ? {} : { context: encodeContext(key, known) }
+    const context = known && encodeContext(key, known)
     const bytes = this.#script.sizeOf(object)
     const puts = this.#users.putsOf(key)
     const { payload } = this.#phase.workload
-    const request = kind === 'get' ? { kind, key, payload } : { kind, key, bytes, ...context }
+    const request = kind === 'get' ? { kind, key, payload } : { kind, key, bytes, context }
     const outcome = await this.#processes.of('ask', from, request, this.#phase.workload.timeout)
     if (outcome === undefined) return undefined
     const { ms, error, coordinator, versions, numbers = [], named = [] } = outcome
@@ -354,7 +335,7 @@ class Run {
     const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(requester)
     const hops = isHome && (coordinator ?? requester.id) === requester.id ? 0 : 1
     const others = [...this.#online].filter(([, { id }]) => named.includes(id))
-    const trips = others.map(([node]) => this.#latency.roundTrip(from, node))
+    const trips = others.map(([node]) => this.#script.latency.roundTrip(from, node))
     return {
       ...{ key: hex(position), ms, hops, ...unknown },
       ...(error !== undefined && { error }),

@@ -18,14 +18,13 @@ import {
   memoize,
   type NodeId,
   PLAIN_VALUE_BYTES,
-  type Prng,
   parseQuorum,
   type Quorum,
   sha256
 } from '@halley/model'
 import { addParticipant, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
-import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
+import { retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
 import { BITS } from '../overlay/space.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner, rounded } from '../rows.ts'
@@ -60,7 +59,7 @@ const RELAYS = { connects: 0.9, punches: 0.7 }
 export const runNodes: Runner = async (settings, seed, recorder, signal) => {
   const programs = settings.program === undefined ? undefined : await startPrograms(settings.program)
   try {
-    await new Run(settings, seed, recorder, signal, programs).execute()
+    await new Run(new Script(settings, seed), recorder, signal, programs).execute()
   } finally {
     await programs?.close()
   }
@@ -105,14 +104,10 @@ class Run {
   readonly #script: Script
   readonly #world: World
   readonly #quorum: Quorum
-  readonly #latency: Latency
-  readonly #contacts: Prng
   readonly #online = new Set<number>()
   readonly #work = new Map<number, Work>()
   /** The nodes that hold an object, by its key. */
   readonly #holders = new Map<string, Set<NodeId>>()
-  /** How many objects each node holds. */
-  readonly #stored = new Map<NodeId, number>()
   readonly #users = new Users()
   /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
@@ -121,32 +116,24 @@ class Run {
   readonly #dialled = new Map<NodeId, Map<NodeId, number>>()
   #phase: Phase
   #beganAt = 0
-  #hasMeasured = false
   #nextLookupNumber = 0
   #measuredInFlight = 0
 
-  constructor(
-    settings: Settings,
-    seed: number,
-    recorder: Recorder,
-    signal: AbortSignal,
-    programs: Programs | undefined
-  ) {
-    const { overlay, nodes, loss, nat, bandwidth } = settings
+  constructor(script: Script, recorder: Recorder, signal: AbortSignal, programs: Programs | undefined) {
+    const { settings, seed } = script
+    const { overlay, loss, nat, bandwidth } = settings
     this.#settings = settings
     this.#recorder = recorder
     this.#signal = signal
     this.#programs = programs
     this.#quorum = parseQuorum(settings.quorum)
-    this.#script = new Script(settings, seed)
+    this.#script = script
     this.#phase = settings.phases[0] as Phase
     const prng = createPrng(`lab ${seed}`)
-    this.#latency = createLatency(settings.latency, nodes, prng.fork('latency'))
-    this.#contacts = prng.fork('contacts')
     const jitter = prng.fork('jitter')
     const losses = prng.fork('losses')
     const between = (from: NodeId, to: NodeId): number => {
-      const roundTrip = this.#latency.roundTrip(numberOf(from), numberOf(to))
+      const roundTrip = this.#script.latency.roundTrip(numberOf(from), numberOf(to))
       const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
       return this.#connecting(from, to, roundTrip) + usual + retransmitDelay(loss, roundTrip, losses)
     }
@@ -234,8 +221,7 @@ class Run {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
-        if (!act.phase.measured || this.#hasMeasured) return
-        this.#hasMeasured = true
+        if (!act.startsMeasuring) return
         this.#work.clear()
         for (const node of this.#online) this.#since.set(node, this.#world.agenda.now)
         return
@@ -292,13 +278,13 @@ class Run {
   }
 
   #join(node: number): void {
-    this.#latency.place(node)
+    this.#script.latency.place(node)
     const world = this.#world
     const others = [...this.#online].filter((other) => !this.#script.isHidden(other))
     this.#online.add(node)
     this.#since.set(node, world.agenda.now)
     if (world.hosts.has(nameOf(node))) return world.start(nameOf(node))
-    const contacts = others.length === 0 ? [] : [nameOf(this.#contacts.pick(others))]
+    const contacts = others.length === 0 ? [] : [nameOf(this.#script.contacts.pick(others))]
     const oddity = this.#isOdd(node) ? this.#settings.odd?.kind : undefined
     const behindNat = this.#script.isHidden(node)
     addParticipant(world, nameOf(node), contacts, { offsetMs: 0, drift: 0 }, { oddity, behindNat })
@@ -382,10 +368,8 @@ class Run {
       case 'stored': {
         const holders = this.#holders.get(event.key) ?? new Set()
         this.#holders.set(event.key, holders)
-        const before = holders.size
         if (event.forgotten) holders.delete(event.node)
         else if (event.record !== undefined) holders.add(event.node)
-        this.#stored.set(event.node, (this.#stored.get(event.node) ?? 0) + holders.size - before)
         return
       }
       case 'invoked':
@@ -486,7 +470,7 @@ class Run {
     const isNode = (text: string): boolean => /^n\d+$/.test(text) && this.#online.has(numberOf(text))
     const values = replies.map(({ value }) => decodeValue(value))
     const { numbers, nodes } = contentOf(values.at(-1) ?? null, isNode)
-    const named = nodes.map((node) => rounded(this.#latency.roundTrip(from, numberOf(node))))
+    const named = nodes.map((node) => rounded(this.#script.latency.roundTrip(from, numberOf(node))))
     return { ...known, ...(numbers.length > 0 && { numbers }), ...(named.length > 0 && { named }) }
   }
 
@@ -536,7 +520,7 @@ class Run {
       ms,
       ...work,
       ...table,
-      stored: this.#stored.get(name) ?? 0,
+      stored: [...this.#holders.values()].filter((holders) => holders.has(name)).length,
       ...(keys !== undefined && { keys: Number(keys.toFixed(3)) }),
       ...(this.#programs && { instructions })
     })

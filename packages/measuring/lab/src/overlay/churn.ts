@@ -3,7 +3,7 @@
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { readTable } from './cells.ts'
-import { normal } from './latency.ts'
+import { exponential, normal } from './latency.ts'
 
 /** A distribution of times. Workloads use the same ones for the sizes of values. */
 type Distribution = Settings['churn']['sessions']
@@ -51,41 +51,34 @@ export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng)
 
 /** Undefined if the distribution is `none`. */
 export function createDraw({ distribution, mean, median, scale, shape = 1 }: Distribution): Draw | undefined {
-  /** The scale that gives the requested mean or median. The arguments are the mean and median at scale 1. */
-  const scaled = (meanOfOne: number, medianOfOne: number): number =>
-    scale ?? (mean === undefined ? (median as number) / medianOfOne : mean / meanOfOne)
+  /** Finds the scale that gives the requested mean or median, from those at scale 1. `draw` draws at that scale. */
+  const scaled = (meanOfOne: number, medianOfOne: number, draw: (length: number, prng: Prng) => number) => {
+    const length = scale ?? (mean === undefined ? (median as number) / medianOfOne : mean / meanOfOne)
+    return Object.assign((prng: Prng) => draw(length, prng), { mean: length * meanOfOne })
+  }
   switch (distribution) {
     case 'none':
       return undefined
-    case 'constant': {
-      const length = scaled(1, 1)
-      return withMean(length, () => length)
-    }
-    case 'exponential': {
-      const length = scaled(1, Math.LN2)
-      return withMean(length, (prng) => -length * Math.log(1 - prng.next()))
-    }
+    case 'constant':
+      return scaled(1, 1, (length) => length)
+    case 'exponential':
+      return scaled(1, Math.LN2, (length, prng) => length * exponential(prng))
     case 'weibull': {
-      const meanOfOne = gamma(1 + 1 / shape)
-      const length = scaled(meanOfOne, Math.LN2 ** (1 / shape))
-      return withMean(length * meanOfOne, (prng) => length * (-Math.log(1 - prng.next())) ** (1 / shape))
+      const power = 1 / shape
+      return scaled(
+        gamma(1 + power),
+        Math.LN2 ** power,
+        (length, prng) => length * exponential(prng) ** power
+      )
     }
     case 'pareto': {
       // The scale is the minimum.
       const meanOfOne = shape > 1 ? shape / (shape - 1) : Number.POSITIVE_INFINITY
-      const length = scaled(meanOfOne, 2 ** (1 / shape))
-      return withMean(length * meanOfOne, (prng) => length / (1 - prng.next()) ** (1 / shape))
+      return scaled(meanOfOne, 2 ** (1 / shape), (length, prng) => length / (1 - prng.next()) ** (1 / shape))
     }
-    case 'lognormal': {
-      const meanOfOne = Math.exp(shape ** 2 / 2)
-      const length = scaled(meanOfOne, 1)
-      return withMean(length * meanOfOne, (prng) => length * Math.exp(shape * normal(prng)))
-    }
+    case 'lognormal':
+      return scaled(Math.exp(shape ** 2 / 2), 1, (length, prng) => length * Math.exp(shape * normal(prng)))
   }
-}
-
-function withMean(mean: number, draw: (prng: Prng) => number): Draw {
-  return Object.assign(draw, { mean })
 }
 
 /** Lanczos' approximation, accurate to 15 digits above 0.5. */

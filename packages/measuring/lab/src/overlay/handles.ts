@@ -11,65 +11,39 @@ import type { World } from './world.ts'
 
 export interface Parts {
   readonly world: World
+  readonly network: Network
   readonly routing: Routing
   readonly membership: Membership
 }
 
-export class GlobalView implements Network {
-  readonly members: Network['members']
-  readonly adversaries: Network['adversaries']
-  readonly keys: readonly number[]
-  readonly #world: World
-
-  constructor(world: World) {
-    this.#world = world
-    this.members = readOnly(world.members)
-    this.adversaries = readOnly(world.adversaries)
-    this.keys = Object.freeze(world.objects.all.map(({ key }) => key))
-  }
-
-  get isStatic(): boolean {
-    return this.#world.isFrozen
-  }
-
-  get random(): Network['random'] {
-    const { random, isFilling } = this.#world
-    return isFilling ? random.tables : random.upkeep
-  }
-
-  isOnline(id: number): boolean {
-    return this.#world.host(id).isOnline
-  }
-
-  peer<P extends Peer>(id: number): P | undefined {
-    return this.#world.host(id).state as P | undefined
-  }
-
-  roundTrip(from: number, to: number): number {
-    return this.#world.roundTrip(this.#world.host(from), this.#world.host(to))
-  }
-
-  rangeOf(id: number): number {
-    const { node, isAdversary } = this.#world.host(id)
-    const { ranges } = this.#world.settings.adversaries
-    return isAdversary ? node % ranges : ranges + node
-  }
-
-  forge(id: number): number {
-    if (!this.#world.isTaken(checked(id, 'an id'))) this.#world.add(id, false, true)
-    return id
-  }
-
-  after(ms: number, run: () => void): void {
-    this.#world.at(timeOf(this.#world, this.#world.now + ms, run), run)
-  }
-
-  broadcast(bytes: number): void {
-    this.#world.broadcast += amount(bytes, 'bytes')
-  }
-
-  createIds(): SortedIds {
-    return new SortedIds(this.#world.geometry)
+export function globalView(world: World): Network {
+  const { ranges } = world.settings.adversaries
+  return {
+    members: readOnly(world.members),
+    adversaries: readOnly(world.adversaries),
+    keys: Object.freeze(world.objects.all.map(({ key }) => key)),
+    get isStatic() {
+      return world.isFrozen
+    },
+    get random() {
+      return world.isFilling ? world.random.tables : world.random.upkeep
+    },
+    isOnline: (id) => world.host(id).isOnline,
+    peer: <P extends Peer>(id: number) => world.host(id).state as P | undefined,
+    roundTrip: (from, to) => world.roundTrip(world.host(from), world.host(to)),
+    rangeOf: (id) => {
+      const { node, isAdversary } = world.host(id)
+      return isAdversary ? node % ranges : ranges + node
+    },
+    forge: (id) => {
+      if (!world.isTaken(checked(id, 'an id'))) world.add(id, false, true)
+      return id
+    },
+    after: (ms, run) => world.at(timeOf(world, world.now + ms, run), run),
+    broadcast: (bytes) => {
+      world.broadcast += amount(bytes, 'bytes')
+    },
+    createIds: () => new SortedIds(world.geometry)
   }
 }
 
@@ -87,12 +61,12 @@ export class NodeHandle implements Seat {
   readonly #world: World
   readonly #parts: Parts
 
-  constructor(host: Host, network: Network, parts: Parts) {
+  constructor(host: Host, parts: Parts) {
     this.#host = host
     this.#world = parts.world
     this.#parts = parts
     this.id = host.id
-    this.network = network
+    this.network = parts.network
     this.settings = parts.world.settings
     this.isAdversary = host.isAdversary
     this.isBehindNat = host.isBehindNat

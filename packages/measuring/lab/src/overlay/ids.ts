@@ -136,8 +136,8 @@ export class SortedIds implements IdSet {
   /** Makes room for this many ids in all. */
   reserve(room: number): void {
     if (room <= this.list.length) return
-    this.list = enlarged(this.list, room)
-    if (this.#stamps !== undefined) this.#stamps = enlarged(this.#stamps, room)
+    this.list = copyInto(new Int32Array(room), this.list)
+    if (this.#stamps !== undefined) this.#stamps = copyInto(new Int32Array(room), this.#stamps)
   }
 
   /** Attaches a whole number to an id, if the set has it. */
@@ -201,8 +201,10 @@ function onCircle(key: number): number {
   return ((key % SPACE) + SPACE) % SPACE
 }
 
-function enlarged(list: Int32Array, room: number): Int32Array {
-  const larger = new Int32Array(room)
+export function copyInto<List extends Int32Array | Float64Array>(
+  larger: List,
+  list: ArrayLike<number>
+): List {
   larger.set(list)
   return larger
 }

@@ -223,18 +223,14 @@ export class Judge {
       return lookup.byDistance(wanted).map((id) => ({ id, isFound: isFound.has(id) }))
     }
     const reached = [lookup.at.id, ...lookup.answered()]
+    const holders = object?.holders.filter((host) => host.isOnline).map(({ id }) => id)
     // An object counts only if its holder was queried.
-    if (object !== undefined)
-      return judged(
-        object.holders.filter((host) => host.isOnline).map(({ id }) => id),
-        reached
-      )
-    if (declared === undefined)
+    if (holders !== undefined) return judged(holders, reached)
+    if (declared === undefined) {
       // A lookup for many nodes has found a node even if it has not queried it.
-      return judged(this.#responsible(lookup), [
-        ...reached,
-        ...(isForOne ? [] : nearest(shortlists.flatMap((path) => path.alive())))
-      ])
+      const named = isForOne ? [] : nearest(shortlists.flatMap((path) => path.alive()))
+      return judged(this.#responsible(lookup), [...reached, ...named])
+    }
     const owner = this.#endsBefore ? members.successor(key) : undefined
     return owner === undefined
       ? judged(this.#responsible(lookup), nearest(declared))

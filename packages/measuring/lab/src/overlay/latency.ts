@@ -74,7 +74,7 @@ function atSites(matrix: Matrix, linkMs: number, mean: number | undefined, prng:
     place: (node) => {
       while (sites.length <= node) {
         sites.push(prng.below(size))
-        links.push(-linkMs * Math.log(1 - prng.next()))
+        links.push(linkMs * exponential(prng))
       }
     },
     roundTrip: (from, to) => {
@@ -123,6 +123,11 @@ export function retransmitDelay(loss: number, roundTrip: number, prng: Prng): nu
   return ms
 }
 
+/** With a mean of 1. */
+export function exponential(prng: Prng): number {
+  return -Math.log(1 - prng.next())
+}
+
 export function normal(prng: Prng): number {
-  return Math.sqrt(-2 * Math.log(1 - prng.next())) * Math.cos(2 * Math.PI * prng.next())
+  return Math.sqrt(2 * exponential(prng)) * Math.cos(2 * Math.PI * prng.next())
 }

@@ -17,41 +17,32 @@ export interface Driver {
   end(lookup: LookupState, found?: readonly number[]): void
 }
 
+/** The fields that a protocol sees are described at `Lookup`. */
 export class LookupState implements Lookup {
   // ── What is looked up, and by whom ──
 
   /** The node that started the lookup, and its id. */
   readonly from: Host
   readonly origin: number
-  /** `lookup`, `get` or `put` for the workload, or a name of the protocol's own, such as `join` or `refresh`. */
   readonly purpose: string
-  /** Whether the purpose is `lookup` or `get`, or this is a part of such a lookup. */
   readonly isRequest: boolean
   readonly startedAt: number
-  /** A node to ask first, such as the only one that a joining node knows. */
   readonly via: number | undefined
   /** The outermost lookup that this one is a part of (`partOf`). */
   readonly whole: LookupState | undefined
   readonly done: LookupOptions['done']
   /** The object that is looked for or stored. */
   readonly object: StoredObject | undefined
-  /** Whatever the protocol wants to travel with the lookup. */
   state: object
 
   // ── Settings, which the protocol may change in `onLookupStart` ──
 
   isRecursive: boolean
-  /** Whether the lookup ends as soon as it reaches a responsible node, or a holder of the object. */
   endsWhenReached: boolean
-  /** Requests in flight on each path. */
   alpha: number
-  /** The number of disjoint paths. */
   paths: number
-  /** How many of the nearest nodes have to answer before a path ends. */
   width: number
-  /** How many contacts a node returns in an answer. */
   returned: number
-  /** Whether a node is asked again, for twice as many contacts, if all that it has named are silent. */
   asksAgain = false
 
   // ── Progress, in all modes ──
@@ -60,9 +51,7 @@ export class LookupState implements Lookup {
   isRunning = true
   /** The node that has the lookup now. Only a recursive lookup leaves its origin. */
   at: Host
-  /** The nodes that have answered or received it, in that order. */
   readonly visited: number[] = []
-  /** The hops to the node that it has reached last. */
   depth: number
   requests = 0
   timeouts = 0
@@ -96,7 +85,6 @@ export class LookupState implements Lookup {
   hops = -1
   /** What the protocol has declared as the result. */
   found: readonly number[] | undefined
-  /** How long the lookup took, once it has ended. */
   ms = 0
 
   readonly #key: number

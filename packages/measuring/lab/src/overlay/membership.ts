@@ -14,16 +14,11 @@ const JOIN_GAP_MS = 20
 /** After this many arrivals without one completed join, the protocol's `join` is probably faulty. */
 const MANY_ARRIVALS = 10
 
-/** Creates the protocol's node for each simulated machine. */
-export interface Protocol {
-  readonly network: Network
-  createPeer(host: Host): Peer
-}
-
 export class Membership {
   readonly #world: World
   readonly #report: Report
-  readonly #protocol: Protocol
+  readonly #network: Network
+  readonly #createPeer: (host: Host) => Peer
   /** The nodes with which the run begins. */
   readonly #first: Host[] = []
   readonly #sybils = new Set<Host>()
@@ -33,10 +28,11 @@ export class Membership {
   #arrivals = 0
   #hasAdmitted = false
 
-  constructor(world: World, report: Report, protocol: Protocol) {
+  constructor(world: World, report: Report, network: Network, createPeer: (host: Host) => Peer) {
     this.#world = world
     this.#report = report
-    this.#protocol = protocol
+    this.#network = network
+    this.#createPeer = createPeer
     this.#churn = createChurn(world.settings.churn, world.settings.nodes, world.random.churn)
   }
 
@@ -44,12 +40,12 @@ export class Membership {
   *populate(readyAt: number): Generator<void> {
     const world = this.#world
     const { overlay, nat } = world.settings
-    world.now = readyAt
+    world.queue.now = readyAt
     yield* this.#createFirst()
     yield* this.#placeSybils()
     const first = this.#first
     if (overlay.tables === 'joined' && !['chord', 'ring'].includes(world.protocol.family)) {
-      world.now = readyAt - JOIN_GAP_MS * first.length
+      world.queue.now = readyAt - JOIN_GAP_MS * first.length
       for (const [at, host] of first.entries())
         world.at(world.now + at * JOIN_GAP_MS, () => this.#arrive(host))
       return
@@ -110,13 +106,10 @@ export class Membership {
     while (world.isTaken(id)) id = ids.below(SPACE)
     const isBehindNat = beside === undefined && ids.chance(nat.share)
     const isAdversary = beside !== undefined || ids.chance(adversaries.share)
-    id = checked(
-      world.protocol.chooseId(id, isAdversary, this.#protocol.network),
-      'an id, but chooseId() returned it'
-    )
+    id = checked(world.protocol.chooseId(id, isAdversary, this.#network), 'an id, but chooseId() returned it')
     while (world.isTaken(id)) id = (id + 1) % SPACE
     const host = world.add(id, isBehindNat, isAdversary)
-    host.state = this.#protocol.createPeer(host)
+    host.state = this.#createPeer(host)
     return host
   }
 

@@ -187,15 +187,12 @@ export class Routing implements Driver {
     // The node that held the lookup has left, so the lookup is lost.
     if (!from.isOnline) return this.#finish(lookup)
     this.#countTimeout(lookup, to, path === undefined ? from : undefined)
-    if (path === undefined) {
-      lookup.silent.push(to.id)
-      if (this.#isLate(lookup) || !this.world.settings.overlay.detours) this.#finish(lookup)
-      else this.#passOn(lookup)
-      return
-    }
-    path.end(to.id, lookup.distanceOf(to.id), false)
+    if (path === undefined) lookup.silent.push(to.id)
+    else path.end(to.id, lookup.distanceOf(to.id), false)
     if (this.#isLate(lookup)) this.#finish(lookup)
-    else this.#continuePath(lookup, path)
+    else if (path !== undefined) this.#continuePath(lookup, path)
+    else if (this.world.settings.overlay.detours) this.#passOn(lookup)
+    else this.#finish(lookup)
   }
 
   onStep(step: Step, named: readonly number[]): void {

@@ -9,16 +9,16 @@
 //
 // Two simplifications make it fast. A reply reflects the sender's table at the time when it arrives, not half a round trip earlier. And
 // ids have only 30 bits (space.ts).
-import type { Phase, Settings } from '../experiment/settings.ts'
+import type { Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'
 import type { Recorder } from '../rows.ts'
-import { GlobalView, NodeHandle, type Parts } from './handles.ts'
+import { globalView, NodeHandle, type Parts } from './handles.ts'
 import type { Host } from './host.ts'
 import { SortedIds } from './ids.ts'
 import { Membership } from './membership.ts'
 import { Report } from './report.ts'
 import { Routing } from './routing.ts'
-import { Workload } from './workload.ts'
+import { beginRequests, firstPutAt, storeObjects } from './workload.ts'
 import { World } from './world.ts'
 
 /** A limit on pending events that only a faulty protocol reaches. It grows with the number of nodes, and has a minimum. */
@@ -30,22 +30,19 @@ const STATIC_MEMBERS = ['space', 'nodeMetrics', 'lookupMetrics', 'chooseId'] as 
 export class Simulation {
   readonly world: World
   readonly routing: Routing
-  readonly #report: Report
-  readonly #membership: Membership
-  readonly #workload: Workload
-  /** The work before the first event, or after the last. */
-  #steps: Iterator<void> | undefined
-  #isOver = false
+  /** The whole run, in small pieces of work. */
+  readonly #steps: Iterator<void>
+  /** The time of the first event. */
   #beginsAt = 0
   /** Events since the clock last moved. */
   #stalled = 0
 
   constructor(protocol: typeof Peer, settings: Settings, seed: number, recorder: Recorder) {
     const world = new World(settings, seed, protocol, recorder)
-    const network = new GlobalView(world)
+    const network = globalView(world)
     const routing = new Routing(world)
     const createPeer = (host: Host): Peer => {
-      const peer = new protocol(new NodeHandle(host, network, parts))
+      const peer = new protocol(new NodeHandle(host, parts))
       const misplaced = STATIC_MEMBERS.find((name) => name in peer)
       if (misplaced !== undefined)
         throw new TypeError(`${misplaced} belongs to the class, not to a node: write \`static ${misplaced}\``)
@@ -54,69 +51,61 @@ export class Simulation {
     }
     this.world = world
     this.routing = routing
-    this.#report = new Report(world)
-    this.#membership = new Membership(world, this.#report, { network, createPeer })
-    this.#workload = new Workload(world, routing)
-    const parts: Parts = { world, routing, membership: this.#membership }
-    this.#steps = this.#prepare()
-  }
-
-  *#prepare(): Generator<void> {
-    const { world } = this
-    const { overlay, phases } = world.settings
-    if (overlay.static) world.frozenAt = this.#workload.beginsAt
-    yield* this.#membership.populate(this.#workload.beginsAt)
-    this.#beginsAt = world.now
-    this.#workload.storeObjects()
-    let at = 0
-    for (const phase of phases) {
-      world.at(at, () => this.#beginPhase(phase))
-      at += phase.duration
-    }
-  }
-
-  #beginPhase(phase: Phase): void {
-    const before = this.world.phase
-    this.world.phase = phase
-    if (phase.measured) this.#report.begin()
-    this.#membership.beginPhase(phase, before)
-    // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
-    this.#report.isMeasuring = phase.measured
-    this.#workload.beginPhase()
+    const report = new Report(world)
+    const membership = new Membership(world, report, network, createPeer)
+    const parts: Parts = { world, network, routing, membership }
+    this.#steps = this.#run(membership, report)
   }
 
   /** Does up to `count` small pieces of work. Returns the share of the run that is done: 1 at the end. */
   advance(count: number): number {
     const { world } = this
-    for (let done = 0; done < count; done++) {
-      if (this.#steps === undefined) this.#nextEvent()
-      else if (this.#steps.next().done) {
-        if (this.#isOver) return 1
-        this.#steps = undefined
-      }
-    }
+    for (let done = 0; done < count; done++) if (this.#steps.next().done) return 1
     this.#checkForFlood()
     return Math.min(0.999, Math.max(0, (world.now - this.#beginsAt) / (world.endsAt - this.#beginsAt)))
   }
 
-  #nextEvent(): void {
-    const { world } = this
-    const before = world.now
-    const event = world.next()
-    this.#stalled = world.now === before ? this.#stalled + 1 : 0
-    // Let measured lookups finish, even after the end of the run.
-    if (event !== undefined && (world.now < world.endsAt || this.routing.measuredInFlight > 0))
-      return event.fire()
-    this.#isOver = true
-    if (this.#membership.isClosed)
+  *#run(membership: Membership, report: Report): Generator<void> {
+    const { world, routing } = this
+    const { overlay, phases } = world.settings
+    if (overlay.static) world.frozenAt = firstPutAt(world)
+    yield* membership.populate(firstPutAt(world))
+    this.#beginsAt = world.now
+    storeObjects(world, routing)
+    let at = 0
+    for (const phase of phases) {
+      world.at(at, () => {
+        const before = world.phase
+        world.phase = phase
+        if (phase.measured) report.begin()
+        membership.beginPhase(phase, before)
+        // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
+        report.isMeasuring = phase.measured
+        beginRequests(world, routing)
+      })
+      at += phase.duration
+    }
+    while (this.#fireNext()) yield
+    if (membership.isClosed)
       world.recorder.warn?.('No new node has become a member: a protocol’s join() has to call joined().')
-    this.#steps = this.#report.finish()
+    yield* report.finish()
+  }
+
+  /** Returns false if the run is over. Measured lookups may finish after its end. */
+  #fireNext(): boolean {
+    const { world, routing } = this
+    const before = world.now
+    const event = world.queue.next()
+    this.#stalled = world.now === before ? this.#stalled + 1 : 0
+    if (event === undefined || (world.now >= world.endsAt && routing.measuredInFlight <= 0)) return false
+    event.fire()
+    return true
   }
 
   #checkForFlood(): void {
-    const { pendingEvents, settings, online } = this.world
+    const { queue, settings, online } = this.world
     const max = MIN_EVENTS + MAX_EVENTS_PER_NODE * online.length + settings.workload.objects
-    if (pendingEvents > max)
+    if (queue.size > max)
       throw new RangeError(
         `more than ${max} messages and timers are pending: does each cause several others?`
       )

@@ -104,11 +104,8 @@ function nearestByXor(list: Int32Array, size: number, key: number, count: number
 
 function lastBefore(list: Int32Array, size: number, key: number, count: number): number[] {
   const found = new Array<number>(count)
-  let at = firstFrom(list, size, key + 1)
-  for (let taken = 0; taken < count; taken++) {
-    at = at === 0 ? size - 1 : at - 1
-    found[taken] = list[at] as number
-  }
+  const last = firstFrom(list, size, key + 1) - 1
+  for (let taken = 0; taken < count; taken++) found[taken] = list[(last - taken + size) % size] as number
   return found
 }
 

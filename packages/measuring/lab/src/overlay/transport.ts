@@ -52,7 +52,7 @@ export abstract class Request implements Event {
     const ms = trips * trip
     this.trip = trip + delay
     this.isAnswered = isThere && ms + delay <= timeoutMs
-    world.schedule(sentAt + (this.isAnswered ? (isOneWay ? ms / 2 : ms) + delay : timeoutMs), this)
+    world.queue.add(sentAt + (this.isAnswered ? (isOneWay ? ms / 2 : ms) + delay : timeoutMs), this)
   }
 
   fire(): void {
@@ -64,7 +64,7 @@ export abstract class Request implements Event {
     else {
       // The receiver has left while the request was in flight, so the request times out after all.
       this.isAnswered = false
-      world.schedule(Math.max(world.now, this.sentAt + this.#timeout(world.roundTrip(from, to))), this)
+      world.queue.add(Math.max(world.now, this.sentAt + this.#timeout(world.roundTrip(from, to))), this)
     }
   }
 

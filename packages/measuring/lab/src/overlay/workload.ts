@@ -1,5 +1,5 @@
 // The requests of the overlay simulation: the puts that store the objects, and the lookups and gets of each phase.
-import { createDemand, type Demand } from '../demand.ts'
+import { createDemand } from '../demand.ts'
 import type { Host } from './host.ts'
 import type { StoredObject } from './objects.ts'
 import type { Routing } from './routing.ts'
@@ -10,66 +10,54 @@ import type { World } from './world.ts'
 const PUT_GAP_MS = 10
 const PAUSE_MS = 60_000
 
-export class Workload {
-  /** When the first object is stored. All are stored at negative times, because the first phase begins at 0. */
-  readonly beginsAt: number
-  readonly #world: World
-  readonly #routing: Routing
+/** When the first object is stored. All are stored at negative times, because the first phase begins at 0. */
+export function firstPutAt({ objects }: World): number {
+  return objects.all.length === 0 ? 0 : -(objects.all.length * PUT_GAP_MS + PAUSE_MS)
+}
 
-  constructor(world: World, routing: Routing) {
-    const { all } = world.objects
-    this.#world = world
-    this.#routing = routing
-    this.beginsAt = all.length === 0 ? 0 : -(all.length * PUT_GAP_MS + PAUSE_MS)
+export function storeObjects(world: World, routing: Routing): void {
+  const put = (object: StoredObject): void => {
+    const { now, phase, random } = world
+    const { republish } = phase.workload
+    // The first republish is at a random time, so that objects are not all republished at once.
+    if (republish > 0)
+      world.at(now < 0 ? republish * random.objects.next() : now + republish, () => put(object))
+    const from = honestNode(world, random.objects.next())
+    if (from !== undefined) routing.start(from, object.key, { purpose: 'put' }, object)
   }
+  for (const [at, object] of world.objects.all.entries())
+    world.at(at * PUT_GAP_MS + firstPutAt(world), () => put(object))
+}
 
-  storeObjects(): void {
-    for (const [at, object] of this.#world.objects.all.entries())
-      this.#world.at(at * PUT_GAP_MS + this.beginsAt, () => this.#put(object))
+/** Starts the requests of the phase that begins now. Each request plans the next. */
+export function beginRequests(world: World, routing: Routing): void {
+  const { random, phase, members, objects } = world
+  const demand = createDemand(phase, world.now, objects.all.length, random.work)
+  const planNext = (): void => {
+    const at = demand.nextAt(world.now, world.online.length)
+    if (at !== undefined) world.at(at, request)
   }
-
-  beginPhase(): void {
-    const { phase, now, objects, random } = this.#world
-    this.#planRequest(createDemand(phase, now, objects.all.length, random.work))
-  }
-
-  #planRequest(demand: Demand): void {
-    const at = demand.nextAt(this.#world.now, this.#world.online.length)
-    if (at !== undefined) this.#world.at(at, () => this.#request(demand))
-  }
-
-  #request(demand: Demand): void {
-    const { random, phase, members, objects } = this.#world
-    this.#planRequest(demand)
+  const request = (): void => {
+    planNext()
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, where] = [random.work.next(), random.work.next()]
-    const from = this.#honestNode(who)
+    const from = honestNode(world, who)
     if (from === undefined) return
     const object = objects.all[demand.objectFor(where)]
     const node = phase.workload.targets === 'nodes' ? members.at(Math.floor(where * members.size)) : undefined
     const key = node ?? object?.key ?? Math.floor(where * SPACE)
     const purpose = object === undefined ? 'lookup' : 'get'
-    this.#routing.start(from, key, { purpose }, object, phase.measured)
+    routing.start(from, key, { purpose }, object, phase.measured)
   }
+  planNext()
+}
 
-  #put(object: StoredObject): void {
-    const { now, phase, random } = this.#world
-    const { republish } = phase.workload
-    // The first republish is at a random time, so that objects are not all republished at once.
-    if (republish > 0)
-      this.#world.at(now < 0 ? republish * random.objects.next() : now + republish, () => this.#put(object))
-    const from = this.#honestNode(random.objects.next())
-    if (from !== undefined) this.#routing.start(from, object.key, { purpose: 'put' }, object)
+/** An honest node that has joined the overlay. @param share a random number from 0 to 1 */
+function honestNode({ online }: World, share: number): Host | undefined {
+  const begin = Math.floor(share * online.length)
+  for (let step = 0; step < online.length; step++) {
+    const host = online[(begin + step) % online.length] as Host
+    if (!host.isAdversary && host.hasJoined) return host
   }
-
-  /** An honest node that has joined the overlay. @param share a random number from 0 to 1 */
-  #honestNode(share: number): Host | undefined {
-    const { online } = this.#world
-    const begin = Math.floor(share * online.length)
-    for (let step = 0; step < online.length; step++) {
-      const host = online[(begin + step) % online.length] as Host
-      if (!host.isAdversary && host.hasJoined) return host
-    }
-    return undefined
-  }
+  return undefined
 }

@@ -44,6 +44,7 @@ export class World {
   readonly members: SortedIds
   readonly adversaries: SortedIds
   readonly objects: Objects
+  readonly queue = new Queue<Event>()
   readonly endsAt: number
   phase: Phase
   /** Whether the first tables are being filled. */
@@ -53,10 +54,6 @@ export class World {
   /** The bytes that each node has received and passed on, such as the ring's gossip. */
   broadcast = 0
   readonly #directory = new Directory()
-  readonly #queue = new Queue()
-  /** The queue holds indexes into this list. */
-  readonly #events: (Event | undefined)[] = []
-  readonly #free: number[] = []
 
   constructor(settings: Settings, seed: number, protocol: typeof Peer, recorder: Recorder) {
     const prng = createPrng(`lab ${seed}`)
@@ -75,40 +72,15 @@ export class World {
   }
 
   get now(): number {
-    return this.#queue.now
-  }
-
-  /** Only before the first event. */
-  set now(time: number) {
-    this.#queue.now = time
+    return this.queue.now
   }
 
   get isFrozen(): boolean {
-    return this.#queue.now >= this.frozenAt
-  }
-
-  get pendingEvents(): number {
-    return this.#queue.size
-  }
-
-  schedule(time: number, event: Event): void {
-    const index = this.#free.pop() ?? this.#events.length
-    this.#events[index] = event
-    this.#queue.add(time, 0, index)
+    return this.queue.now >= this.frozenAt
   }
 
   at(time: number, run: () => void): void {
-    this.schedule(time, { fire: run })
-  }
-
-  /** Moves the clock to the next event, and returns it. */
-  next(): Event | undefined {
-    if (!this.#queue.next()) return undefined
-    const index = this.#queue.argument
-    const event = this.#events[index]
-    this.#events[index] = undefined
-    this.#free.push(index)
-    return event
+    this.queue.add(time, { fire: run })
   }
 
   add(id: number, isBehindNat: boolean, isAdversary: boolean): Host {

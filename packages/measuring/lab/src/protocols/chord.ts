@@ -1,6 +1,7 @@
 // Chord. A node knows its predecessor, the nodes after it (successors), and the first node after the start of each finger interval. A
 // lookup goes to the last known node before the key, and ends at a node whose successor owns the key. Hops are counted to this node, as in
 // Chord's paper.
+import { memoize } from '@halley/model'
 import type { Ids } from '../overlay/ids.ts'
 import { BITS, clockwise, SPACE, type Space } from '../overlay/space.ts'
 import { ALTERNATIVES, JOIN_AGAIN_MS, type Lookup, Peer } from './peer.ts'
@@ -10,7 +11,12 @@ const FINGER_CANDIDATES = 16
 /** The contacts with which an iterative lookup begins. */
 const FIRST_CANDIDATES = 64
 
-const spansByBase = new Map<number, readonly number[]>()
+const spansOf = memoize(256, (base: number): readonly number[] => {
+  const spans: number[] = []
+  for (let span = 1; span < SPACE; span *= base)
+    for (let times = 1; times < base && times * span < SPACE; times++) spans.push(times * span)
+  return spans
+})
 
 export class Chord extends Peer {
   static override readonly family: string = 'chord'
@@ -22,14 +28,7 @@ export class Chord extends Peer {
 
   /** The start of each finger interval, as a distance from the node, in rising order. */
   spans(): readonly number[] {
-    const { base } = this.settings.overlay
-    const known = spansByBase.get(base)
-    if (known !== undefined) return known
-    const spans: number[] = []
-    for (let span = 1; span < SPACE; span *= base)
-      for (let times = 1; times < base && times * span < SPACE; times++) spans.push(times * span)
-    spansByBase.set(base, spans)
-    return spans
+    return spansOf(this.settings.overlay.base)
   }
 
   /** Chooses a finger. @param candidates the nodes after its start, in order; some may lie beyond the next finger */

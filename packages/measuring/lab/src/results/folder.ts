@@ -38,7 +38,7 @@ import {
   type Task
 } from './runs.ts'
 import { csvOf, type Study, variantsOf } from './summary.ts'
-import { runOnThreads, type Watcher } from './threads.ts'
+import { runOnThreads } from './threads.ts'
 import { warningsOf } from './warnings.ts'
 
 export interface RunOptions {
@@ -86,23 +86,12 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
     const found = await findFinished(task)
     if (found !== undefined) finished.set(task, found)
   }
-  const progress = new Progress(tasks, finished)
+  const progress = new Progress(tasks, finished, options.progress)
   options.progress(progress)
-  const watcher: Watcher = {
-    progress: (task, share) => {
-      // A run has finished when its results are on the disk.
-      progress.note(task, Math.min(share, 0.999))
-      options.progress(progress)
-    },
-    finished: (task, result) => {
-      finished.set(task, result)
-      options.progress(progress)
-    }
-  }
   const rest = tasks.filter((task) => !finished.has(task))
   try {
-    if (on === 'sim') await runOnThreads(rest, options.threads ?? availableParallelism(), watcher, signal)
-    else await runHere(rest, watcher, signal, runner)
+    if (on === 'sim') await runOnThreads(rest, options.threads ?? availableParallelism(), progress, signal)
+    else await runHere(rest, progress, options)
   } finally {
     await removePartial(join(folder, RUNS))
   }
@@ -113,21 +102,17 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
 }
 
 /** Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each other. */
-async function runHere(
-  tasks: readonly Task[],
-  watcher: Watcher,
-  signal: AbortSignal,
-  given?: Runner
-): Promise<void> {
+async function runHere(tasks: readonly Task[], progress: Progress, options: RunOptions): Promise<void> {
+  const { signal } = options
   for (const task of tasks) {
     signal.throwIfAborted()
-    const runner = given ?? (await runnerFor(task.settings, 'local'))
-    const progress = (share: number) => watcher.progress(task, share)
-    const finished = await execute(task, runner, signal, progress).catch((error) => {
+    const runner = options.runner ?? (await runnerFor(task.settings, 'local'))
+    const note = (share: number) => progress.note(task, share)
+    const finished = await execute(task, runner, signal, note).catch((error) => {
       signal.throwIfAborted()
       throw failureOf(task, error)
     })
-    watcher.finished(task, finished)
+    progress.finish(task, finished)
   }
 }
 

@@ -11,11 +11,13 @@ import type { LookupRow, NodeRow } from '../rows.ts'
 import { deviation, type Estimate, mean, quantile, sum } from './statistics.ts'
 import { type Period, type Phases, Timeline } from './timeline.ts'
 
+type Values = number | readonly number[] | undefined
+
 interface Quantity<Row> {
   readonly unit: 'ms' | 'bytes' | 'bytes/s' | '/s' | '%' | ''
   readonly text: string
-  /** Undefined if the row does not count. */
-  of(row: Row): number | readonly number[] | undefined
+  /** Undefined if the row does not count. Without this function, the quantity is the row's column of the same name. */
+  of?(row: Row): Values
 }
 
 type Quantities<Row> = Readonly<Record<string, Quantity<Row>>>
@@ -37,29 +39,17 @@ const OF_LOOKUPS: Quantities<LookupRow> = {
     text: 'Hops to the answer, of successful lookups.',
     of: ({ ok, hops }) => (ok ? hops : undefined)
   },
-  requests: { unit: '', text: 'Requests that a lookup sent.', of: ({ requests }) => requests },
-  timeouts: { unit: '', text: 'Requests of a lookup that got no answer.', of: ({ timeouts }) => timeouts },
+  requests: { unit: '', text: 'Requests that a lookup sent.' },
+  timeouts: { unit: '', text: 'Requests of a lookup that got no answer.' },
   holders: {
     unit: '',
     text: 'Online nodes that hold the object when a get ends.',
     of: ({ kind, wanted, holders = wanted }) => (kind === 'get' ? holders : undefined)
   },
-  missed: {
-    unit: '',
-    text: 'Puts acknowledged before a get began that it missed.',
-    of: ({ missed }) => missed
-  },
-  versions: { unit: '', text: 'Concurrent versions that a get returned.', of: ({ versions }) => versions },
-  numbers: {
-    unit: '',
-    text: 'Numbers that an object’s program answered.',
-    of: ({ numbers }) => numbers
-  },
-  named: {
-    unit: 'ms',
-    text: 'Round trips from the asking node to those that a program named.',
-    of: ({ named }) => named
-  }
+  missed: { unit: '', text: 'Puts acknowledged before a get began that it missed.' },
+  versions: { unit: '', text: 'Concurrent versions that a get returned.' },
+  numbers: { unit: '', text: 'Numbers that an object’s program answered.' },
+  named: { unit: 'ms', text: 'Round trips from the asking node to those that a program named.' }
 }
 
 const OF_NODES: Quantities<NodeRow> = {
@@ -83,27 +73,18 @@ const OF_NODES: Quantities<NodeRow> = {
     text: 'Requests that a node answered per second.',
     of: ({ ms, served }) => (ms ? (served * 1_000) / ms : undefined)
   },
-  known: {
-    unit: '',
-    text: 'A node’s in-degree in the routing tables, at the end.',
-    of: ({ known }) => known
-  },
+  known: { unit: '', text: 'A node’s in-degree in the routing tables, at the end.' },
   near: {
     unit: '',
-    text: 'How many of the k nodes nearest to a node are in its routing table. For Pastry: of those that belong in its leaf set.',
-    of: ({ near }) => near
+    text: 'How many of the k nodes nearest to a node are in its routing table. For Pastry: of those that belong in its leaf set.'
   },
-  stored: { unit: '', text: 'Objects that a node holds.', of: ({ stored }) => stored },
+  stored: { unit: '', text: 'Objects that a node holds.' },
   lifetime: {
     unit: 'ms',
     text: 'How long an observer sees a node without a break.',
     of: ({ seen }) => seen
   },
-  keys: {
-    unit: '',
-    text: 'Keys that a node is responsible for at the end, relative to the mean.',
-    of: ({ keys }) => keys
-  },
+  keys: { unit: '', text: 'Keys that a node is responsible for at the end, relative to the mean.' },
   prediction: {
     unit: '%',
     text: 'Median relative error of a node’s round-trip predictions from coordinates.',
@@ -451,13 +432,16 @@ function addRow<Row extends LookupRow | NodeRow>(
   quantities: Quantities<Row>,
   row: Row
 ): void {
-  const add = (name: string, value: number | readonly number[]): void => {
+  const add = (name: string, value: Values): void => {
     columns[name] ??= []
-    for (const one of typeof value === 'number' ? [value] : value)
+    for (const one of typeof value === 'number' ? [value] : (value ?? []))
       if (Number.isFinite(one)) columns[name].push(one)
   }
-  for (const name in quantities) add(name, quantities[name]?.of(row) ?? [])
-  for (const name in row.own) add(`own.${name}`, row.own[name] ?? [])
+  for (const name in quantities) {
+    const of = quantities[name]?.of
+    add(name, (of === undefined ? Reflect.get(row, name) : of(row)) as Values)
+  }
+  for (const name in row.own) add(`own.${name}`, row.own[name])
 }
 
 function statisticOf(sorted: Float64Array, statistic: string): number {

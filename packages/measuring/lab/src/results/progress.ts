@@ -2,29 +2,39 @@
 // is weighted by the number of requests that it will simulate.
 import { steadyMs } from '@halley/clock'
 import type { Settings } from '../experiment/settings.ts'
-import type { Task } from './runs.ts'
+import type { Finished, Task } from './runs.ts'
+import { sum } from './statistics.ts'
 
 /** Before this, the time per request is not known well enough. */
 const FIRST_MS = 2_000
 
 export class Progress {
   readonly #sizes: ReadonlyMap<Task, number>
-  readonly #finished: ReadonlyMap<Task, unknown>
+  readonly #finished: Map<Task, Finished>
+  readonly #onChange: (progress: Progress) => void
   readonly #shares = new Map<Task, number>()
   readonly #began = steadyMs()
   readonly #all: number
   readonly #before: number
 
-  /** @param finished the finished runs; the caller keeps adding to it */
-  constructor(tasks: readonly Task[], finished: ReadonlyMap<Task, unknown>) {
+  /** @param finished the runs that have finished; `finish` adds to it */
+  constructor(tasks: readonly Task[], finished: Map<Task, Finished>, onChange: (progress: Progress) => void) {
     this.#sizes = new Map(tasks.map((task) => [task, tasks.length === 1 ? 1 : sizeOf(task.settings)]))
-    this.#all = [...this.#sizes.values()].reduce((sum, size) => sum + size, 0)
+    this.#all = sum(this.#sizes.values())
     this.#finished = finished
+    this.#onChange = onChange
     this.#before = this.#done
   }
 
   note(task: Task, share: number): void {
-    this.#shares.set(task, share)
+    // A run has finished only when its results are on the disk.
+    this.#shares.set(task, Math.min(share, 0.999))
+    this.#onChange(this)
+  }
+
+  finish(task: Task, result: Finished): void {
+    this.#finished.set(task, result)
+    this.#onChange(this)
   }
 
   get runs(): number {

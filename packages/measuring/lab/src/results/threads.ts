@@ -3,20 +3,15 @@
 import { Worker } from 'node:worker_threads'
 import { isProtocolFile } from '../experiment/settings.ts'
 import { compiledProtocol } from '../protocols/compile.ts'
-import { sizeOf } from './progress.ts'
+import { type Progress, sizeOf } from './progress.ts'
 import { type Finished, failureOf, type Task } from './runs.ts'
 import type { Message } from './thread.ts'
-
-export interface Watcher {
-  progress(task: Task, share: number): void
-  finished(task: Task, result: Finished): void
-}
 
 /** @throws the error of a failed run, or the signal's reason; the other runs are then stopped */
 export async function runOnThreads(
   tasks: readonly Task[],
   count: number,
-  watcher: Watcher,
+  progress: Progress,
   signal: AbortSignal
 ): Promise<void> {
   const rest = tasks.toSorted((one, other) => sizeOf(other.settings) - sizeOf(one.settings)).values()
@@ -29,7 +24,7 @@ export async function runOnThreads(
     try {
       for (const task of rest) {
         stopped.throwIfAborted()
-        watcher.finished(task, await runOn(worker, task, watcher, stopped))
+        progress.finish(task, await runOn(worker, task, progress, stopped))
       }
     } catch (error) {
       failed.abort(error)
@@ -41,11 +36,11 @@ export async function runOnThreads(
   stopped.throwIfAborted()
 }
 
-function runOn(worker: Worker, task: Task, watcher: Watcher, stopped: AbortSignal): Promise<Finished> {
+function runOn(worker: Worker, task: Task, progress: Progress, stopped: AbortSignal): Promise<Finished> {
   const { promise, resolve, reject } = Promise.withResolvers<Finished>()
   const fail = (error: unknown) => reject(stopped.aborted ? stopped.reason : failureOf(task, error))
   const onMessage = (message: Message) => {
-    if ('share' in message) watcher.progress(task, message.share)
+    if ('share' in message) progress.note(task, message.share)
     else if ('finished' in message) resolve(message.finished)
     else fail(message.error)
   }
