@@ -121,9 +121,10 @@ export class Background {
     const isVisitor = (): boolean => init.standings.isVisitor(self)
     const isClosed = (): boolean => this.#isVacating || isVisitor()
     const leases = new Leases({ ...init, isClosed })
-    const parts = { ...init, throttle, listings, leases, isVisitor, isClosed }
+    const parts = { ...init, throttle, listings, leases, prng, isVisitor, isClosed }
     this.#init = parts
-    this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
+    const handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
+    this.handoff = handoff
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
     this.outages = new Outages({
@@ -133,8 +134,7 @@ export class Background {
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       changed: () => this.#remember(this.#uptime)
     })
-    const tenures = new Tenures(parts)
-    this.#tenures = tenures
+    this.#tenures = new Tenures(parts)
     this.homeRanges = new HomeRanges(
       self,
       options,
@@ -144,7 +144,7 @@ export class Background {
       },
       (up, settledAt) => {
         // First, because `outages` stores the uptime record.
-        if (options.isOpenNetwork) tenures.update(up)
+        if (options.isOpenNetwork) this.#tenures.update(up)
         this.outages.update(up, settledAt)
       }
     )
@@ -169,7 +169,7 @@ export class Background {
         this.#exchanges.compareAll()
       },
       resumed: () => rpcs.expire(Number.POSITIVE_INFINITY),
-      emit: ({ uptime }) => this.#remember(uptime)
+      remember: (uptime) => this.#remember(uptime)
     })
     this.#quarantine = new Quarantine({
       ...parts,
@@ -178,11 +178,11 @@ export class Background {
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
     const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
-    const senders = new Senders({ ...parts, tenures, rangeOf: (n, key) => roles.rangeOf(n, key) })
+    const senders = new Senders({ ...parts, tenures: this.#tenures, roles })
     this.senders = senders
     this.#serving = new Serving({
       ...parts,
-      handoff: this.handoff,
+      handoff,
       requestBegan: () => this.requestBegan(),
       roles,
       senders,
@@ -205,12 +205,7 @@ export class Background {
       isOld: (record) =>
         this.#isOld(record) && !this.#absence.wasHomeOfAllLately(init.wall()) && !this.#mayBeOnlyCopy(record)
     })
-    this.#leftovers = new Leftovers({
-      ...parts,
-      handoff: this.handoff,
-      prng: prng.fork('leftovers'),
-      vouching
-    })
+    this.#leftovers = new Leftovers({ ...parts, handoff, vouching, prng: prng.fork('leftovers') })
     this.#recordCheck = new RecordCheck({ ...parts, prng: prng.fork('record check') })
     this.#withDeadlines = [
       this.handoff,
@@ -292,14 +287,8 @@ export class Background {
 
   /** The disk read a copy. After a long absence, the other homes are asked about it before the replica gets it. */
   loaded(key: Key, copy: Copy, now: Millis): void {
-    const { replica, wall } = this.#init
-    this.#absence.running(now, wall())
-    if (!this.#quarantine.doubts(key, copy)) return replica.loaded(key, copy)
-    this.#quarantine.examine(key, copy, {
-      trusted: () => replica.loaded(key, copy),
-      disowned: () => replica.disownLoaded(key, copy),
-      unsure: (failure) => replica.unloaded(key, failure)
-    })
+    this.#absence.running(now, this.#init.wall())
+    this.#quarantine.loaded(key, copy)
   }
 
   /** Whether an incoming record may have been in transit for so long that the object was deleted and its tombstone purged meanwhile. */

@@ -1,5 +1,5 @@
 // What the parts of the replication core share. replication.ts builds `Parts`, and background.ts extends them to `BackgroundParts`.
-import type { Message, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type { Message, Millis, NodeId, ObjectRecord, Prng } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationEffect } from './effects.ts'
 import type { Leases } from './leases/leases.ts'
@@ -41,6 +41,8 @@ export interface BackgroundParts extends Parts {
   readonly throttle: Throttle
   readonly listings: Listings
   readonly leases: Leases
+  /** For jitter. Each part that draws from it gets a fork of its own. */
+  readonly prng: Prng
   /** Whether this node is a visiting node of the overlay. It holds copies only if it is leaving. */
   readonly isVisitor: () => boolean
   /** Whether this node is leaving, or is a visiting node: it still serves reads, but accepts no copies. */

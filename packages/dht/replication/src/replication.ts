@@ -54,16 +54,17 @@ import { WatchedKeys } from './watch/watched-keys.ts'
 
 export interface ReplicationInit {
   readonly self: NodeId
+  /** The actor that issues this node's dots. Each start has its own (see model/record/version.ts). */
   readonly actor: Actor
   /** The database's own name (see replica/revision.ts). */
   readonly database?: Actor | undefined
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
-  /** The stored record of when this node was running. */
+  /** The stored record of when this node was running. Undefined for an empty disk. */
   readonly uptime?: UptimeRecord | undefined
   /** Whether this node's copies end with its process. */
   readonly isVolatile?: boolean | undefined
-  /** The first message id, chosen at random at each start (see rpc.ts). */
+  /** The first message id: an integer below 2^52, chosen at random at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
   /** The wall clock (see model/time.ts). */
@@ -82,19 +83,11 @@ const BACKGROUND_TIMEOUT_FACTOR = 5
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
   /** The parts of this core that the request path (packages/dht/request-path/src/request) also uses. */
-  readonly shared: {
-    readonly rpcs: Rpcs
-    readonly replica: Pick<Replica, 'read' | 'hasWrittenAs'>
-    readonly preferences: Pick<PreferenceLists, 'latest' | 'findAnew'>
-    /** Also makes membership check whether a node that is down has come back. */
-    readonly isDown: (node: NodeId) => boolean
-  }
+  readonly shared: Pick<Parts, 'rpcs' | 'replica' | 'preferences' | 'isDown'>
   readonly #options: ReplicationOptions
   readonly #emit: (effect: ReplicationEffect) => void
   readonly #down = new Set<NodeId>()
   readonly #replica: Replica
-  readonly #preferences: PreferenceLists
-  readonly #rpcs: Rpcs
   readonly #reads: Reads
   readonly #sharedReads: SharedReads
   readonly #writes: Writes
@@ -109,7 +102,7 @@ export class Replication {
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
   constructor(init: ReplicationInit) {
-    const { self, actor, database, epoch, uptime, isVolatile, boot, options, wall, emit } = init
+    const { self, uptime, isVolatile, boot, options, wall, emit } = init
     const { clockAhead = () => 0, standings = TRUSTED_MEMBERS, isSigned = () => false } = init
     this.#options = options
     this.#emit = emit
@@ -128,10 +121,7 @@ export class Replication {
     const trees = new Trees(new StoredBytes(options, counts))
 
     const replica: Replica = new Replica({
-      self,
-      actor,
-      database,
-      epoch,
+      ...init,
       n: options.quorum.n,
       vectors: options,
       trees,
@@ -146,8 +136,7 @@ export class Replication {
       localDropped: () => this.counts.add('localsDropped'),
       overQuota: () => this.#background.overQuota(),
       mayBeForgotten: (record) => this.#background.mayBeForgotten(record),
-      writeOwned: (key, change, writer) => owned.write(key, change, writer),
-      emit
+      writeOwned: (key, change, writer) => owned.write(key, change, writer)
     })
     const verifier = new EntryVerifier({ isSigned, counts, emit })
     const owned = new OwnedCopies(verifier, replica)
@@ -176,16 +165,9 @@ export class Replication {
       send,
       emit
     }
-    const requestParts = {
-      ...parts,
-      outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
-      remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
-    }
     const inFlight = (): number => this.#reads.size + this.#writes.size
     this.#replica = replica
-    this.#preferences = preferences
-    this.#rpcs = rpcs
-    this.shared = { rpcs, replica, preferences, isDown }
+    this.shared = parts
     this.#background = new Background({ ...parts, boot, uptime, isVolatile, inFlight })
     this.#extraCopies = new ExtraCopies(parts)
     this.#subscribers = new Subscribers({ ...parts, wall: agreedTime })
@@ -194,6 +176,12 @@ export class Replication {
       wall: agreedTime,
       isDown: (node) => this.#down.has(node)
     })
+    const requestParts = {
+      ...parts,
+      handoff: this.#background.handoff,
+      outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
+      remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
+    }
     this.#sharedReads = new SharedReads(emit)
     this.#reads = new Reads({
       ...requestParts,
@@ -211,15 +199,13 @@ export class Replication {
     this.#ownedRequests = new OwnedRequests({
       ...requestParts,
       verifier,
-      handoff: this.#background.handoff,
       read: (turn, key, scope) => this.read(turn, key, scope, now())
     })
     this.#writes = new Writes({
       ...requestParts,
-      handoff: this.#background.handoff,
       stored: (key, record) => this.#extraCopies.stored(key, record)
     })
-    this.#withDeadlines = [this.#rpcs, this.#reads, this.#writes, this.#background, this.#watchedKeys]
+    this.#withDeadlines = [rpcs, this.#reads, this.#writes, this.#background, this.#watchedKeys]
   }
 
   // ── from this node's clients and objects ──
@@ -231,7 +217,7 @@ export class Replication {
    */
   nodesOf(key: Key, now: Millis, found: (list: PreferenceList) => void, fresh = false): void {
     this.#now = now
-    this.#preferences.find(key, now, found, fresh)
+    this.shared.preferences.find(key, now, found, fresh)
   }
 
   /** For inputs that concern only extra copies: those at nodes that an object's handlers choose. */
@@ -285,7 +271,7 @@ export class Replication {
     if (this.#background.receive(from, message, now)) return
     if (message.type === 'watch') return this.#subscribers.watch(from, message)
     if (message.type === 'present') this.#watchedKeys.onReport(from, message)
-    this.#rpcs.answer(from, message)
+    this.shared.rpcs.answer(from, message)
   }
 
   /** A node is down. Its pending RPCs fail, so that their callers ask elsewhere. */
@@ -293,7 +279,7 @@ export class Replication {
     this.#now = now
     this.#down.add(node)
     this.#background.down(node, now)
-    this.#rpcs.silent(node)
+    this.shared.rpcs.silent(node)
     this.#subscribers.down(node)
     this.#watchedKeys.livenessChanged(node)
   }
@@ -301,19 +287,19 @@ export class Replication {
   /** The channel to a node broke, so its pending RPCs fail. */
   lost(node: NodeId, now: Millis): void {
     this.#now = now
-    this.#rpcs.lost(node)
+    this.shared.rpcs.lost(node)
   }
 
   /** A large message is being transferred to or from the node. The timeouts of its pending RPCs are extended. */
   transferring(node: NodeId, now: Millis): void {
     this.#now = now
-    this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
+    this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
   }
 
   /** The answers of a node, or of all, are delayed through no fault of theirs. Their RPCs are extended, for as long as a request may take. */
   delayed(node: NodeId | undefined, now: Millis): void {
     this.#now = now
-    this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs, this.#options.requestTimeoutMs)
+    this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs, this.#options.requestTimeoutMs)
   }
 
   /** A node is up, or up again. */
@@ -328,20 +314,20 @@ export class Replication {
 
   /** Nodes joined the overlay, or left it if `lost`. */
   placementChanged(lost?: boolean): void {
-    this.#preferences.changed(lost)
+    this.shared.preferences.changed(lost)
   }
 
   /** The placement of keys has changed: all cached preference lists are invalid. */
   placementMoved(now: Millis): void {
     this.#now = now
-    this.#preferences.forget()
+    this.shared.preferences.forget()
     this.#watchedKeys.moved()
   }
 
   /** Answers `locate`. */
   located(key: Key, list: PreferenceList, now: Millis): void {
     this.#now = now
-    this.#preferences.located(key, list, now)
+    this.shared.preferences.located(key, list, now)
   }
 
   // ── from the disk ──
@@ -410,7 +396,7 @@ export class Replication {
   /** Fails the RPCs that have timed out. */
   expire(now: Millis): void {
     this.#now = now
-    for (const peer of this.#rpcs.expire(now)) {
+    for (const peer of this.shared.rpcs.expire(now)) {
       this.counts.add('questionsLapsed')
       this.#emit({ type: 'silent', peer })
     }
@@ -431,7 +417,7 @@ export class Replication {
     return {
       reads: this.#reads.size,
       writes: this.#writes.size + this.#writes.lateCopies.size,
-      questions: this.#rpcs.size,
+      questions: this.shared.rpcs.size,
       hints: this.#background.handoff.hints.size
     }
   }

@@ -1,7 +1,16 @@
 // Makes background work, such as anti-entropy and hinted handoff, yield to client requests, both at the node that starts it and at the node
 // that serves it. `Throttle` limits the background work that this node starts. `BackgroundQueue` limits the background RPCs of other nodes:
 // a node that runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is busy.
-import type { Deadline, Failure, Message, MessageId, Millis, NodeId, Prng } from '@halley/model'
+import {
+  CountMap,
+  type Deadline,
+  type Failure,
+  type Message,
+  type MessageId,
+  type Millis,
+  type NodeId,
+  type Prng
+} from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationOptions } from './options.ts'
 
@@ -119,6 +128,11 @@ export class Throttle {
 /** Maximum number of queued RPCs. The throttle lets at least ten a second pass, so none waits for more than 3 s. */
 const QUEUE_LENGTH = 32
 
+const QUEUE_FULL: Failure = {
+  code: 'BUSY',
+  message: `${QUEUE_LENGTH} RPCs like this one are already waiting`
+}
+
 export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free'> {
   readonly counts: ReplicationCounts
   /** Answers the RPC, and calls `answered` with the same id, once. */
@@ -139,7 +153,7 @@ export class BackgroundQueue {
   readonly #throttle: Throttle
   readonly #queue: { readonly from: NodeId; readonly message: Message }[] = []
   /** RPCs being served, and how often: one that arrived twice is answered twice. */
-  readonly #served = new Map<string, number>()
+  readonly #served = new CountMap<string>()
 
   constructor(init: BackgroundQueueInit) {
     this.#init = init
@@ -148,13 +162,8 @@ export class BackgroundQueue {
 
   arrived(from: NodeId, message: Message): void {
     if (this.#queue.length >= QUEUE_LENGTH) {
-      const failure: Failure = {
-        code: 'BUSY',
-        message: `${QUEUE_LENGTH} RPCs like this one are already waiting`
-      }
       this.#init.counts.add('busyBackground')
-      this.#init.send(from, { type: 'failed', id: message.id, failure })
-      return
+      return this.#init.send(from, { type: 'failed', id: message.id, failure: QUEUE_FULL })
     }
     this.#queue.push({ from, message })
     this.#advance()
@@ -163,12 +172,10 @@ export class BackgroundQueue {
   /** An answer was sent. If it was to an RPC from this queue, the next one may be served. */
   answered(to: NodeId, id: MessageId): void {
     // All answers pass here, and most are to requests.
-    if (this.#served.size === 0) return
+    if (this.#served.total === 0) return
     const name = nameOf(to, id)
-    const times = this.#served.get(name)
-    if (times === undefined) return
-    if (times === 1) this.#served.delete(name)
-    else this.#served.set(name, times - 1)
+    if (this.#served.of(name) === 0) return
+    this.#served.add(name, -1)
     this.#throttle.ended()
   }
 
@@ -188,8 +195,7 @@ export class BackgroundQueue {
   #advance(): void {
     while (this.#queue.length > 0 && this.#throttle.begin()) {
       const { from, message } = this.#queue.shift() as { from: NodeId; message: Message }
-      const name = nameOf(from, message.id)
-      this.#served.set(name, (this.#served.get(name) ?? 0) + 1)
+      this.#served.add(nameOf(from, message.id), 1)
       this.#init.serve(from, message)
     }
   }

@@ -16,7 +16,7 @@ function placed(): { absence: Absence; resumed: () => number } {
     hasLeftovers: () => false,
     doubted: () => {},
     resumed: () => times++,
-    emit: () => {}
+    remember: () => {}
   })
   absence.placed(0, WALL)
   return { absence, resumed: () => times }

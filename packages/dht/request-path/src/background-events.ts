@@ -2,20 +2,15 @@
 // Like a request, each gets a turn (one execution of an event) in the objects core, the state machine that runs handlers.
 import { type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
-import type { CoordinatorInit } from './request/coordinator.ts'
-
-type BackgroundEventsInit = Pick<
-  CoordinatorInit,
-  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'isDown' | 'broken' | 'now'
->
+import type { Parts } from './parts.ts'
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
 
 export class BackgroundEvents {
-  readonly #init: BackgroundEventsInit
+  readonly #init: Parts
   readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' }>()
 
-  constructor(init: BackgroundEventsInit) {
+  constructor(init: Parts) {
     this.#init = init
   }
 

@@ -10,6 +10,7 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  defined,
   encodeValue,
   type Failure,
   type Key,
@@ -52,13 +53,8 @@ export class Calls {
   make(effect: CallEffect, now: Millis): void {
     const { key, call } = effect
     const { replication } = this.#init
-    if (call.type === 'lookup')
-      return replication.nodesOf(
-        call.key,
-        now,
-        (list) => this.#done(effect, { nodes: list.slice(0, REPLICAS) }),
-        true
-      )
+    const lookedUp = (list: readonly NodeId[]): void => this.#done(effect, { nodes: list.slice(0, REPLICAS) })
+    if (call.type === 'lookup') return replication.nodesOf(call.key, now, lookedUp, true)
     if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list, now))
     const id = this.#next--
     this.#open.set(id, effect)
@@ -98,7 +94,6 @@ export class Calls {
   /** Asks each node for its own copy's answer to a get. The call is done when all have answered. */
   #gather(effect: CallEffect, nodes: readonly NodeId[], copies: ExtraCopies): void {
     const { key, call } = effect
-    const { payload } = call
     const answers = new Map<NodeId, NodeAnswer>()
     const onAnswer = (answer: NodeAnswer): void => {
       answers.set(answer.node, answer)
@@ -106,12 +101,7 @@ export class Calls {
       this.#done(effect, { answers: limitTotalSize(nodes.map((node) => answers.get(node) as NodeAnswer)) })
     }
     if (nodes.length === 0) this.#done(effect, { answers: [] })
-    const request: ClientRequest = {
-      op: 'get',
-      key,
-      ...(payload === undefined ? {} : { payload }),
-      alone: true
-    }
+    const request: ClientRequest = { op: 'get', key, ...defined({ payload: call.payload }), alone: true }
     for (const node of nodes) {
       if (node === this.#init.self) onAnswer({ node, failure: OWN_NODE })
       else copies.ask(node, request, this.#callerOf(effect), (response) => onAnswer(answerOf(node, response)))

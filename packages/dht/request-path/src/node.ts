@@ -19,7 +19,6 @@ import {
   type StoredVersions
 } from '@halley/membership'
 import {
-  type Actor,
   type Caller,
   type ClassVersion,
   type ClientRequest,
@@ -46,9 +45,9 @@ import {
   LEFT_NOTICE,
   Replication,
   type ReplicationEffect,
+  type ReplicationInit,
   type StorageState,
-  TRUSTED_MEMBERS,
-  type UptimeRecord
+  TRUSTED_MEMBERS
 } from '@halley/replication'
 import { BackgroundEvents } from './background-events.ts'
 import { Calls } from './calls.ts'
@@ -66,24 +65,14 @@ import { answerPermission, type PermissionLink } from './request/permission.ts'
 import type { Way } from './request/plan.ts'
 import { Proofs, type Verifier } from './request/proofs.ts'
 import { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
-import { Watchers } from './watchers.ts'
+import { refusedWatch, Watchers } from './watchers.ts'
 
-export interface NodeInit {
-  readonly self: NodeId
-  /** The actor that issues this node's dots. Each start has its own (see model/record/version.ts). */
-  readonly actor: Actor
-  /** The database's own name (see replication/replica/revision.ts). */
-  readonly database?: Actor
-  /** The first message id: an integer below 2^52, chosen at random at each start (see replication/rpc.ts). */
-  readonly boot: number
+export interface NodeInit
+  extends Pick<ReplicationInit, 'self' | 'actor' | 'database' | 'boot' | 'uptime' | 'isVolatile'> {
   /** The seed of the handlers' randomness. It is new at each start, and known to no other node. */
   readonly secret: string
   /** The highest epoch that the disk knows of (see model/record/version.ts); 0 for an empty disk. */
   readonly epoch?: number
-  /** The stored record of when this node was running. Undefined for an empty disk. */
-  readonly uptime?: UptimeRecord | undefined
-  /** Whether the node has no data folder. */
-  readonly isVolatile?: boolean
   /** The stored versions of the other members. */
   readonly versions?: StoredVersions | undefined
   readonly options: NodeOptions
@@ -204,7 +193,7 @@ export class Node {
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
     })
-    // What the parts below share. Each one's `…Init` type says which of these it uses, and what they mean.
+    // See parts.ts.
     const parts = {
       self,
       options,
@@ -263,10 +252,12 @@ export class Node {
     })
     this.#ordered = ordered
     const bothOrigins = {
-      start: (id: number, request: ClientRequest, caller: Caller) =>
-        isOwned(request.key) && request.op !== 'inspect'
-          ? this.#startOwned(id, request, caller)
-          : (isOrdered(request.key) ? ordered : origin).start(id, request, caller),
+      start: (id: number, request: ClientRequest, caller: Caller) => {
+        if (!isOwned(request.key) || request.op === 'inspect')
+          return (isOrdered(request.key) ? ordered : origin).start(id, request, caller)
+        const owned = this.#replication.owned(this.#now)
+        owned.start(request, caller.address, (response) => this.#answered(id, response))
+      },
       abandon: (id: number) => {
         origin.abandon(id)
         ordered.abandon(id)
@@ -372,11 +363,8 @@ export class Node {
 
   /** What is in flight: for metrics. */
   get load(): Replication['load'] & { routes: number; turns: number } {
-    return {
-      ...this.#replication.load,
-      routes: this.#origin.size + this.#ordered.requests,
-      turns: this.#objects.size
-    }
+    const routes = this.#origin.size + this.#ordered.requests
+    return { ...this.#replication.load, routes, turns: this.#objects.size }
   }
 
   /** The groups for which this node has data but hears from no leader. */
@@ -396,10 +384,8 @@ export class Node {
 
   /** The used share of the storage limit, of always-writable or of ordered objects, whichever is higher. */
   storageUsed(now: Millis): number {
-    return Math.max(
-      this.#replication.background(now).storage.state.storageUsed,
-      this.#ordered.order.storageUsed
-    )
+    const { storageUsed } = this.#replication.background(now).storage.state
+    return Math.max(storageUsed, this.#ordered.order.storageUsed)
   }
 
   /** The number of groups of ordered objects, if this node knows that they were created. */
@@ -575,12 +561,7 @@ export class Node {
   #watch({ id, request, caller: claimed, seen }: Input & { type: 'client.watch' }): void {
     const caller = this.#proofs.prove(request, claimed)
     if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen)
-    const response = { ok: false, failure: caller } as const
-    this.#emit({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
-  }
-
-  #startOwned(id: number, request: Exclude<ClientRequest, { op: 'inspect' }>, { address }: Caller): void {
-    this.#replication.owned(this.#now).start(request, address, (response) => this.#answered(id, response))
+    this.#emit({ type: 'client.changed', id, seen: refusedWatch(caller) })
   }
 
   /** The origin has the response to a request of a handler, a watcher or a client. */

@@ -19,7 +19,7 @@ import {
   TransitMap,
   versionToRetry
 } from '@halley/model'
-import type { Objects, ObjectsEffect } from '@halley/objects'
+import type { ObjectsEffect } from '@halley/objects'
 import {
   type Electorate,
   failuresSurvived,
@@ -28,40 +28,33 @@ import {
   type OrderDisk,
   type OrderedEvent
 } from '@halley/order'
-import { REPLICATION_COUNTS, type Replication, type Standings } from '@halley/replication'
+import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
+import type { Parts } from './parts.ts'
 import { allowancesOf } from './request/declining.ts'
-import type { Proofs } from './request/proofs.ts'
 
-export interface OrderedInit {
-  readonly self: NodeId
+export interface OrderedInit
+  extends Pick<Parts, 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings'> {
   readonly boot: number
   readonly secret: string
   readonly options: NodeOptions
   readonly disk: OrderDisk
-  readonly objects: Objects
   readonly replication: Pick<Replication, 'nodesOf'>
   readonly membership: () => Membership | undefined
-  readonly proofs: Proofs
   readonly versions: PeerVersions
   /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
   readonly electorate: () => Electorate
   readonly isMisfit: () => boolean
   readonly indexes: (() => IndexCatalog | undefined) | undefined
-  readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
   readonly clocks: ClusterClocks
-  /** An assertion has failed. */
-  readonly broken: (message: string) => void
-  readonly nextTurn: () => number
   /** Answers a request that began with `start`. */
   readonly answer: (id: number, response: ClientResponse) => void
   /** Delivers a handler's late reply (`comet.reply`) to an earlier caller, once the event is committed. */
   readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
-  readonly standings: Standings
   /** A watched key may have changed. */
   readonly onChange: (key: Key) => void
   readonly emit: (effect: Effect) => void
@@ -149,10 +142,8 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    this.#requests.set(
-      id,
-      this.order.request(request, caller, (response) => this.#answer(response, id))
-    )
+    const cancel = this.order.request(request, caller, (response) => this.#answer(response, id))
+    this.#requests.set(id, cancel)
   }
 
   #answer(response: ClientResponse, id: number): void {

@@ -16,7 +16,6 @@ import {
   type Caller,
   type Cancel,
   type ClientResponse,
-  type Coordinate,
   Counts,
   type Deadline,
   Deadlines,
@@ -35,6 +34,7 @@ import {
 } from '@halley/model'
 import type { Replication, SeenVersions } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
+import type { Parts } from './parts.ts'
 import type { Origin } from './request/origin.ts'
 
 /** A state that a client was given. The client passes it back when it asks for the next one. */
@@ -44,15 +44,16 @@ export interface WatchCursor extends SeenVersions {
   readonly isRefused?: true
 }
 
-export interface WatchersInit {
+export function refusedWatch(failure: Failure): WatchCursor {
+  return { context: {}, response: { ok: false, failure }, isRefused: true }
+}
+
+export interface WatchersInit extends Pick<Parts, 'coordinates' | 'now'> {
   /** The tracker of watched keys for this key's space: always-writable or ordered. */
   readonly trackerOf: (
     key: Key
   ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'changeSince' | 'knownOf'>
   readonly origin: Pick<Origin, 'start'>
-  /** This node's network coordinate. */
-  readonly coordinates: () => Coordinate | undefined
-  readonly now: () => Millis
   /** Gives a client the next state. */
   readonly answer: (client: number, seen: WatchCursor) => void
 }
@@ -161,11 +162,7 @@ export class Watchers {
       !this.#watcherQuota.admits(source) || (known === undefined && !this.#keyQuota.admits(source))
     if (isFull && seen === undefined) {
       this.counts.add('busyWatchers')
-      return this.#init.answer(client, {
-        context: {},
-        response: { ok: false, failure: FULL },
-        isRefused: true
-      })
+      return this.#init.answer(client, refusedWatch(FULL))
     }
     const watched = known ?? this.#follow(request.key, source)
     const watcher: Watcher = {

@@ -73,7 +73,8 @@ export class QuorumRead {
   readonly #failed = new Set<NodeId>()
   /** In a narrow read: homes that are up and were not asked so far. */
   #spareHomes: NodeId[] = []
-  #widened = false
+  /** Whether more nodes were asked because the first ones did not know the object. */
+  isWidened = false
   /** How many nodes of the list a widened read has covered. */
   #reach = 0
   /** The early nodes: those that became homes before their neighbours held any copy. The caller adds a node before it passes on the node's answer. */
@@ -188,11 +189,6 @@ export class QuorumRead {
     )
   }
 
-  /** Whether more nodes were asked because the first ones did not know the object. */
-  get isWidened(): boolean {
-    return this.#widened
-  }
-
   asks(node: NodeId): boolean {
     return this.#asked.has(node)
   }
@@ -287,13 +283,13 @@ export class QuorumRead {
     const { self, list, leaving } = this.#plan
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
-    if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
+    if (this.phase !== 'reading' || this.isWidened || !this.#isUnknown || !seemsAbsent) return []
     // In a large overlay, new homes make themselves known only to their neighbours. So a node that is no home leaves the key to the coordinator.
     if (this.#plan.mayDecline && list.length >= REPLICAS && !list.slice(0, n).includes(self)) {
       this.phase = 'declined'
       return []
     }
-    this.#widened = true
+    this.isWidened = true
     this.#reach = n + (n - w + 1)
     const more = [...this.#askSpares(), ...this.#askMore(n - w + 1)]
     return [...more, ...this.#askUnlisted(leaving)]
@@ -303,7 +299,7 @@ export class QuorumRead {
   // tells whether a node is early, so the read doubles its reach in each round.
   #askFormerHomes(): NodeId[] {
     const { list, standings, maybeNew, isDown } = this.#plan
-    if (!this.#widened || maybeNew || this.phase !== 'reading' || !this.#isUnknown) return []
+    if (!this.isWidened || maybeNew || this.phase !== 'reading' || !this.#isUnknown) return []
     const toAsk: NodeId[] = []
     while (this.#displaced === undefined && !this.#reachesFormerHomes) {
       const before = this.#reach
@@ -320,9 +316,7 @@ export class QuorumRead {
   }
 
   #askUnlisted(nodes: readonly NodeId[]): NodeId[] {
-    const unlisted = nodes.filter((node) => !this.#plan.list.includes(node))
-    for (const node of unlisted) this.#asked.add(node)
-    return unlisted
+    return this.#ask(nodes.filter((node) => !this.#plan.list.includes(node)))
   }
 
   #findDisplaced(): NodeId[] {
@@ -367,10 +361,7 @@ export class QuorumRead {
       this.#covered.add(home)
       // If this home was asked already, it was a fallback for another home, which now needs a different one.
       if (this.#asked.has(home) || this.#plan.isDown(home)) toAsk.push(...this.#askAnother())
-      else {
-        this.#asked.add(home)
-        toAsk.push(home)
-      }
+      else toAsk.push(...this.#ask([home]))
     }
     return toAsk
   }
@@ -389,23 +380,25 @@ export class QuorumRead {
   }
 
   #askSpares(): NodeId[] {
-    const spare = this.#spareHomes.splice(0)
-    for (const home of spare) this.#asked.add(home)
-    return spare
+    return this.#ask(this.#spareHomes.splice(0))
   }
 
   /** One more node: a spare home if there is one, otherwise a fallback. */
   #askAnother(): NodeId[] {
     const node = this.#spareHomes.shift() ?? this.#fallbacks.next()
-    if (node === undefined) return []
-    this.#asked.add(node)
-    return [node]
+    return node === undefined ? [] : this.#ask([node])
+  }
+
+  /** Notes that the nodes are asked, and returns them. */
+  #ask(nodes: NodeId[]): NodeId[] {
+    for (const node of nodes) this.#asked.add(node)
+    return nodes
   }
 
   #updatePhase(asking: readonly NodeId[]): void {
     const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {
-      const everyone = this.#plan.everyone || this.#asksWholeList || (this.#widened && this.#isUnknown)
+      const everyone = this.#plan.everyone || this.#asksWholeList || (this.isWidened && this.#isUnknown)
       const enough = this.#counted >= this.#quorum.r && (!everyone || isNonePending)
       if (enough && !this.isUnsure) this.phase = 'settling'
       else if (isNonePending) this.phase = 'failed'

@@ -19,7 +19,8 @@ import {
   type Key,
   type Millis,
   type NodeId,
-  type ObjectRecord
+  type ObjectRecord,
+  type Quorum
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Parts } from '../parts.ts'
@@ -29,9 +30,14 @@ import { LateCopies } from './late-copies.ts'
 import { QuorumWrite, quorumUnmet, type Recipient } from './quorum-write.ts'
 import { DEFAULT_LATE_MS, Hedging } from './response-times.ts'
 
-export interface WritesInit extends Parts {
+/** The parts that the writes of requests need. */
+export interface WriteParts extends Parts {
   readonly handoff: Handoff
+  /** The node that keeps an additional copy of the key, because all its `n` homes run on one machine. */
   readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
+}
+
+export interface WritesInit extends WriteParts {
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
 }
@@ -55,6 +61,18 @@ interface Write {
   isAnswered: boolean
   /** This node's disk refused its copy. */
   isRefused: boolean
+}
+
+export function quorumWriteOf(
+  parts: WriteParts,
+  key: Key,
+  list: PreferenceList,
+  quorum: Quorum
+): QuorumWrite {
+  const { self, options, isDown, handoff } = parts
+  const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
+  const outsider = parts.outsiderOf(quorum.n, key)
+  return new QuorumWrite({ self, list, quorum, strict: options.strict, isDown, hasRoom, outsider })
 }
 
 export class Writes {
@@ -92,23 +110,13 @@ export class Writes {
   }
 
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
-    const { self, options, isDown, handoff, replica, counts, emit } = this.#init
+    const { handoff, replica, counts, emit } = this.#init
     const { key, base, edits, firstDot, local, quorum, visitor } = commit
     if (this.#wasPausedTooLong(commit)) {
       this.#inFlight--
       return emit({ type: 'uncommitted', turn, failure: PAUSED_TOO_LONG })
     }
-    const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
-    const outsider = this.#init.outsiderOf(quorum.n, key)
-    const quorumWrite = new QuorumWrite({
-      self,
-      list,
-      quorum,
-      strict: options.strict,
-      isDown,
-      hasRoom,
-      outsider
-    })
+    const quorumWrite = quorumWriteOf(this.#init, key, list, quorum)
     const hint = edits.length === 0 ? undefined : quorumWrite.ownHint
     if (hint !== undefined) counts.add('standIns')
     const change: Change = { record: base, edits, firstDot, visitor, local, hint }

@@ -15,22 +15,10 @@
 //
 // Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond MAX_KEYS are merged
 // by their next get.
-import {
-  type Cancel,
-  type Deadline,
-  Deadlines,
-  type Key,
-  type Millis,
-  needsMerge,
-  type Prng
-} from '@halley/model'
+import { type Cancel, type Deadline, Deadlines, type Key, type Millis, needsMerge } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
 import { jittered } from '../throttle.ts'
 import { countHomesBefore } from './precedence.ts'
-
-export interface MergesInit extends BackgroundParts {
-  readonly prng: Prng
-}
 
 /** Maximum number of waiting keys: a megabyte or two. */
 const MAX_KEYS = 10_000
@@ -64,12 +52,12 @@ interface Pending {
 }
 
 export class Merges {
-  readonly #init: MergesInit
+  readonly #init: BackgroundParts
   readonly #pending = new Map<Key, Pending>()
   readonly #deadlines = new Deadlines<Pending>()
   readonly #due: Pending[] = []
 
-  constructor(init: MergesInit) {
+  constructor(init: BackgroundParts) {
     this.#init = init
   }
 

@@ -3,7 +3,7 @@
 // copies.
 //
 // The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
-import type { Key, Millis, NodeId } from '@halley/model'
+import { getOrInsert, type Key, type Millis, type NodeId } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 
 /** One attempt to hand a copy over. */
@@ -44,12 +44,11 @@ export class Hints {
 
   /** A copy is kept for `home`. Returns true if the hint is new. */
   add(home: NodeId, key: Key, now: Millis): boolean {
-    const keys = this.#waiting.get(home) ?? new Map<Key, Millis>()
+    const keys = getOrInsert(this.#waiting, home, () => new Map())
     const isNew = !keys.has(key)
     if (isNew) {
       this.#size++
       keys.set(key, now)
-      this.#waiting.set(home, keys)
     }
     const sent = this.#sending.get(home)?.get(key)
     if (sent !== undefined) sent.isOutdated = true

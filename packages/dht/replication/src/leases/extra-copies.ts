@@ -14,6 +14,7 @@ import {
   type ClientResponse,
   contentDigest,
   type Failure,
+  getOrInsert,
   type Key,
   LruMap,
   liveSiblings,
@@ -176,16 +177,12 @@ export class ExtraCopies {
     counts.add('leasesAsked')
     const done = (answer?: Message): void => {
       if (answer === undefined) return unanswered()
-      if (answer.type === 'leased') this.#remember(key, node, { until, digest: hexOf(answer.digest) })
+      if (answer.type === 'leased')
+        getOrInsert(this.#holders, key, () => new Map()).set(node, { until, digest: hexOf(answer.digest) })
       onAnswer(answer.type === 'failed' ? { node, failure: answer.failure } : { node })
     }
     const bytes = Math.min(RECORD_BYTES, bytesOf(record))
     rpcs.query(node, now() + options.replicaTimeoutMs, { type: 'lease', key, forMs, bytes }, done, background)
-  }
-
-  #remember(key: Key, node: NodeId, holder: Holder): void {
-    const holders = this.#holders.get(key) ?? new Map<NodeId, Holder>()
-    this.#holders.set(key, holders.set(node, holder))
   }
 
   // If the copy does not arrive, the next request for the lease finds that it is missing.

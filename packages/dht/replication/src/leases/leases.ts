@@ -16,6 +16,7 @@
 //
 // A requester does not prove that it acts for the object. So leases are limited in duration, number and bytes, and in number per requester.
 import {
+  CountMap,
   type Failure,
   includes,
   type Key,
@@ -58,7 +59,7 @@ export class Leases {
   readonly #init: LeasesInit
   readonly #leases = new Map<Key, Lease>()
   /** Leases of each node that asked for any. */
-  readonly #countByCaller = new Map<NodeId, number>()
+  readonly #countByCaller = new CountMap<NodeId>()
   #bytes = 0
   #prunedAt = 0
 
@@ -118,7 +119,7 @@ export class Leases {
   #refusalIfFull(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
     const maxPerCaller = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
-    const isFull = this.#leases.size >= leasesAtMost || (this.#countByCaller.get(caller) ?? 0) >= maxPerCaller
+    const isFull = this.#leases.size >= leasesAtMost || this.#countByCaller.of(caller) >= maxPerCaller
     if (!isFull && !this.#init.isClosed() && this.#bytes + bytes <= leaseBytes) return undefined
     const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${maxPerCaller} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }
@@ -127,7 +128,7 @@ export class Leases {
   #add(key: Key, lease: Lease): void {
     this.#leases.set(key, lease)
     this.#bytes += lease.bytes
-    this.#countByCaller.set(lease.caller, (this.#countByCaller.get(lease.caller) ?? 0) + 1)
+    this.#countByCaller.add(lease.caller, 1)
   }
 
   #remove(key: Key): void {
@@ -135,9 +136,7 @@ export class Leases {
     if (lease === undefined) return
     this.#leases.delete(key)
     this.#bytes -= lease.bytes
-    const left = (this.#countByCaller.get(lease.caller) ?? 0) - 1
-    if (left > 0) this.#countByCaller.set(lease.caller, left)
-    else this.#countByCaller.delete(lease.caller)
+    this.#countByCaller.add(lease.caller, -1)
   }
 
   #prune(): void {

@@ -12,7 +12,6 @@ import {
   type Key,
   type Millis,
   NO_USAGE,
-  type NodeId,
   type ObjectRecord,
   type PutRequest,
   type ReadObject,
@@ -22,19 +21,16 @@ import {
   TransitMap,
   withUnknownOutcome
 } from '@halley/model'
-import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
+import { quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
+import { quorumWriteOf, type WriteParts } from '../coordinate/writes.ts'
 import type { ReplicationEffect } from '../effects.ts'
-import type { Handoff } from '../hints/handoff.ts'
-import type { Parts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import { difference } from '../replica/stored-bytes.ts'
 import { refusalForRoom, SUPERSEDED } from './admission.ts'
 import { type EntryVerifier, entriesOfPut, type Joined } from './verifier.ts'
 
-export interface OwnedRequestsInit extends Parts {
+export interface OwnedRequestsInit extends WriteParts {
   readonly verifier: EntryVerifier
-  readonly handoff: Handoff
-  readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
   /** Begins a quorum read. Answered by `onRead`. */
   readonly read: (turn: number, key: Key, scope: ReadScope) => void
 }
@@ -166,13 +162,10 @@ export class OwnedRequests {
     until: Millis,
     done: (failure?: Failure) => void
   ): void {
-    const { self, options, isDown, handoff, replica, remote, counts, now } = this.#init
-    const { quorum, strict } = options
-    const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
-    const outsider = this.#init.outsiderOf(quorum.n, key)
-    const write = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom, outsider })
+    const { self, options, n, handoff, replica, remote, counts, now } = this.#init
+    const write = quorumWriteOf(this.#init, key, list, options.quorum)
     const hint = write.ownHint
-    const keepsCopy = hint !== undefined || list.slice(0, quorum.n).includes(self)
+    const keepsCopy = hint !== undefined || list.slice(0, n).includes(self)
     let isAnswered = false
     let ownFailure: Failure | undefined
     const answerOnce = (failure?: Failure): void => {

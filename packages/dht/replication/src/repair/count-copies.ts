@@ -42,16 +42,12 @@ export function countCopies(
   if (!trees.ready || ranges === undefined) return done({ objects: 0, unknown: 1, ...tallyMissing([]) })
   const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
-  // The regions to ask each other home about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
-  const asked = new Map<string, Set<Region>>()
-  for (const part of parts)
-    for (const home of part.homes) {
-      if (home === self || down.has(home)) continue
-      const name = nameOf(home, part.n)
-      const regions = asked.get(name) ?? new Set()
-      asked.set(name, regions)
-      for (const region of regionsIn(part, QUERY_BITS)) regions.add(region)
-    }
+  // What each other home is asked about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
+  const shares = parts.flatMap((part) => part.homes.map((home) => ({ home, part })))
+  const asked = Map.groupBy(
+    shares.filter(({ home }) => home !== self && !down.has(home)),
+    ({ home, part }) => nameOf(home, part.n)
+  )
   const answers = new Map<string, Sums>()
   let pending = asked.size
   const finish = (): void => {
@@ -63,9 +59,10 @@ export function countCopies(
     })
   }
   if (pending === 0) finish()
-  for (const [name, regions] of asked) {
-    const [size = '', ...id] = name.split(' ')
-    sumsAt(init, id.join(' '), Number(size), [...regions], (sums) => {
+  for (const [name, group] of asked) {
+    const { home, part } = group[0] as (typeof group)[number]
+    const regions = new Set(group.flatMap((share) => regionsIn(share.part, QUERY_BITS)))
+    sumsAt(init, home, part.n, [...regions], (sums) => {
       if (sums !== undefined) answers.set(name, sums)
       if (--pending === 0) finish()
     })

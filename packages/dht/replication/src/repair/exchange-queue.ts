@@ -4,7 +4,15 @@
 //
 // A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
 // backed off exponentially.
-import { COMPARED_REGIONS, type Millis, type NodeId, type Range, type Region, regionOf } from '@halley/model'
+import {
+  COMPARED_REGIONS,
+  getOrInsert,
+  type Millis,
+  type NodeId,
+  type Range,
+  type Region,
+  regionOf
+} from '@halley/model'
 import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 
 const MAX_FRUITLESS = 3
@@ -119,11 +127,9 @@ export class ExchangeQueue {
   }
 
   #nextUrgent(): ExchangePlan | undefined {
-    for (const [name, plan] of this.#urgent) {
-      this.#urgent.delete(name)
-      return plan
-    }
-    return undefined
+    const [plan] = this.#urgent.values()
+    if (plan !== undefined) this.#urgent.delete(nameOf(plan))
+    return plan
   }
 
   #setRound(plans: readonly ExchangePlan[]): void {
@@ -139,15 +145,10 @@ function nameOf({ peer, n, regions }: ExchangePlan): string {
 
 /** The exchanges of one round for one N: for each other home, COMPARED_REGIONS regions at a time. */
 export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): ExchangePlan[] {
-  const shared = new Map<NodeId, number[]>()
-  for (const { prefix, bits, homes } of ranges) {
-    for (const peer of homes) {
-      if (peer === self) continue
-      const regions = shared.get(peer) ?? []
-      regions.push(regionOf(prefix, bits))
-      shared.set(peer, regions)
-    }
-  }
+  const shared = new Map<NodeId, Region[]>()
+  for (const { prefix, bits, homes } of ranges)
+    for (const peer of homes)
+      if (peer !== self) getOrInsert(shared, peer, () => []).push(regionOf(prefix, bits))
   const plans: ExchangePlan[] = []
   for (const [peer, regions] of shared) {
     const joined = mergeHalves(regions)

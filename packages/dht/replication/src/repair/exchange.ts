@@ -12,6 +12,7 @@
 import {
   type Bits64,
   compareBits64,
+  defined,
   inRegion,
   type Key,
   LISTED_KEYS,
@@ -21,7 +22,9 @@ import {
   regionStart
 } from '@halley/model'
 import type { ListedKey, Listing, Page } from '../effects.ts'
+import type { BackgroundParts } from '../parts.ts'
 import { partsOf, type Sum, sameSum } from '../replica/hash-tree.ts'
+import { compareSums, listKeys } from './queries.ts'
 
 /** What to compare: the copies with N = `n` in regions that both nodes are homes of. */
 export interface ExchangePlan {
@@ -44,21 +47,10 @@ export interface ExchangeEnd {
   readonly hasMore: boolean
 }
 
-/** The operations that an exchange needs. Each `done` is called once. */
-export interface ExchangeSteps {
-  /** Whether another piece of work may begin now. If so, it counts as begun, and `ended` follows. */
-  begin(): boolean
-  ended(): void
-  /** This node's sum of the region. */
-  sum(region: Region): Sum
-  /** The peer's sums of the parts of each region that differs, and none for the others. Undefined if it does not answer. */
-  compare(regions: readonly Region[], done: (parts: readonly (readonly Sum[])[] | undefined) => void): void
-  listLocal(listing: Listing, done: (page: Page) => void): void
-  listRemote(listing: Listing, done: (page: Page | undefined) => void): void
-  /** Makes both copies equal. */
-  transfer(difference: Difference, done: (outcome: Transfer) => void): void
-  isPeerDown(): boolean
-  over(end: ExchangeEnd): void
+export interface ExchangeInit extends BackgroundParts {
+  /** Makes both copies equal, and then calls `done`, once. */
+  readonly transfer: (difference: Difference, done: (outcome: Transfer) => void) => void
+  readonly over: (end: ExchangeEnd) => void
 }
 
 /** The result of transferring one key: this node learned something, only the peer did, neither did, or it failed. */
@@ -79,7 +71,7 @@ const MAX_KEYS = 16_384
 
 export class Exchange {
   readonly #plan: ExchangePlan
-  readonly #steps: ExchangeSteps
+  readonly #init: ExchangeInit
   /** Regions whose sums are still to be compared. It is a stack, so the descent is depth first. */
   readonly #toCompare: Region[]
   readonly #toList: Region[] = []
@@ -95,15 +87,15 @@ export class Exchange {
   #hasFailed = false
   #isOver = false
 
-  constructor(plan: ExchangePlan, steps: ExchangeSteps) {
+  constructor(plan: ExchangePlan, init: ExchangeInit) {
     this.#plan = plan
-    this.#steps = steps
+    this.#init = init
     this.#toCompare = [...plan.regions].reverse()
   }
 
   /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
-    while (!this.#isOver && this.#hasWork && this.#steps.begin()) this.#work()
+    while (!this.#isOver && this.#hasWork && this.#init.throttle.begin()) this.#work()
     const isIdle = !this.#isRpcPending && this.#transferring === 0
     if (!this.#isOver && isIdle && (this.#hasFailed || !this.#hasWork)) this.#end()
   }
@@ -132,7 +124,9 @@ export class Exchange {
 
   #compare(regions: readonly Region[]): void {
     this.#beginRpc()
-    this.#steps.compare(regions, (parts) => {
+    const { peer, n } = this.#plan
+    this.#init.counts.add('sumsCompared', regions.length)
+    compareSums(this.#init, peer, { n, regions }, (parts) => {
       this.#isRpcPending = false
       if (parts?.length !== regions.length) this.#hasFailed = true
       else for (const [at, region] of regions.entries()) this.#descend(region, parts[at] as readonly Sum[])
@@ -153,7 +147,7 @@ export class Exchange {
       return
     }
     for (const [at, part] of parts.entries()) {
-      const here = this.#steps.sum(part)
+      const here = this.#init.trees.tree(this.#plan.n).sum(part)
       const there = theirs[at] as Sum
       if (sameSum(here, there)) continue
       const isSmall =
@@ -166,24 +160,20 @@ export class Exchange {
   #list(regions: readonly Region[], after?: Key): void {
     this.#beginRpc()
     this.#nextPage = undefined
-    const listing: Listing = {
-      n: this.#plan.n,
-      regions,
-      max: LISTED_KEYS,
-      ...(after === undefined ? {} : { after })
-    }
-    this.#steps.listRemote(listing, (there) => {
-      if (there === undefined) {
-        this.#isRpcPending = false
-        this.#hasFailed = true
-        this.#done()
-      } else this.#steps.listLocal(listing, (here) => this.#listed(here, there, listing))
+    const { peer, n } = this.#plan
+    const listing: Listing = { n, regions, max: LISTED_KEYS, ...defined({ after }) }
+    listKeys(this.#init, peer, listing, (there) => {
+      if (there === undefined) return this.#listed(regions, undefined)
+      this.#init.counts.add('keysCompared', there.keys.length)
+      this.#init.listings.ask(listing, (here) =>
+        this.#listed(regions, comparePages(here, there, regions, after))
+      )
     })
   }
 
-  #listed(here: Page, there: Page, { regions, after }: Listing): void {
+  /** @param compared undefined if the peer has sent no valid page */
+  #listed(regions: readonly Region[], compared: ComparedPages | undefined): void {
     this.#isRpcPending = false
-    const compared = comparePages(here, there, regions, after)
     if (compared === undefined) this.#hasFailed = true
     else {
       this.#differing += compared.differences.length
@@ -196,10 +186,11 @@ export class Exchange {
   #transfer(): void {
     const difference = this.#toTransfer.shift() as Difference
     this.#transferring++
-    this.#steps.transfer(difference, (outcome) => {
+    this.#init.transfer(difference, (outcome) => {
       this.#transferring--
+      this.#init.counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
       if (outcome === 'learned') this.#learned++
-      if (outcome === 'failed' && this.#steps.isPeerDown()) this.#hasFailed = true
+      if (outcome === 'failed' && this.#init.isDown(this.#plan.peer)) this.#hasFailed = true
       this.#done()
     })
   }
@@ -210,13 +201,13 @@ export class Exchange {
   }
 
   #done(): void {
-    this.#steps.ended()
+    this.#init.throttle.ended()
     this.advance()
   }
 
   #end(): void {
     this.#isOver = true
-    this.#steps.over({
+    this.#init.over({
       hasFailed: this.#hasFailed,
       hasDiffered: this.#hasDiffered,
       differing: this.#differing,
@@ -239,8 +230,8 @@ export interface Difference {
 
 interface ComparedPages {
   readonly differences: readonly Difference[]
-  /** After which key the next pages begin. Absent if these were the last. */
-  readonly after?: Key
+  /** After which key the next pages begin. Undefined if these were the last. */
+  readonly after: Key | undefined
 }
 
 /**
@@ -270,7 +261,7 @@ function comparePages(
     else if (compareBits64(own, digest) !== 0) differences.push({ key, here: own, there: digest })
   }
   for (const [key, digest] of ours) if (!isPastEnd(positionOf(key))) differences.push({ key, here: digest })
-  return { differences, ...(end === undefined ? {} : { after: end.key }) }
+  return { differences, after: end?.key }
 }
 
 interface PositionedKey extends ListedKey {

@@ -1,5 +1,5 @@
-// Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the same keys as this one, and turns their
-// steps into messages. One exchange runs at a time.
+// Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the same keys as this one, and transfers
+// the copies that differ. One exchange runs at a time.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
 //   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, in quick succession
@@ -13,28 +13,19 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  type Prng,
   type Ranges
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
 import type { Roles } from '../replica/roles.ts'
 import type { Senders } from '../replica/senders.ts'
 import { jittered } from '../throttle.ts'
-import {
-  type Difference,
-  Exchange,
-  type ExchangeEnd,
-  type ExchangePlan,
-  type ExchangeSteps,
-  type Transfer
-} from './exchange.ts'
+import { type Difference, Exchange, type ExchangeEnd, type ExchangePlan, type Transfer } from './exchange.ts'
 import { ExchangeQueue, plansOf } from './exchange-queue.ts'
-import { askVersions, compareSums, listKeys } from './queries.ts'
+import { askVersions } from './queries.ts'
 
 export interface ExchangesInit extends BackgroundParts {
   readonly roles: Roles
   readonly senders: Senders
-  readonly prng: Prng
   /** Every exchange of a round has run, and none failed. */
   readonly roundCompleted: () => void
 }
@@ -165,35 +156,12 @@ export class Exchanges {
 
   #begin(plan: ExchangePlan): void {
     this.#init.counts.add('exchanges')
-    this.#current = new Exchange(plan, this.#stepsOf(plan))
-    this.#current.advance()
-  }
-
-  #stepsOf(plan: ExchangePlan): ExchangeSteps {
-    const { peer, n } = plan
-    const { throttle, trees, listings, counts, isDown } = this.#init
-    return {
-      begin: () => throttle.begin(),
-      ended: () => throttle.ended(),
-      sum: (region) => trees.tree(n).sum(region),
-      compare: (regions, done) => {
-        counts.add('sumsCompared', regions.length)
-        compareSums(this.#init, peer, { n, regions }, done)
-      },
-      listLocal: (listing, done) => listings.ask(listing, done),
-      listRemote: (listing, done) =>
-        listKeys(this.#init, peer, listing, (page) => {
-          counts.add('keysCompared', page?.keys.length ?? 0)
-          done(page)
-        }),
-      transfer: (difference, done) =>
-        this.#transfer(plan, difference, (outcome) => {
-          counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
-          done(outcome)
-        }),
-      isPeerDown: () => isDown(peer),
+    this.#current = new Exchange(plan, {
+      ...this.#init,
+      transfer: (difference, done) => this.#transfer(plan, difference, done),
       over: (end) => this.#ended(plan, end)
-    }
+    })
+    this.#current.advance()
   }
 
   /**

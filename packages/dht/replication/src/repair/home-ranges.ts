@@ -10,6 +10,7 @@ import {
   type Deadline,
   Deadlines,
   earliest,
+  getOrInsert,
   inRegion,
   type Key,
   type Millis,
@@ -96,9 +97,8 @@ export class HomeRanges {
 
   /** All neighbours, the nearest to the key first. */
   around(key: Key): NodeId[] {
-    return nearestTo(positionOf(key).high, this.#neighbours, ({ position }) => firstWord(position)).map(
-      ({ id }) => id
-    )
+    const nearest = nearestTo(positionOf(key).high, this.#neighbours, ({ position }) => firstWord(position))
+    return nearest.map(({ id }) => id)
   }
 
   down(node: NodeId, now: Millis, mayVanish = false): void {
@@ -205,12 +205,7 @@ export class XorRanges implements Ranges {
   }
 
   of(n: number): readonly Range[] {
-    let ranges = this.#ranges.get(n)
-    if (ranges === undefined) {
-      ranges = this.find(n, (homes) => homes.includes(this.#self))
-      this.#ranges.set(n, ranges)
-    }
-    return ranges
+    return getOrInsert(this.#ranges, n, () => this.find(n, (homes) => homes.includes(this.#self)))
   }
 
   everywhere(n: number): readonly Range[] {
@@ -218,11 +213,9 @@ export class XorRanges implements Ranges {
   }
 
   outsiderOf(n: number, key: Key): NodeId | undefined {
-    let ranges = this.#withOutsider.get(n)
-    if (ranges === undefined) {
-      ranges = this.of(n).filter(({ outsider }) => outsider !== undefined)
-      this.#withOutsider.set(n, ranges)
-    }
+    const ranges = getOrInsert(this.#withOutsider, n, () =>
+      this.of(n).filter(({ outsider }) => outsider !== undefined)
+    )
     return ranges.find(({ prefix, bits }) => inRegion(regionOf(prefix, bits), positionOf(key)))?.outsider
   }
 

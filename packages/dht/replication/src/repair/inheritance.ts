@@ -84,11 +84,8 @@ export function notice(
   kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',
   details?: Failure['details']
 ): Message {
-  return {
-    type: 'failed',
-    id: 0,
-    failure: { code: HOMES_MISSING.code, message: kind, ...(details && { details }) }
-  }
+  const failure = { code: HOMES_MISSING.code, message: kind, ...(details && { details }) }
+  return { type: 'failed', id: 0, failure }
 }
 
 /** How long a node waits before it sends doubts or judges claims. By then it has met its neighbours, and their advice has ended mistaken doubts. */
@@ -184,9 +181,8 @@ export class Inheritance {
   }
 
   deadline(): Deadline | undefined {
-    return this.#passAt === undefined
-      ? undefined
-      : { at: this.#passAt, reason: 'pass doubts on to new homes' }
+    if (this.#passAt === undefined) return undefined
+    return { at: this.#passAt, reason: 'pass doubts on to new homes' }
   }
 
   tick(now: Millis): void {
@@ -256,10 +252,8 @@ function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined
 /** The key ranges that `self` would be a home of, if these were all nodes. */
 export function rangesAmong(self: NodeId, nodes: readonly (Placed & { machine?: string })[]): XorRanges {
   const bytesOf = (word: Word) => Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word)
-  return new XorRanges(
-    self,
-    nodes.map((node) => ({ ...node, position: bytesOf(node.word) }))
-  )
+  const neighbours = nodes.map((node) => ({ ...node, position: bytesOf(node.word) }))
+  return new XorRanges(self, neighbours)
 }
 
 export function spansOf(ranges: readonly Range[]): Span[] {

@@ -21,13 +21,13 @@
 import {
   COMPARED_REGIONS,
   type Deadline,
+  defined,
   isEmptyRecord,
   type Key,
   type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  type Prng,
   type Ranges,
   type Region,
   regionOf
@@ -43,7 +43,6 @@ import type { Vouching } from './vouching.ts'
 export interface LeftoversInit extends BackgroundParts {
   readonly handoff: Handoff
   readonly vouching: Vouching
-  readonly prng: Prng
 }
 
 /** Keys of one page of a listing, which is all that a sweep keeps in memory. */
@@ -150,8 +149,7 @@ export class Leftovers {
   #findLeftovers(): void {
     const { trees } = this.#init
     for (const n of trees.nValues) {
-      const tree = trees.tree(n)
-      const withCopies = this.#gaps(n).filter((gap) => tree.sum(gap).count > 0)
+      const withCopies = this.#gaps(n).filter((gap) => trees.tree(n).sum(gap).count > 0)
       this.#planListings(n, withCopies)
     }
   }
@@ -160,11 +158,10 @@ export class Leftovers {
     const { self, trees, options, wall } = this.#init
     const goneBy = Math.floor((wall() - options.graceMs) / 1_000)
     for (const n of trees.nValues) {
+      const ranges = this.#ranges?.of(n) ?? []
       const own = (asOutsider: boolean): Region[] => {
-        const ranges = (this.#ranges?.of(n) ?? []).filter(
-          ({ outsider }) => (outsider === self) === asOutsider
-        )
-        return [...new Set(ranges.map(({ prefix, bits }) => regionOf(prefix, bits)))]
+        const found = ranges.filter(({ outsider }) => (outsider === self) === asOutsider)
+        return [...new Set(found.map(({ prefix, bits }) => regionOf(prefix, bits)))]
       }
       this.#planListings(n, own(false), goneBy)
       this.#planListings(n, own(true))
@@ -172,14 +169,9 @@ export class Leftovers {
   }
 
   #planListings(n: number, regions: readonly Region[], goneBy?: number): void {
-    for (let at = 0; at < regions.length; at += COMPARED_REGIONS) {
-      this.#listings.push({
-        n,
-        regions: regions.slice(at, at + COMPARED_REGIONS),
-        max: PAGE_KEYS,
-        ...(goneBy === undefined ? {} : { goneBy })
-      })
-    }
+    const listing = { n, max: PAGE_KEYS, ...defined({ goneBy }) }
+    for (let at = 0; at < regions.length; at += COMPARED_REGIONS)
+      this.#listings.push({ ...listing, regions: regions.slice(at, at + COMPARED_REGIONS) })
   }
 
   #list(listing: Listing): void {

@@ -16,7 +16,7 @@ import {
   type ObjectRecord,
   ownQuorum
 } from '@halley/model'
-import type { Doubt, ReplicationEffect, UptimeRecord } from '../effects.ts'
+import type { Doubt, UptimeRecord } from '../effects.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
@@ -48,7 +48,8 @@ export interface AbsenceInit {
   readonly doubted: () => void
   /** The node has resumed after a pause. */
   readonly resumed: () => void
-  readonly emit: (effect: ReplicationEffect & { type: 'storage.remember' }) => void
+  /** Writes an uptime record to the disk. */
+  readonly remember: (uptime: UptimeRecord) => void
 }
 
 /**
@@ -99,7 +100,7 @@ export class Absence {
 
   /** The node is running. Call this before each input is processed. */
   running(now: Millis, wall: Millis): void {
-    const { graceMs, resumed, emit } = this.#init
+    const { graceMs, resumed, remember } = this.#init
     const seenAt = this.#seenAt ?? wall
     this.#since ??= wall
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
@@ -117,15 +118,14 @@ export class Absence {
     if (!this.#knowsNeighbours || now < nextWriteAt) return
     this.#nextWriteAt = now + everyMs
     this.#recordLeftovers(wall)
-    const uptime = {
+    remember({
       since: this.#since,
       seenAt: this.#seenAt,
       heardAt: this.#heardAt,
       doubt: this.#doubt,
       homeOfAllAt: this.#homeOfAllAt,
       alone: this.#alone
-    }
-    emit({ type: 'storage.remember', uptime })
+    })
   }
 
   /** A message of another node has arrived. To be called instead of `running`. */
@@ -241,15 +241,6 @@ export interface QuarantineInit extends SurveyInit {
   readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
 }
 
-/** The verdict on a doubted copy. One of the three is called, once. */
-export interface Verdict {
-  trusted(): void
-  /** The object was deleted: the copy must not be used. */
-  disowned(): void
-  /** Nothing can be said about the key for now. */
-  unsure(failure: Failure): void
-}
-
 /** Keys remembered as trusted. */
 const MAX_TRUSTED_KEYS = 10_000
 
@@ -290,7 +281,7 @@ export class Quarantine {
   }
 
   /** Whether the other homes have to be asked about the copy before it is used. */
-  doubts(key: Key, { record }: Copy): boolean {
+  #doubts(key: Key, { record }: Copy): boolean {
     const { doubt } = this.#init.absence
     if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
     // Only a signed deletion ends an owned key, and that is never forgotten.
@@ -307,39 +298,38 @@ export class Quarantine {
     return this.#doubted.get(key)
   }
 
-  examine(key: Key, { record }: Copy, verdict: Verdict): void {
-    const { self, preferences, now, n, absence, isDown } = this.#init
-    this.#doubted.set(key, record)
+  /** The disk has read a copy. The replica gets it at once, unless the other homes have to be asked first. */
+  loaded(key: Key, copy: Copy): void {
+    const { self, replica, preferences, now, n, absence, isDown } = this.#init
+    if (!this.#doubts(key, copy)) return replica.loaded(key, copy)
+    this.#doubted.set(key, copy.record)
     preferences.find(key, now(), (list) => {
-      const others = list.slice(0, ownQuorum(record)?.n ?? n).filter((home) => home !== self)
+      const others = list.slice(0, ownQuorum(copy.record)?.n ?? n).filter((home) => home !== self)
       // A node that has just returned may know too few homes only because it has not met them yet. It then asks again at the next load.
-      if (others.length < WITNESSES) this.#trust(key, verdict, absence.knowsHomes(now()))
-      else if (absence.isCutOff && others.every(isDown)) this.#trust(key, verdict, false)
-      else this.#ask(key, record, others, verdict)
+      if (others.length < WITNESSES) this.#trust(key, copy, absence.knowsHomes(now()))
+      else if (absence.isCutOff && others.every(isDown)) this.#trust(key, copy, false)
+      else this.#ask(key, copy, others)
     })
   }
 
-  #ask(key: Key, record: ObjectRecord, homes: readonly NodeId[], verdict: Verdict): void {
-    const { n, absence, now } = this.#init
+  #ask(key: Key, copy: Copy, homes: readonly NodeId[]): void {
+    const { n, replica, absence, counts, now } = this.#init
     const knowsHomes = absence.knowsHomes(now())
-    const subject = { homes, n, key, record, awaySince: () => absence.doubt?.since ?? 0 }
+    const subject = { homes, n, key, record: copy.record, awaySince: () => absence.doubt?.since ?? 0 }
     surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
-      if (isKnown) this.#trust(key, verdict, !isSuperseded)
+      this.#doubted.delete(key)
+      if (isKnown) this.#trust(key, copy, !isSuperseded)
       else if (witnesses >= WITNESSES) {
-        this.#doubted.delete(key)
-        this.#init.counts.add('disowned')
-        verdict.disowned()
-      } else if (silent === 0 && knowsHomes) this.#trust(key, verdict)
-      else {
-        this.#doubted.delete(key)
-        verdict.unsure(UNSURE)
-      }
+        counts.add('disowned')
+        replica.disownLoaded(key, copy)
+      } else if (silent === 0 && knowsHomes) this.#trust(key, copy)
+      else replica.unloaded(key, UNSURE)
     })
   }
 
-  #trust(key: Key, verdict: Verdict, cachesVerdict = true): void {
+  #trust(key: Key, copy: Copy, cachesVerdict = true): void {
     this.#doubted.delete(key)
     if (cachesVerdict) this.#trusted.set(key, true)
-    verdict.trusted()
+    this.#init.replica.loaded(key, copy)
   }
 }

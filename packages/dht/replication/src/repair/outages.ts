@@ -514,9 +514,8 @@ export class Outages {
       now() - (this.#goneAt.peek(word) ?? Number.NEGATIVE_INFINITY) >= ageMs && !leaving.includes(word)
     const doubts = outages.flatMap((view) => {
       const missing = [...view.missing].filter(isGone).sort()
-      return missing.length >= this.#quorum.n && this.#ageOf(view) >= ageMs
-        ? this.#doubtOf(view, missing)
-        : []
+      if (missing.length < this.#quorum.n || this.#ageOf(view) < ageMs) return []
+      return this.#doubtOf(view, missing)
     })
     return doubts.filter(({ spans }) => spans.length > 0)
   }

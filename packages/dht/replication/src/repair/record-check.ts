@@ -3,13 +3,9 @@
 //
 // The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are many requests. The scrub goes round the
 // key space cell by cell. It begins at a random cell, so a node that is often restarted still reads all of its copies.
-import { type Deadline, type Key, type Millis, type Prng, regionOf } from '@halley/model'
+import { type Deadline, type Key, type Millis, regionOf } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
-
-export interface RecordCheckInit extends BackgroundParts {
-  readonly prng: Prng
-}
 
 /** A cell is one of 4,096 equal parts of the key space. */
 const CELL_BITS = 12
@@ -20,7 +16,7 @@ const PAGE_KEYS = 64
 const LONGEST_PAUSE_MS = 3_600_000
 
 export class RecordCheck {
-  readonly #init: RecordCheckInit
+  readonly #init: BackgroundParts
   #cell: number
   /** What is left of the cell. */
   readonly #listings: Listing[] = []
@@ -30,7 +26,7 @@ export class RecordCheck {
   #isReading = false
   #waitsForThrottle = false
 
-  constructor(init: RecordCheckInit) {
+  constructor(init: BackgroundParts) {
     this.#init = init
     this.#cell = init.prng.below(CELLS)
   }

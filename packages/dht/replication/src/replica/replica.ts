@@ -23,6 +23,7 @@ import {
   type Actor,
   actorOfStart,
   type Dot,
+  defined,
   dueTimesOf,
   EMPTY_RECORD,
   earliestDue,
@@ -361,7 +362,10 @@ export class Replica {
     const after: Copy = { record, local, mark: { n: ownQuorum(record)?.n ?? n, epoch } }
     const growth = trees.storage.admit(change, before, after)
     if ('code' in growth) {
-      if (change.edits === undefined) this.#refusedCopy()
+      if (change.edits === undefined) {
+        this.#fullUntil = this.#init.now() + FULL_MS
+        this.#init.overQuota?.()
+      }
       return writer.refused(growth)
     }
     for (const dot of dots) this.#assertUnused(entry.key, dot)
@@ -376,11 +380,6 @@ export class Replica {
     if (change.unhint !== undefined && !isRenewed) dirty.unhints = new Set([...dirty.unhints, change.unhint])
     entry.unacknowledged.push({ writer, dots, growth })
     if (dots.length > 0 && !this.#isDiskRefusing && local === null) writer.made?.(record, dots)
-  }
-
-  #refusedCopy(): void {
-    this.#fullUntil = this.#init.now() + FULL_MS
-    this.#init.overQuota?.()
   }
 
   #forget(entry: Entry, record: ObjectRecord, writer: Writer): void {
@@ -519,9 +518,5 @@ function timerChangeOf(
   const dueAt = dueTime(after)
   if (previous === undefined && dueAt === undefined) return undefined
   if (previous === dueAt) return { dueAt, change: {} }
-  const change: TimerChange = {
-    ...(dueAt === undefined ? {} : { schedule: dueAt }),
-    ...(previous === undefined ? {} : { unschedule: previous })
-  }
-  return { dueAt, change }
+  return { dueAt, change: defined({ schedule: dueAt, unschedule: previous }) }
 }

@@ -34,12 +34,11 @@ import {
   type ObjectRecord,
   ownQuorum,
   parseStub,
-  type Range,
   sameDot
 } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
-import type { Decided } from './roles.ts'
+import type { Decided, Roles } from './roles.ts'
 import type { Tenures } from './tenures.ts'
 
 export type Verdict = 'unguarded' | 'proved' | 'beside' | 'forged'
@@ -67,8 +66,7 @@ function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
 
 export interface SendersInit extends Parts {
   readonly tenures: Tenures
-  /** The range that the key lies in, if this node is one of its `n` homes. */
-  readonly rangeOf: (n: number, key: Key) => Range | undefined
+  readonly roles: Roles
 }
 
 export interface Offer {
@@ -137,10 +135,10 @@ export class Senders {
 
   /** Whether this node may merge the record. The entries of owned keys are verified instead. */
   admit(offer: Offer, decided: Decided): void {
-    const { options, replica, preferences, rangeOf, isDown, now, wall } = this.#init
+    const { options, replica, preferences, roles, isDown, now, wall } = this.#init
     const { from, key, record } = offer
     if (mayExport(options, from) || isOwned(key)) return decided()
-    if (rangeOf(this.#nOf(EMPTY_RECORD), key)?.homes.includes(from)) return decided()
+    if (roles.rangeOf(this.#nOf(EMPTY_RECORD), key)?.homes.includes(from)) return decided()
     replica.read(key, {
       refused: decided,
       onCopy: ({ record: own }) => {

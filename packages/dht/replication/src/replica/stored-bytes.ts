@@ -7,6 +7,7 @@
 // A change that makes a copy smaller, or leaves its size as it is, always goes through.
 import {
   bytesByOwner,
+  CountMap,
   type Failure,
   LruMap,
   merge,
@@ -52,10 +53,8 @@ function growthOf(change: Change, before: Copy, after: Copy): Growth {
     edits.length > 0 &&
     edits.every(({ content, supersedes }) => content?.kind !== 'value' && supersedes.length > 0)
   if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined)) return NO_GROWTH
-  return difference(
-    { ...before, record: base === undefined ? before.record : merge(before.record, base) },
-    after
-  )
+  const record = base === undefined ? before.record : merge(before.record, base)
+  return difference({ ...before, record }, after)
 }
 
 export function difference(
@@ -86,8 +85,8 @@ export class StoredBytes {
   readonly #options: StorageOptions
   readonly #counts: ReplicationCounts
   readonly #visitors = new StorageShares()
-  readonly #durable = new BytesByOwner()
-  readonly #reserved = new BytesByOwner()
+  readonly #durable = new CountMap<OwnerMark>()
+  readonly #reserved = new CountMap<OwnerMark>()
   /** The net bytes that the copies of each peer have added since the start. */
   readonly #added = new LruMap<NodeId, number>(PEERS)
 
@@ -121,11 +120,10 @@ export class StoredBytes {
 
   get state(): StorageState {
     const { ownerStorageBytes, storageBytes } = this.#options
-    return {
-      storedBytes: this.total,
-      storageUsed: this.total / storageBytes,
-      ownersFull: this.#durable.ownersWithAtLeast(ownerStorageBytes)
-    }
+    let ownersFull = 0
+    for (const [owner, bytes] of this.#durable.counts)
+      if (owner !== NO_OWNER && bytes >= ownerStorageBytes) ownersFull++
+    return { storedBytes: this.total, storageUsed: this.total / storageBytes, ownersFull }
   }
 
   /** Reserves the room for a change that turns `before` into `after`, until `release`. */
@@ -137,8 +135,9 @@ export class StoredBytes {
       this.refusal(growth) ??
       (peer === undefined ? undefined : this.#charge(peer, growth)) ??
       (change.visitor === undefined ? undefined : this.chargeVisitor(change.visitor, growth))
-    if (failure === undefined) this.reserve(growth)
-    return failure ?? growth
+    if (failure !== undefined) return failure
+    for (const [owner, bytes] of growth) if (bytes > 0) this.#reserved.add(owner, bytes)
+    return growth
   }
 
   /** Charges the growth to the visitor's share of each limit, unless it exceeds one. */
@@ -188,36 +187,9 @@ export class StoredBytes {
     return exceeded('all objects', used, allowed)
   }
 
-  /** A write with this growth is in flight. */
-  reserve(growth: Growth): void {
-    for (const [owner, bytes] of growth) if (bytes > 0) this.#reserved.add(owner, bytes)
-  }
-
-  /** That write is over: it is durable and counted, or it failed. */
+  /** A write that was admitted is over: it is durable and counted, or it failed. */
   release(growth: Growth): void {
     for (const [owner, bytes] of growth) if (bytes > 0) this.#reserved.add(owner, -bytes)
-  }
-}
-
-class BytesByOwner {
-  readonly #owners = new Map<OwnerMark, number>()
-  total = 0
-
-  of(owner: OwnerMark): number {
-    return this.#owners.get(owner) ?? 0
-  }
-
-  add(owner: OwnerMark, bytes: number): void {
-    const sum = this.of(owner) + bytes
-    this.total += bytes
-    if (sum === 0) this.#owners.delete(owner)
-    else this.#owners.set(owner, sum)
-  }
-
-  ownersWithAtLeast(bytes: number): number {
-    let count = 0
-    for (const [owner, sum] of this.#owners) if (owner !== NO_OWNER && sum >= bytes) count++
-    return count
   }
 }
 

@@ -6,15 +6,13 @@
 // After a restart, a former neighbour that is soon met again counts as having stayed up, since the time that this node had stored for it.
 import { type Key, LruMap, type Millis, type NodeId, positionOf } from '@halley/model'
 import type { UptimeRecord } from '../effects.ts'
+import type { Parts } from '../parts.ts'
 import { firstWord, type Neighbour } from '../repair/home-ranges.ts'
 
-export interface TenuresInit {
-  readonly self: NodeId
+export interface TenuresInit extends Pick<Parts, 'self' | 'now' | 'wall'> {
   readonly options: { readonly graceMs: Millis }
   /** What this node had stored when it stopped. */
   readonly uptime: Pick<UptimeRecord, 'outages' | 'arrivals'> | undefined
-  readonly now: () => Millis
-  readonly wall: () => Millis
 }
 
 interface Tenure {

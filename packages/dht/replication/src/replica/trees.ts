@@ -12,6 +12,7 @@ import {
   compareBits64,
   digestOf,
   endOfLife,
+  getOrInsert,
   type IndexEntry,
   type IndexMark,
   isEmptyRecord,
@@ -50,14 +51,8 @@ export function indexRowOf(
 export function indexMark({ n, digest, held }: IndexRow, record: ObjectRecord, epoch: number): IndexMark {
   const endedAt = endOfLife(record)
   const goneAt = endedAt === undefined ? 0 : Math.max(1, Math.ceil(endedAt / 1_000))
-  return {
-    n,
-    digest,
-    epoch,
-    goneAt,
-    held,
-    ...(needsMerge(record, BEFORE_ANY_EXPIRY) ? { apart: true as const } : {})
-  }
+  const mark = { n, digest, epoch, goneAt, held }
+  return needsMerge(record, BEFORE_ANY_EXPIRY) ? { ...mark, apart: true } : mark
 }
 
 /** A time at which no version has expired yet, so that `apart` does not depend on the clock. */
@@ -86,11 +81,7 @@ export class Trees {
 
   /** The tree of the copies with N = `n`. */
   tree(n: number): HashTree {
-    const known = this.#trees.get(n)
-    if (known !== undefined) return known
-    const tree = new HashTree()
-    this.#trees.set(n, tree)
-    return tree
+    return getOrInsert(this.#trees, n, () => new HashTree())
   }
 
   /** The next entries of the scan, in the order of the index. `last`: there are no more. */

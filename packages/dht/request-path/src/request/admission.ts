@@ -19,22 +19,18 @@
 //
 // When the limit is reached, an origin (the node that a request comes from) that has less than an equal share is still admitted. So the
 // origins that have more make room for it: they are refused until the total is below the limit again.
-import { type ClientResponse, type Failure, type Millis, TransitMap } from '@halley/model'
+import { type ClientResponse, CountMap, type Failure, type Millis, TransitMap } from '@halley/model'
 
-export interface AdmissionOptions {
+export const ADMISSION_DEFAULTS = {
   /** The highest limit of requests in flight, however fast they are. */
-  readonly requestsAtMost: number
-  /** The lowest limit of requests in flight, however slow they are. */
-  readonly requestsAtLeast: number
-  /** The target for the median latency, in milliseconds. If requests take longer, fewer may be in flight. */
-  readonly requestPatienceMs: number
-}
-
-export const ADMISSION_DEFAULTS: AdmissionOptions = {
   requestsAtMost: 1_024,
+  /** The lowest limit of requests in flight, however slow they are. */
   requestsAtLeast: 16,
+  /** The target for the median latency, in milliseconds. If requests take longer, fewer may be in flight. */
   requestPatienceMs: 500
 }
+
+export type AdmissionOptions = Readonly<typeof ADMISSION_DEFAULTS>
 
 /** Origins below an equal share may exceed the limit by this factor. */
 const OVERDRAFT = 1.25
@@ -68,7 +64,7 @@ export class Admission {
   readonly #maxShare: number
   readonly #inFlight = new TransitMap<number, InFlight>()
   /** Requests in flight from each origin. */
-  readonly #byOrigin = new Map<string, number>()
+  readonly #byOrigin = new CountMap<string>()
   #allowed: number
   /** How long requests took since the last adjustment. */
   #latencies: Millis[] = []
@@ -89,8 +85,8 @@ export class Admission {
 
   /** A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and `ended` has to follow. */
   begin(id: number, from: string, now: Millis): Failure | undefined {
-    const ofOrigin = this.#byOrigin.get(from) ?? 0
-    const origins = this.#byOrigin.size + (ofOrigin === 0 ? 1 : 0)
+    const ofOrigin = this.#byOrigin.of(from)
+    const origins = this.#byOrigin.counts.size + (ofOrigin === 0 ? 1 : 0)
     const limit = ofOrigin + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
     if (this.#inFlight.size >= limit || ofOrigin >= Math.ceil(this.#maxShare * this.#allowed)) {
       const used = this.#inFlight.size
@@ -98,7 +94,7 @@ export class Admission {
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }
     }
     this.#inFlight.set(id, { from, since: now, isUncontended: this.#inFlight.size < UNCONTENDED })
-    this.#byOrigin.set(from, ofOrigin + 1)
+    this.#byOrigin.add(from, 1)
     this.#peak = Math.max(this.#peak, this.#inFlight.size)
     return undefined
   }
@@ -112,9 +108,7 @@ export class Admission {
     const request = this.#inFlight.get(id)
     if (request === undefined) return
     this.#inFlight.delete(id)
-    const left = (this.#byOrigin.get(request.from) ?? 1) - 1
-    if (left === 0) this.#byOrigin.delete(request.from)
-    else this.#byOrigin.set(request.from, left)
+    this.#byOrigin.add(request.from, -1)
     if (!refused) this.#recordLatency(now - request.since, request.isUncontended)
     if (this.#latencies.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }

@@ -7,6 +7,7 @@ import {
   type GetResponse,
   includes,
   type Key,
+  type Message,
   type Millis,
   type NodeId,
   type ObjectRecord
@@ -49,7 +50,8 @@ export class CheckedReads {
   read(check: Check, home: NodeId, key: Key, done: () => void): Millis {
     const { replication, options, now } = this.#init
     const since = now()
-    const end = (copy: ObjectRecord | null): void => {
+    const end = (answer?: Message): void => {
+      const copy = answer?.type === 'record' && !answer.full ? answer.record : null
       const ms = now() - since
       this.#responseTimes.answered(home, ms)
       if (copy !== null) this.#hedging.answered(ms)
@@ -57,10 +59,7 @@ export class CheckedReads {
       check.copy = copy
       done()
     }
-    replication.shared.rpcs.ask(home, since + options.replicaTimeoutMs, (id) => ({ type: 'read', id, key }), {
-      answered: (answer) => end(answer.type === 'record' && !answer.full ? answer.record : null),
-      unanswered: () => end(null)
-    })
+    replication.shared.rpcs.query(home, since + options.replicaTimeoutMs, { type: 'read', key }, end, false)
     return this.#hedging.begin() ?? LATE_MS
   }
 

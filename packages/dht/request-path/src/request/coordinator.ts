@@ -31,38 +31,19 @@ import {
   TransitMap,
   withUnknownOutcome
 } from '@halley/model'
-import type { Objects, ObjectsEffect, ObjectsOptions } from '@halley/objects'
-import type { Replication, ReplicationOptions, Standings } from '@halley/replication'
+import type { ObjectsEffect, ObjectsOptions } from '@halley/objects'
+import type { Replication, ReplicationOptions } from '@halley/replication'
 import { ADMISSION_COUNTS } from '../counts.ts'
+import type { Parts } from '../parts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
 import { declined, isLimit, isNodesOwn, TROUBLE, unmarked } from './declining.ts'
-import type { KeyHints } from './key-hints.ts'
 import { Locks, type LocksInit } from './locks.ts'
 import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
-import type { Way } from './plan.ts'
-import type { Proofs } from './proofs.ts'
 import { NOTHING_STORED, Repeats } from './receipts.ts'
 
-export interface CoordinatorInit extends PermissionLink, LocksInit {
-  readonly self: NodeId
+export interface CoordinatorInit extends Parts, PermissionLink, LocksInit {
   readonly options: AdmissionOptions & ReplicationOptions & Pick<ObjectsOptions, 'replicasAtMost'>
-  readonly objects: Objects
   readonly replication: Replication
-  readonly standings: Pick<Standings, 'leaving'>
-  readonly hints: KeyHints
-  readonly proofs: Proofs
-  readonly wall: () => Millis
-  readonly nextTurn: () => number
-  /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
-  readonly declines: (storesNothing?: boolean) => Failure | undefined
-  /** The digest of this node's limits (declining.ts). */
-  readonly limits: string
-  /** Whether the node runs an earlier release of Halley, which would show the mark of a decline (declining.ts) to its client. */
-  readonly isEarlier: (node: NodeId) => boolean
-  /** Reports a failed assertion. */
-  readonly broken: (message: string) => void
-  /** Reports a way (plan.ts) that the request's origin does not report itself. */
-  readonly took: (way: Way) => void
   /** Answers this node's own origin. */
   readonly answer: (client: number, response: ClientResponse) => void
 }
@@ -155,12 +136,8 @@ export class Coordinator {
     const failure =
       callerMismatch(caller, from) ?? declines() ?? quorumFailure(quorum) ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#refuse(from, message, failure)
-    this.#turns.set(turn, {
-      requester: { peer: from, rpc: id, knows, quorum },
-      request,
-      receivedAt: now(),
-      effect: 'none'
-    })
+    const requester = { peer: from, rpc: id, knows, quorum }
+    this.#turns.set(turn, { requester, request, receivedAt: now(), effect: 'none' })
     this.#checkCallingObject(turn, caller, () => {
       if (mayWrite) {
         if ('alone' in request) took('one-replica')

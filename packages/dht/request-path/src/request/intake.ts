@@ -9,36 +9,31 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  type Coordinate,
   Counts,
   type Failure,
+  getOrInsert,
   type Key,
   type Millis,
-  type PutRequest,
   sourceOf,
   TransitMap
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
+import type { Parts } from '../parts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
 import { LargeWrites } from './large-writes.ts'
 import type { Origin } from './origin.ts'
-import type { Proofs } from './proofs.ts'
 import { aged } from './receipts.ts'
 import { Replies, type RepliesInit, type RepliesOptions } from './replies.ts'
 
-export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
+export interface IntakeInit
+  extends Omit<RepliesInit, 'counts'>,
+    Pick<Parts, 'proofs' | 'broken' | 'now' | 'coordinates'> {
   readonly options: AdmissionOptions & RepliesOptions
   readonly origin: Pick<Origin, 'start' | 'abandon'>
-  readonly proofs: Proofs
   /** The group of an ordered key, and undefined for any other. */
   readonly groupOf: (key: Key) => number | undefined
   /** The client begins to wait for a later reply. */
   readonly waits: (client: number) => void
-  /** Reports a failed assertion. */
-  readonly broken: (message: string) => void
-  readonly now: () => Millis
-  /** This node's network coordinates, which the requests of its clients carry. */
-  readonly coordinates: () => Coordinate | undefined
 }
 
 export class Intake {
@@ -65,17 +60,12 @@ export class Intake {
 
   /** @param waitMs how long the client would wait for a later reply */
   request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
-    const group = this.#init.groupOf(request.key)
-    if (!this.#admissions.has(group)) this.#admissions.set(group, new Admission(this.#init.options, 1))
-    this.#unanswered.set(id, this.#admissions.get(group) as Admission)
-    const caller = this.#init.proofs.prove(request, claimed)
+    const { options, proofs, groupOf, now } = this.#init
+    const admission = getOrInsert(this.#admissions, groupOf(request.key), () => new Admission(options, 1))
+    this.#unanswered.set(id, admission)
+    const caller = proofs.prove(request, claimed)
     if ('code' in caller) return this.#answer(id, { ok: false, failure: caller })
-    if (request.op === 'put') this.#queue(id, request, caller, waitMs)
-    else this.#admit(id, request, caller, waitMs)
-  }
-
-  #queue(id: number, request: PutRequest, caller: Caller, waitMs: Millis | undefined): void {
-    const { now } = this.#init
+    if (request.op !== 'put') return this.#admit(id, request, caller, waitMs)
     const queuedAt = now()
     this.#largeWrites.enter(id, request, () =>
       this.#admit(id, request, aged(caller, now() - queuedAt), waitMs)
@@ -92,11 +82,8 @@ export class Intake {
       return this.answered(id, { ok: false, failure })
     }
     const coordinates = this.#init.coordinates()
-    this.#init.origin.start(
-      id,
-      request,
-      coordinates === undefined ? caller : Object.assign({}, caller, { coordinates })
-    )
+    const placed = coordinates === undefined ? caller : Object.assign({}, caller, { coordinates })
+    this.#init.origin.start(id, request, placed)
   }
 
   #expectReply(

@@ -13,6 +13,7 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
+  getOrInsert,
   type Key,
   LruMap,
   type Message,
@@ -26,18 +27,15 @@ import {
   TransitMap
 } from '@halley/model'
 import { isAmongFirst, type Replication, type ReplicationOptions } from '@halley/replication'
+import type { Parts } from '../parts.ts'
 import { OUT_OF_SERVICE } from './declining.ts'
 
-export interface LocksInit {
-  readonly self: NodeId
+export interface LocksInit extends Pick<Parts, 'self' | 'isDown' | 'now' | 'send'> {
   readonly options: PeerRules &
     Pick<ReplicationOptions, 'quorum' | 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
   readonly replication: Pick<Replication, 'shared' | 'nodesOf'>
-  readonly isDown: (node: NodeId) => boolean
   /** Whether the node's release has these locks. */
   readonly lendsLocks: (node: NodeId) => boolean
-  readonly now: () => Millis
-  readonly send: (to: NodeId, message: Message) => void
 }
 
 /** Why a turn borrows a lock: its request has conditions, or another node has declined it. */
@@ -205,14 +203,12 @@ export class Locks {
     const { self, replication, options, now } = this.#init
     const probe = { request: { op: 'get', key, alone: true, source: true }, caller: { id: self } } as const
     const until = now() + options.replicaTimeoutMs
-    replication.shared.rpcs.ask(node, until, (id) => ({ type: 'request', id, ...probe }), {
-      answered: (answer) => {
-        const failure = answer.type === 'response' && !answer.response.ok && answer.response.failure
-        if (failure && OUT_OF_SERVICE.has(failure.code)) servesNot()
-        else serves()
-      },
-      unanswered: servesNot
-    })
+    const done = (answer?: Message): void => {
+      const failure = answer?.type === 'response' && !answer.response.ok && answer.response.failure
+      if (answer === undefined || (failure && OUT_OF_SERVICE.has(failure.code))) servesNot()
+      else serves()
+    }
+    replication.shared.rpcs.query(node, until, { type: 'request', ...probe }, done, false)
   }
 
   #ping(node: NodeId, done: (isUp: boolean) => void): void {
@@ -242,9 +238,7 @@ export class Locks {
   #allowanceOf(node: NodeId, list: readonly NodeId[]): TokenBucket | undefined {
     const { options, isDown, now } = this.#init
     if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown)) return undefined
-    const allowance = this.#allowances.get(node) ?? new TokenBucket(WAITING, now())
-    this.#allowances.set(node, allowance)
-    return allowance
+    return getOrInsert(this.#allowances, node, () => new TokenBucket(WAITING, now()))
   }
 
   // ── this node's locks ──
@@ -290,10 +284,8 @@ export class Locks {
     lock.holder = next
     lock.ids = new Set()
     lock.waiting = waiting.filter(({ node }) => node !== next)
-    this.#grant(
-      lock,
-      waiting.filter(({ node }) => node === next)
-    )
+    const claims = waiting.filter(({ node }) => node === next)
+    this.#grant(lock, claims)
   }
 
   #watch(lock: Lock): void {

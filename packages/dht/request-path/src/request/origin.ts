@@ -36,29 +36,20 @@ import {
 } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
+import type { Parts } from '../parts.ts'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
 import { isLimit, isNodesOwn, OUT_OF_SERVICE, TROUBLE, unmarked } from './declining.ts'
-import { declinedHint, type KeyHints } from './key-hints.ts'
+import { declinedHint } from './key-hints.ts'
 import { mayWriteUnasked } from './permission.ts'
-import { type OriginView, type Progress, plan, type Way } from './plan.ts'
+import { type OriginView, type Progress, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
 
-export interface OriginInit {
-  readonly self: NodeId
+export interface OriginInit
+  extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
-  readonly hints: KeyHints
-  /** The digest of this node's limits (declining.ts). */
-  readonly limits: string
-  /** Whether the node has announced a release that knows neither declines nor a caller's quorum. */
-  readonly isEarlier: (node: NodeId) => boolean
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
-  readonly now: () => Millis
-  /** Reports a failed assertion. */
-  readonly broken: (message: string) => void
-  /** Reports which way a request has taken. */
-  readonly took: (way: Way) => void
   /** This node is to serve the request itself. Answered by `answered`. */
   readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
   readonly answer: (id: number, response: ClientResponse) => void

@@ -148,11 +148,8 @@ function needsCoordinator(request: ClientRequest, { attempt, capability, object 
   // Two nodes that evaluate a condition at the same time could both find it true.
   if ('conditions' in request) return true
   // Only the coordinator remembers answers for retries. The first attempt at a get gets there anyway if it has a side effect.
-  if (
-    attempt !== undefined &&
-    (!isGetOrCall(request) || attempt.elapsedMs !== 0 || attempt.after !== undefined)
-  )
-    return true
+  const isFirstGet = isGetOrCall(request) && attempt?.elapsedMs === 0 && attempt.after === undefined
+  if (attempt !== undefined && !isFirstGet) return true
   // A later reply is sent by a handler at the coordinator. An object that calls itself would wait here for its own handler to end.
   return capability !== undefined || object === request.key
 }

@@ -122,13 +122,12 @@ export class Repeats {
   /** This node knows of all attempts that were first sent after this time. */
   #completeSince: Millis = Number.NEGATIVE_INFINITY
 
-  /** @param bytes memory for answers */
-  constructor(init: RepeatsInit, bytes?: number) {
+  constructor(init: RepeatsInit) {
     this.#init = init
     this.#answers = new RememberedAnswers((answeredAt, why) => {
       if (why === 'full') this.counts.add('answersEvicted')
       this.missedUntil(answeredAt + TRANSIT_MS)
-    }, bytes)
+    })
   }
 
   /** Requests that were first sent before this time may have taken effect without this node knowing. */
@@ -156,8 +155,7 @@ export class Repeats {
     for (const name of names) {
       const first = this.#answers.find(name, now)
       if (first !== undefined) {
-        if (first.digest !== digestOfRequest(entry.request, entry.attempt))
-          return answer(turn, idReused(caller))
+        if (first.digest !== digestOfRequest(request, attempt)) return answer(turn, idReused(caller))
         this.counts.add('repeatsAnswered')
         return answer(turn, first.response)
       }

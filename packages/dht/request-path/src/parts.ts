@@ -1,0 +1,33 @@
+// What the parts of the request path share. node.ts builds it, and each part's `…Init` type picks what it uses.
+import type { Coordinate, Failure, Message, Millis, NodeId } from '@halley/model'
+import type { Objects } from '@halley/objects'
+import type { Replication, Standings } from '@halley/replication'
+import type { KeyHints } from './request/key-hints.ts'
+import type { Way } from './request/plan.ts'
+import type { Proofs } from './request/proofs.ts'
+
+export interface Parts {
+  readonly self: NodeId
+  readonly objects: Objects
+  readonly replication: Replication
+  readonly standings: Standings
+  readonly hints: KeyHints
+  readonly proofs: Proofs
+  readonly now: () => Millis
+  readonly wall: () => Millis
+  /** This node's network coordinates, which the requests of its clients carry. */
+  readonly coordinates: () => Coordinate | undefined
+  readonly nextTurn: () => number
+  /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
+  readonly declines: (storesNothing?: boolean) => Failure | undefined
+  /** The digest of this node's limits (request/declining.ts). */
+  readonly limits: string
+  readonly isDown: (node: NodeId) => boolean
+  /** Whether the node has announced a release that knows neither declines nor a caller's quorum. It would show the mark of a decline to its client. */
+  readonly isEarlier: (node: NodeId) => boolean
+  /** Reports a failed assertion. */
+  readonly broken: (message: string) => void
+  /** Reports which way (request/plan.ts) a request has taken. */
+  readonly took: (way: Way) => void
+  readonly send: (to: NodeId, message: Message) => void
+}
