@@ -142,3 +142,10 @@ test('paths through one list belong to the same item', () => {
   assert.equal(indexed({ bids, sold: true }).entries.size, 0)
   assert.equal(indexed({ bids, place: { city: ['Rome'] } }).failure, 'place.city is a second list in the key')
 })
+
+test('a field of the key may have the name of a method of all objects', () => {
+  const definition = { key: ['valueOf', 'score'], types: { score: 'number' } } as const
+  const { entries } = new Indexer(definition).of('lot', encodeValue({ valueOf: 'a', score: 1 }), undefined)
+  const { after, before } = spanOfRange(definition, { where: { valueOf: 'a' } })
+  assert.equal([...entries.keys()].filter((position) => position > after && position < before).length, 1)
+})

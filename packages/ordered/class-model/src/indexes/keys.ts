@@ -88,7 +88,7 @@ export function mistypedField(
 }
 
 /** The positions of the entries in a range. @throws ModelError REQUEST_INVALID */
-export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: IndexRange): Span {
+export function spanOfRange({ key, types = {} }: IndexDefinition, { where = {} }: IndexRange): Span {
   if (!isPlainObject(where)) throw invalid('"where" must be an object with fields of the key')
   const given = Object.keys(where)
   for (const field of given.filter((one) => !key.includes(one)))
@@ -101,7 +101,8 @@ export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: Ind
     // Ignoring the condition would be unsafe: `{ owner: user }` would select everybody's entries if `user` is undefined.
     if (wanted === undefined)
       throw invalid(`${field} is undefined in "where"; give it a value, or null, or leave it out`)
-    const keyOf = (value: unknown): string => checkedKey(field, value, types?.[field], start.length)
+    const declared = Object.hasOwn(types, field) ? types[field] : undefined
+    const keyOf = (value: unknown): string => checkedKey(field, value, declared, start.length)
     if (!isPlainObject(wanted)) start += keyOf(wanted)
     else if (at === given.length - 1) return spanOfBounds(field, wanted, start, keyOf)
     else throw invalid(`${field} has bounds, so "where" cannot name later fields of the key`)
