@@ -2,8 +2,8 @@
 // such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
 
 import type { Node } from '@babel/types'
-import { Scopes } from '../syntax/scopes.ts'
-import { walk } from '../syntax/tree.ts'
+import { nameOf, Scopes } from '../syntax/scopes.ts'
+import { propertyOf, walk } from '../syntax/tree.ts'
 
 export const AWAITED_SEND =
   'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
@@ -53,11 +53,5 @@ function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)
 
 function isCallOf(node: Node | null | undefined, method: string): boolean {
   if (node?.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return false
-  const { object, property } = node.callee
-  return (
-    object.type === 'Identifier' &&
-    /^comet\d*$/.test(object.name) &&
-    property.type === 'Identifier' &&
-    property.name === method
-  )
+  return /^comet\d*$/.test(nameOf(node.callee.object)) && propertyOf(node.callee) === method
 }

@@ -6,6 +6,7 @@
 //   var A = class _A { static { __name(this, "A") } }       kept
 
 import type { Node } from '@babel/types'
+import { nameOf } from '../syntax/scopes.ts'
 import { keyOf, walk } from '../syntax/tree.ts'
 
 /** The code with spaces in place of the needless calls, so that its source map still holds. */
@@ -50,8 +51,7 @@ const HELPER = '__name'
 
 function namingOf(node: Node | undefined): { target: Node | undefined; name: Node | undefined } | undefined {
   if (node?.type === 'ExpressionStatement') return namingOf(node.expression)
-  if (node?.type !== 'CallExpression' || node.callee.type !== 'Identifier' || node.callee.name !== HELPER)
-    return undefined
+  if (node?.type !== 'CallExpression' || nameOf(node.callee) !== HELPER) return undefined
   return { target: node.arguments[0], name: node.arguments[1] }
 }
 

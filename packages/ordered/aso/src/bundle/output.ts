@@ -4,7 +4,7 @@
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
 import { mistakeAt } from '../errors.ts'
-import { walk } from '../syntax/tree.ts'
+import { propertyOf, walk } from '../syntax/tree.ts'
 import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
 import { unseenMembers } from './globals.ts'
 import type { Sources } from './sources.ts'
@@ -12,6 +12,8 @@ import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
 
 /** The properties of `import.meta` that tell where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
+
+const CONSTRUCTOR = /(?:constructor|new\.target)$/
 
 const PLACELESS =
   'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
@@ -59,27 +61,16 @@ export function checkOutput(
   // esbuild turns a class A that refers to itself into `class _A`, and earlier releases of Halley showed that name in `constructor.name`.
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
-    const property = propertyOf(node, parent)
+    const property = parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
     if (node.type === 'ClassExpression' && node.id?.name.startsWith('_'))
       hasRenamed ||= Boolean(ownPlace(node))
-    if (
-      property === 'name' &&
-      /(?:constructor|new\.target)$/.test(code.slice(node.start ?? 0, node.end ?? 0))
-    )
+    if (property === 'name' && CONSTRUCTOR.test(code.slice(node.start ?? 0, node.end ?? 0)))
       readsName ||= Boolean(ownPlace(node))
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
-    if (property === undefined || PLACES.includes(property)) warnAt([node], PLACELESS)
+    if (property === '' || PLACES.includes(property)) warnAt([node], PLACELESS)
   })
   if (readsName && hasRenamed)
     sources.warnOfChange(
       'the name of a class that refers to itself no longer begins with _; if instances have stored one, correct it in onUpgrade'
     )
-}
-
-/** The name in `node.name`. */
-function propertyOf(node: Node, parent: Node | undefined): string | undefined {
-  const isAccess = parent?.type === 'MemberExpression' || parent?.type === 'OptionalMemberExpression'
-  return isAccess && parent.object === node && parent.property.type === 'Identifier'
-    ? parent.property.name
-    : undefined
 }

@@ -94,9 +94,8 @@ export class ArgumentChecks {
   /** An expression that is true if `value` has the type. */
   #test(type: Node | undefined, value: string, scope: Scope): string {
     const test = (inner: Node) => this.#test(inner, value, scope)
-    switch (type?.type) {
-      case undefined:
-        return ANY
+    if (type === undefined) return ANY
+    switch (type.type) {
       case 'TSNullKeyword':
         return `${value} === null`
       case 'TSObjectKeyword':
@@ -125,9 +124,7 @@ export class ArgumentChecks {
       case 'TSTypeReference':
         return this.#reference(type, value, scope)
       default:
-        return type !== undefined && type.type in PRIMITIVES
-          ? `typeof ${value} === '${PRIMITIVES[type.type]}'`
-          : ANY
+        return type.type in PRIMITIVES ? `typeof ${value} === '${PRIMITIVES[type.type]}'` : ANY
     }
   }
 

@@ -6,7 +6,7 @@ import type { Class } from '@babel/types'
 import { Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { nearest, tsconfigOf } from '../bundle/tsconfig.ts'
-import { SourceError } from '../errors.ts'
+import { unlessFaulty } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
 import type { Declared } from './chain.ts'
 
@@ -132,11 +132,8 @@ async function mappedSources({ path, text }: Module, sources: Sources): Promise<
     }
     return modules
   } catch (error) {
-    return unlessFaulty(error) ?? []
+    // The methods that a faulty map would have described stay hidden.
+    if (!(error instanceof SyntaxError)) unlessFaulty(error)
+    return []
   }
-}
-
-/** Ignores a file that cannot be read or parsed. The methods that it would have described then stay hidden. */
-function unlessFaulty(error: unknown): undefined {
-  if (!(error instanceof SourceError || error instanceof SyntaxError)) throw error
 }

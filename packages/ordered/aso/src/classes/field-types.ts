@@ -7,7 +7,7 @@
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { SourceError } from '../errors.ts'
+import { unlessFaulty } from '../errors.ts'
 import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 import { type Declared, findClass, membersIn } from './chain.ts'
 import { hasMore } from './fields.ts'
@@ -27,11 +27,11 @@ export async function warnOfUnstorableFields(chain: readonly Declared[], names: 
     if (member.type !== 'ClassProperty' && member.type !== 'ClassPrivateProperty') continue
     if (member.static || ('declare' in member && member.declare)) continue
     const name = keyOf(member)
-    const search = new Search(names, sources, constructedFor(name, node, module))
+    const search = searcher(names, sources, constructedFor(name, node, module))
     // `new Map<string, Money>()` declares a type as well.
     const { typeParameters } = member.value?.type === 'NewExpression' ? member.value : {}
     const scope = { module, generics: genericsOf(node) }
-    const found = await search.first([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
+    const found = await search([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
     if (found === undefined) continue
     const why = `the field ${name} is declared to hold ${found}, which cannot be stored as such; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
     sources.warn(module.mistake(member, why).message)
@@ -47,29 +47,23 @@ function constructedFor(field: string | undefined, node: Node, module: Module): 
   )
 }
 
-/** Searches a type for a part that cannot be stored. Each method returns a description of that part, such as 'a function', or undefined. */
-class Search {
-  readonly #names: TypeNames
-  readonly #sources: Sources
-  readonly #constructed: readonly string[]
+/** A description of the part of a type that cannot be stored, such as 'a function', if there is one. */
+type Found = Promise<string | undefined>
+
+/** Returns a function that searches types for such a part. @param constructed the classes whose instances the field is assigned */
+function searcher(names: TypeNames, sources: Sources, constructed: readonly string[]) {
   /** The results for declarations. One that is still being searched has none yet, which ends recursive types. */
-  readonly #found = new Map<Node, string | undefined>()
+  const results = new Map<Node, string | undefined>()
 
-  constructor(names: TypeNames, sources: Sources, constructed: readonly string[]) {
-    this.#names = names
-    this.#sources = sources
-    this.#constructed = constructed
-  }
-
-  async first(nodes: readonly (Node | null | undefined)[], scope: Scope): Promise<string | undefined> {
+  async function inAny(nodes: readonly (Node | null | undefined)[], scope: Scope): Found {
     for (const node of nodes) {
-      const found = node ? await this.#in(node, scope) : undefined
+      const found = node ? await inType(node, scope) : undefined
       if (found !== undefined) return found
     }
     return undefined
   }
 
-  async #in(node: Node, scope: Scope): Promise<string | undefined> {
+  async function inType(node: Node, scope: Scope): Found {
     switch (node.type) {
       case 'TSFunctionType':
       case 'TSConstructorType':
@@ -81,7 +75,7 @@ class Search {
         return node.optional || node.kind !== 'method' ? undefined : 'a function'
       case 'TSPropertySignature': {
         // A computed name is a brand, which exists only for the compiler.
-        const found = node.computed ? undefined : await this.first([node.typeAnnotation], scope)
+        const found = node.computed ? undefined : await inAny([node.typeAnnotation], scope)
         return node.optional && found === 'a function' ? undefined : found
       }
       case 'TSTypeAnnotation':
@@ -90,79 +84,78 @@ class Search {
       case 'TSIndexSignature':
       case 'TSOptionalType':
       case 'TSRestType':
-        return this.first([node.typeAnnotation], scope)
+        return inAny([node.typeAnnotation], scope)
       case 'TSTypeOperator':
-        return node.operator === 'readonly' ? this.#in(node.typeAnnotation, scope) : undefined
+        return node.operator === 'readonly' ? inType(node.typeAnnotation, scope) : undefined
       case 'TSArrayType':
       case 'TSNamedTupleMember':
-        return this.#in(node.elementType, scope)
+        return inType(node.elementType, scope)
       case 'TSTupleType':
-        return this.first(node.elementTypes, scope)
+        return inAny(node.elementTypes, scope)
       case 'TSTypeLiteral':
-        return this.first(node.members, scope)
+        return inAny(node.members, scope)
       case 'TSInterfaceDeclaration':
-        return this.first(node.body.body, scope)
+        return inAny(node.body.body, scope)
       case 'TSUnionType':
-        return this.#inUnion(node.types, scope)
+        return inUnion(node.types, scope)
       case 'TSTypeReference':
-        return this.#reference(node, scope)
+        return inReference(node, scope)
       case 'ClassDeclaration':
       case 'ClassExpression':
-        return this.#instance(node, scope)
+        return inInstance(node, scope)
       default:
         return undefined
     }
   }
 
   /** A union counts only if none of its alternatives can be stored, because the class may use just the storable ones. */
-  async #inUnion(alternatives: readonly Node[], scope: Scope): Promise<string | undefined> {
+  async function inUnion(alternatives: readonly Node[], scope: Scope): Found {
     const found: (string | undefined)[] = []
-    for (const one of alternatives) if (!ABSENT.has(one.type)) found.push(await this.#in(one, scope))
+    for (const one of alternatives) if (!ABSENT.has(one.type)) found.push(await inType(one, scope))
     return found.includes(undefined) ? undefined : found[0]
   }
 
-  async #reference({ typeName, typeParameters }: TSTypeReference, scope: Scope): Promise<string | undefined> {
+  async function inReference({ typeName, typeParameters }: TSTypeReference, scope: Scope): Found {
     const { module, generics } = scope
     const name = module.textOf(typeName)
-    const declarations = this.#names.declarationsOf(typeName, scope)
-    if (declarations.length > 0) return this.#declared(declarations)
+    const declarations = names.declarationsOf(typeName, scope)
+    if (declarations.length > 0) return inDeclarations(declarations)
     const [root = '', member] = name.split('.')
     if (generics.includes(root)) return undefined
     const imported = module.imported(root)
     const binding = imported?.name === '*' ? { ...imported, name: member ?? '' } : imported
-    if (binding !== undefined) return this.#ofPackage(name, module, binding)
+    if (binding !== undefined) return inPackage(name, module, binding)
     const given = typeParameters?.params ?? []
     if (NOT_VALUES.test(name)) return `an instance of ${name}`
-    return this.first(name === 'Record' ? given.slice(1) : CONTAINERS.test(name) ? given : [], scope)
+    return inAny(name === 'Record' ? given.slice(1) : CONTAINERS.test(name) ? given : [], scope)
   }
 
-  async #declared(declarations: readonly Scoped[]): Promise<string | undefined> {
+  async function inDeclarations(declarations: readonly Scoped[]): Found {
     for (const { node, scope } of declarations) {
-      if (!this.#found.has(node)) {
-        this.#found.set(node, undefined)
-        this.#found.set(node, await this.#in(node, scope))
+      if (!results.has(node)) {
+        results.set(node, undefined)
+        results.set(node, await inType(node, scope))
       }
-      if (this.#found.get(node) !== undefined) return this.#found.get(node)
+      if (results.get(node) !== undefined) return results.get(node)
     }
     return undefined
   }
 
   /** A package may make its class with a function, or in CommonJS. Then only the author's `new` shows that it is one. */
-  async #ofPackage(name: string, module: Module, binding: Binding): Promise<string | undefined> {
-    const found = await findClass(this.#sources, module, binding).catch((error: unknown) => {
-      // The bundler reports a faulty file if the class needs more of it than types.
-      if (!(error instanceof SourceError)) throw error
-    })
-    const isLost = found ? hasMore(found.node) : this.#constructed.includes(name)
+  async function inPackage(name: string, module: Module, binding: Binding): Found {
+    const found = await findClass(sources, module, binding).catch(unlessFaulty)
+    const isLost = found ? hasMore(found.node) : constructed.includes(name)
     return isLost ? `an instance of ${name}` : undefined
   }
 
-  async #instance(node: Class, scope: Scope): Promise<string | undefined> {
+  async function inInstance(node: Class, scope: Scope): Found {
     if (hasMore(node)) return `an instance of ${scope.module.nameOfClass(node)}`
     const types = node.body.body.map((member) =>
       member.type === 'ClassProperty' && !member.static ? member.typeAnnotation : undefined
     )
-    const bases = node.superClass ? this.#names.declarationsOf(node.superClass, scope) : []
-    return (await this.first(types, scope)) ?? this.#declared(bases)
+    const bases = node.superClass ? names.declarationsOf(node.superClass, scope) : []
+    return (await inAny(types, scope)) ?? inDeclarations(bases)
   }
+
+  return inAny
 }

@@ -7,6 +7,7 @@ import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/ty
 import { getOrInsert } from '@halley/model'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
+import { nameOf } from '../syntax/scopes.ts'
 import { childrenOf, descendantsOf, fieldOf, keyOf, withoutTypes } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 
@@ -84,9 +85,8 @@ function isOptional({ optional, typeAnnotation }: ClassProperty | ClassPrivatePr
   )
 }
 
-function isUndefined(typed: Node): boolean {
-  const node = withoutTypes(typed)
-  return node.type === 'Identifier' && node.name === 'undefined'
+function isUndefined(node: Node): boolean {
+  return nameOf(withoutTypes(node)) === 'undefined'
 }
 
 /** The edited texts of the files in which a private member was renamed. @throws SourceError */

@@ -90,8 +90,11 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
     }
     case 'ArrayExpression':
       return first(node.elements)
-    case 'ObjectExpression':
-      return first(node.properties.slice(node.properties.findLastIndex(isSpread) + 1))
+    case 'ObjectExpression': {
+      // A spread may replace the properties in front of it.
+      const lastSpread = node.properties.findLastIndex(({ type }) => type === 'SpreadElement')
+      return first(node.properties.slice(lastSpread + 1))
+    }
     case 'ObjectProperty':
       return node.computed ? undefined : first([node.value])
     case 'CallExpression': {
@@ -111,10 +114,6 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
     default:
       return undefined
   }
-}
-
-function isSpread({ type }: Node): boolean {
-  return type === 'SpreadElement'
 }
 
 /** Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they accept, but none accepts one without a digit. */

@@ -3,6 +3,7 @@
 // (../guest/upgrade.js).
 
 import type { Node } from '@babel/types'
+import { nameOf } from '../syntax/scopes.ts'
 import { keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
 
@@ -29,8 +30,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
   }
   // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself does not count.
   const isInner = (node: Node | undefined): boolean =>
-    isPart(node) &&
-    !(node?.type === 'Identifier' && previous.type === 'Identifier' && node.name === previous.name)
+    isPart(node) && !(node?.type === 'Identifier' && node.name === nameOf(previous))
   const bind = (pattern: Node | undefined): void => {
     for (const name of pattern ? namesIn(pattern) : []) parts.add(name)
   }
@@ -54,9 +54,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
 }
 
 function isOfObject(callee: Node, method: string): boolean {
-  const isObject =
-    'object' in callee && callee.object.type === 'Identifier' && callee.object.name === 'Object'
-  return isObject && propertyOf(callee) === method
+  return 'object' in callee && nameOf(callee.object) === 'Object' && propertyOf(callee) === method
 }
 
 /** The variables that a pattern declares. A rest element is a new object, so it does not count. */

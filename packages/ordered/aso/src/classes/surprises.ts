@@ -36,9 +36,7 @@ function methodsWithUncheckedDefaults({ module, node }: Declared): string[] {
     (!isTypeScript(module.path) || /:\s*(?:any|unknown)$/.test(module.textOf(parameter.left)))
   return node.body.body
     .filter((member) => member.type === 'ClassMethod')
-    .filter(
-      ({ kind, static: isStatic, params }) => kind === 'method' && !isStatic && params.some(isUnchecked)
-    )
+    .filter((method) => method.kind === 'method' && !method.static && method.params.some(isUnchecked))
     .flatMap((method) => keyOf(method) ?? [])
 }
 

@@ -3,7 +3,7 @@
 import type { Node } from '@babel/types'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { SourceError } from '../errors.ts'
+import { unlessFaulty } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
 
 export interface Scope {
@@ -29,10 +29,7 @@ export class TypeNames {
     for (const node of module.statements) {
       const from = 'source' in node ? node.source?.value : undefined
       if (from === undefined) continue
-      // The bundler reports a faulty file if the class needs more of it than types.
-      const other = await sources.imported(from, module, true).catch((error: unknown) => {
-        if (!(error instanceof SourceError)) throw error
-      })
+      const other = await sources.imported(from, module, true).catch(unlessFaulty)
       if (other === undefined) continue
       imports.set(from, other)
       await this.read(other, sources)
@@ -95,15 +92,8 @@ export class TypeNames {
 
 /** A class counts, because it hides a type of its name that comes from `export *`. */
 function declaredName(node: Node): string | undefined {
-  switch (node.type) {
-    case 'TSTypeAliasDeclaration':
-    case 'TSInterfaceDeclaration':
-    case 'TSEnumDeclaration':
-    case 'ClassDeclaration':
-      return node.id?.name
-    default:
-      return undefined
-  }
+  const isType = /^(?:TSTypeAlias|TSInterface|TSEnum|Class)Declaration$/.test(node.type)
+  return isType && 'id' in node && node.id?.type === 'Identifier' ? node.id.name : undefined
 }
 
 export function genericsOf(node: Node): string[] {
