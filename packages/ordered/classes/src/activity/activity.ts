@@ -2,7 +2,7 @@
 // (packages/dht/local-client/src/logs.ts, tally.ts), and nothing travels until somebody asks.
 // Logs may be private, so a node answers only the peers that may also export its objects.
 
-import { checked, HalleyError, Logs } from '@halley/local-client'
+import { checked, invalidRequest, Logs } from '@halley/local-client'
 import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary, Disks } from './api.ts'
@@ -51,7 +51,7 @@ export class ClassActivity implements Activity {
   async logs(name: string, { next, id }: ClassLogsOptions = {}): Promise<ClassLogs> {
     if (id !== undefined) checked(() => instanceKey(name, id))
     const cursor = next === undefined ? {} : readCursor(next)
-    if (cursor === undefined) throw new HalleyError('REQUEST_INVALID', '"next" is that of an earlier answer')
+    if (cursor === undefined) throw invalidRequest('"next" is that of an earlier answer')
     // The cursor names each node by the end of its id, which keeps it short enough for a URL in a large cluster.
     const short = (node: string): string => `~${node.slice(-8)}`
     this.#checkKnown(name)

@@ -19,6 +19,7 @@ import {
   DECODER,
   decodeBoxed,
   decoderOf,
+  defined,
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
@@ -37,7 +38,7 @@ import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import { type ClassParts, clientOf } from '../classes/parts.ts'
 import { beingUndone, type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
-import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
+import { afterReads, FollowedReads, InstanceReads, isSameError, withdrawsValue } from './reads.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
@@ -184,23 +185,15 @@ export class Calls {
         if (withdrawsValue(error)) lastResult = undefined
         else if (PERMANENT_ERRORS.test(error.code)) throw error
         // The same refusal is not yielded twice. That would tell a watcher without access whenever the instance changes.
-        const isKnown =
-          lastError &&
-          withdrawsValue(lastError) &&
-          lastError.code === error.code &&
-          lastError.message === error.message
+        const isKnown = lastError && withdrawsValue(lastError) && isSameError(lastError, error)
         lastError = error
         if (!isKnown) yield { ...lastResult, error }
-      } else if (
-        lastError !== undefined ||
-        lastBytes === undefined ||
-        Buffer.compare(lastBytes, bytes) !== 0
-      ) {
+      } else if (lastError || !lastBytes || Buffer.compare(lastBytes, bytes) !== 0) {
         const value = decoderOf(options)(bytes, 'the reply')
         lastResult = { value }
         lastBytes = bytes
         lastError = undefined
-        yield { value, ...(revision === undefined ? {} : { revision }) }
+        yield { value, ...defined({ revision }) }
       }
     }
   }
@@ -208,7 +201,7 @@ export class Calls {
   /** Restarts the watch whenever its result may have changed although the instance has not. */
   async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Seen> {
     const key = checked(() => instanceKey(name, id))
-    const reader = { object: key, ...(options.address !== undefined && { address: options.address }) }
+    const reader = { object: key, ...defined({ address: options.address }) }
     let outdated = new AbortController()
     const followed = new FollowedReads(this.reads, () => outdated.abort())
     // The consumer may never ask for another result, so `finally` alone would not stop following the reads.

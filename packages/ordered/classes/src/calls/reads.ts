@@ -184,3 +184,7 @@ export function afterReads(error: HalleyError, reads: number): HalleyError {
 export function withdrawsValue({ details }: HalleyError): boolean {
   return details.reads !== undefined
 }
+
+export function isSameError(one: HalleyError | undefined, other: HalleyError): boolean {
+  return one?.code === other.code && one.message === other.message
+}

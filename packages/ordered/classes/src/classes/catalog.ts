@@ -27,6 +27,7 @@ import {
   imported,
   isClassRecord,
   isGuarded,
+  isSameRollout,
   latestOf,
   takesCalls,
   targetOf
@@ -45,8 +46,8 @@ export class Catalog {
   readonly #onChange: (before: Records) => Promise<void>
   readonly #listeners = new Set<() => void>()
   readonly #lease: CatalogLease
-  #records: Records = new Map()
-  #revision = 0
+  #records: Records
+  #revision: number
   /** The context of the last read. */
   #context: string | undefined
   /** The read in flight, and the one that follows it. */
@@ -61,11 +62,9 @@ export class Catalog {
     this.#parts = parts
     this.#onChange = changed
     this.#lease = new CatalogLease(parts, this)
-    const cached = parts.cache.read(CACHE_KEY)
-    if (cached === undefined) return
-    const { revision, records } = JSON.parse(cached) as { revision: number; records: object }
+    const { revision, records } = cachedCatalog((name) => parts.cache.read(name))
     this.#revision = revision
-    this.#records = recordsOf(records)
+    this.#records = records
   }
 
   /** This node's copy. */
@@ -210,6 +209,11 @@ export class Catalog {
     }
   }
 
+  /** Like `update`, but changes nothing if the class has moved on from the rollout in `record`. */
+  updateRollout(name: string, record: ClassRecord, change: (now: ClassRecord) => ClassRecord) {
+    return this.update(name, (now) => (now && isSameRollout(record, now) ? change(now) : now))
+  }
+
   /** Resolves when no node's calls use an earlier revision than this node's. @throws HalleyError STOPPING */
   spread(): Promise<void> {
     return this.#lease.spread()
@@ -273,10 +277,10 @@ export function usable(name: string, record: ClassRecord | undefined, all: Recor
   throw new HalleyError('CLASS_UNKNOWN', `there is no class or workflow ${name}${hint}`)
 }
 
-/** The records in a node's own copy of the catalog, if it has one. */
-export function cachedRecords(cached: (name: string) => string | undefined): Records {
-  const text = cached(CACHE_KEY)
-  return text === undefined ? new Map() : recordsOf((JSON.parse(text) as { records: object }).records)
+/** A node's own copy of the catalog, from its disk. Without one, the revision is 0. */
+export function cachedCatalog(cached: (name: string) => string | undefined) {
+  const { revision = 0, records } = JSON.parse(cached(CACHE_KEY) ?? '{}')
+  return { revision: revision as number, records: recordsOf(records) }
 }
 
 /** @param own the record before the import */

@@ -6,7 +6,7 @@
 //   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
 
 import { parseIndexDefinitions } from '@halley/class-model'
-import { checked, errorOf, HalleyError } from '@halley/local-client'
+import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   CLASS_BYTES,
   DEPLOYED_CLASS_BYTES,
@@ -51,8 +51,8 @@ import type {
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records, usable } from './catalog.ts'
 import { changesOf, shareWarnings, type Version } from './changes.ts'
-import { withDuplicates } from './duplicates.ts'
 import { guardOf } from './guard.ts'
+import { withDuplicates } from './index-status.ts'
 import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
@@ -254,10 +254,7 @@ export class NodeClasses {
     const { percent = 100, dryRun } = options
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
-      throw new HalleyError(
-        'REQUEST_INVALID',
-        `the share is ${percent}; a whole number from 1 to 100 is allowed`
-      )
+      throw invalidRequest(`the share is ${percent}; a whole number from 1 to 100 is allowed`)
     const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
     const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
     const before = records.get(name)
@@ -372,7 +369,7 @@ export class NodeClasses {
   async #hold(...[name, leaseMs, options]: Parameters<Classes['hold']>): Promise<void> {
     checked(() => parseClassName(name))
     if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_HOLD_MS)
-      throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
+      throw invalidRequest(`"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
     if (!(await this.#parts.hasGroups())) return
     const held = (record: ClassRecord | undefined): ClassRecord | undefined => {
       if (record === undefined) return record
@@ -424,7 +421,8 @@ export class NodeClasses {
         failures.push(...record.failures.filter((failure) => failure.id === id))
       }
     }
-    const indexes = await withDuplicates(this.#parts, name, await this.indexes.statusOf(name, record))
+    const statuses = await this.indexes.statusOf(name, record)
+    const indexes = await Promise.all(statuses.map((status) => withDuplicates(this.#parts, name, status)))
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
     const { migrating: _, ...view } = viewOf(name, record, this.#sweeps.stallOf(name))
     return {

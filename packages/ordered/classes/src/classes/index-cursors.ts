@@ -24,7 +24,7 @@ import {
   POSITION_BYTES,
   spanOfRange
 } from '@halley/class-model'
-import { HalleyError } from '@halley/local-client'
+import { type HalleyError, invalidRequest } from '@halley/local-client'
 import { isPlainObject, sha256 } from '@halley/model'
 
 export interface Paging {
@@ -91,7 +91,7 @@ export function plainCursor(position: string, paging: Paging): string {
 }
 
 function plainPosition(cursor: string, paging: Paging): string {
-  const mark = cursor.startsWith('q') ? queryMark(paging) : keyMark(paging)
+  const mark = cursor.startsWith('q') ? `q${queryHash(paging).slice(0, 8)}` : keyMark(paging)
   return cursor.startsWith(mark) ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1') : ''
 }
 
@@ -123,10 +123,6 @@ function crypted(bytes: Buffer, tag: Buffer, secret: string): Buffer {
   return createCipheriv('aes-256-ctr', createHmac('sha256', secret).update('key').digest(), tag).update(bytes)
 }
 
-function queryMark(paging: Paging): string {
-  return `q${queryHash(paging).slice(0, 8)}`
-}
-
 function queryHash({ className, index, definition, query: { where = {}, reverse = false } }: Paging): string {
   const fixed = Object.entries(where).map(([field, value]) => {
     if (isValueList(value)) return [field, null]
@@ -141,8 +137,7 @@ function keyMark({ className, definition }: Paging): string {
 }
 
 function foreign(): HalleyError {
-  return new HalleyError(
-    'REQUEST_INVALID',
+  return invalidRequest(
     '"after" is not the "next" of a page of this query: the index, "where" or "reverse" differs, only one of the two has a filter, or a deploy has changed the key. Begin with the first page'
   )
 }

@@ -36,7 +36,9 @@ export function definitionsOf({ indexes = {} }: Pick<VersionView, 'indexes'>): I
 export function variantsOf(className: string, record: ClassRecord): Variants {
   const variants = new Map<string, Variant[]>()
   if (!takesCalls(record) || !record.ordered) return variants
-  const uniqueIds = uniqueIdsOf(className, record)
+  // An index is unique for all instances while the latest or the stable version says so.
+  const serving = servingVersionsOf(record).flatMap((version) => Object.values(definitionsOf(version)))
+  const uniqueIds = new Set(serving.filter(({ unique }) => unique).map((one) => indexId(className, one)))
   const add = (name: string, { unique: _, ...declared }: IndexDefinition, version: VersionView): void => {
     const [id, known] = [indexId(className, declared), variants.get(name) ?? []]
     const definition = uniqueIds.has(id) ? { ...declared, unique: true } : declared
@@ -54,19 +56,8 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
   return variants
 }
 
-/** An index is unique for all instances while the latest or the stable version says so. */
-function uniqueIdsOf(className: string, record: ClassRecord): ReadonlySet<string> {
-  const definitions = servingVersionsOf(record).flatMap((version) => Object.values(definitionsOf(version)))
-  return new Set(
-    definitions.filter(({ unique }) => unique).map((definition) => indexId(className, definition))
-  )
-}
-
 export function withIndexed(record: ClassRecord, version: number): ClassRecord {
   const at = record.versions.findIndex((one) => one.version === version && !one.isIndexed)
-  if (at < 0) return record
-  return {
-    ...record,
-    versions: record.versions.with(at, { ...(record.versions[at] as VersionView), isIndexed: true })
-  }
+  const found = record.versions[at]
+  return found ? { ...record, versions: record.versions.with(at, { ...found, isIndexed: true }) } : record
 }

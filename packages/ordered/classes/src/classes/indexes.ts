@@ -15,7 +15,7 @@ import {
   type IndexStatus,
   indexId
 } from '@halley/class-model'
-import { checked, errorOf, HalleyError } from '@halley/local-client'
+import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, getOrInsert, isPlainObject, parseClassName } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
 import type { VersionView } from './api.ts'
@@ -26,7 +26,8 @@ import { type Found, type IndexSource, readCount, readPage } from './index-pages
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
 import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
-import { type ClassRecord, isSameRollout, isSwept, latestOf, reopened } from './record.ts'
+import { askGroups } from './parts.ts'
+import { type ClassRecord, isSwept, latestOf, reopened } from './record.ts'
 import type { ShapeChecks, Verdict } from './shape-checks.ts'
 import type { SourceParts } from './sources.ts'
 
@@ -133,7 +134,7 @@ export class Indexes {
     const all = [...this.#variantsOf(className, record)].flatMap(([name, variants]) =>
       variants.map((variant, at) =>
         indexStatus(
-          (question) => this.#ask(question),
+          this.#parts,
           (versions) => this.#check({ className, record, index: name, reader: variant.version }, versions),
           { ...variant, name, isReplaced: at > 0 }
         )
@@ -160,12 +161,8 @@ export class Indexes {
     checkOptions(query, ['where', 'reverse', 'limit', 'after', 'filter'])
     const { reverse = false, limit = INDEX_LIMITS.defaultPage } = query
     if (!Number.isInteger(limit) || limit < 1 || limit > INDEX_LIMITS.page)
-      throw new HalleyError(
-        'REQUEST_INVALID',
-        `the limit must be a whole number from 1 to ${INDEX_LIMITS.page}`
-      )
-    if (typeof reverse !== 'boolean')
-      throw new HalleyError('REQUEST_INVALID', '"reverse" must be true or false')
+      throw invalidRequest(`the limit must be a whole number from 1 to ${INDEX_LIMITS.page}`)
+    if (typeof reverse !== 'boolean') throw invalidRequest('"reverse" must be true or false')
     return readPage(this.#sourceOf({ className, index, only, version }, effort), query)
   }
 
@@ -273,8 +270,8 @@ export class Indexes {
         invalidQuery ??= error
         continue
       }
-      const askGroups = () => this.#ask({ ...question, types: declaredTypes(definition) })
-      const answer = await askGroups()
+      const ask = () => askGroups(this.#parts, { ...question, types: declaredTypes(definition) })
+      const answer = await ask()
       const isBuilt = answer.ready === answer.all
       if (!isBuilt && !skipsBuild) {
         obstacle ??= building(asked, answer)
@@ -306,7 +303,7 @@ export class Indexes {
       }
       if (!('entries' in fit)) return found
       // An instance may have upgraded since the first response, which would then have its outdated entries.
-      const stored = fit.isWhole ? answer : await askGroups()
+      const stored = fit.isWhole ? answer : await ask()
       if (fit.isWhole || stored.ready === stored.all)
         return { ...found, answer: corrected(fit, question, stored), correction: fit }
       obstacle ??= building(asked, stored)
@@ -346,9 +343,7 @@ export class Indexes {
     const now = this.#parts.steady()
     if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS) return
     this.#resweptAt.set(className, now)
-    await this.#catalog.update(className, (own) =>
-      own && isSameRollout(record, own) ? reopened(own, false) : own
-    )
+    await this.#catalog.updateRollout(className, record, (own) => reopened(own, false))
   }
 
   async #find({ className, index }: Asked): Promise<[ClassRecord, readonly Variant[]]> {
@@ -364,13 +359,6 @@ export class Indexes {
     const others = all.size === 0 ? 'it has none' : `it has ${[...all.keys()].join(', ')}`
     const name = JSON.stringify(String(index).slice(0, 80))
     throw new HalleyError('INDEX_UNKNOWN', `the class ${className} has no index ${name}; ${others}`)
-  }
-
-  async #ask(question: IndexQuestion): Promise<IndexAnswer> {
-    const answer = await this.#parts.askIndex?.(question)
-    if (answer === undefined) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot reach indexes')
-    if ('code' in answer) throw errorOf(answer)
-    return answer
   }
 
   #variantsOf(className: string, record: ClassRecord): Variants {
@@ -464,7 +452,7 @@ export class Indexes {
     for (let stamps: readonly number[] = []; listeners.size > 0 && !stopping.aborted; ) {
       const former = stamps
       try {
-        stamps = (await this.#ask({ op: 'watch', id, stamps })).stamps
+        stamps = (await askGroups(this.#parts, { op: 'watch', id, stamps })).stamps
         if (stamps.every((stamp, group) => stamp === former[group]) && stamps.length > 0) continue
       } catch (error) {
         // The listeners are called anyway, and their own queries report the error.
@@ -497,8 +485,5 @@ export function isBlocked({ details }: HalleyError): boolean {
 function checkOptions(options: unknown, known: readonly string[]): void {
   const isStray = ([name, value]: [string, unknown]): boolean => value !== undefined && !known.includes(name)
   if (isPlainObject(options) && !Object.entries(options).some(isStray)) return
-  throw new HalleyError(
-    'REQUEST_INVALID',
-    `the query must be an object, and can have only these: ${known.join(', ')}`
-  )
+  throw invalidRequest(`the query must be an object, and can have only these: ${known.join(', ')}`)
 }

@@ -4,7 +4,7 @@
 import { HalleyError } from '@halley/local-client'
 import { declaredRules, hasFilters, hasReads, isWorkflow, RULES } from '@halley/model'
 import type { VersionView } from './api.ts'
-import { cachedRecords } from './catalog.ts'
+import { cachedCatalog } from './catalog.ts'
 import { servingVersionsOf, takesCalls } from './record.ts'
 
 export interface NewerClass {
@@ -59,7 +59,7 @@ export function refuseNewerFeatures(declared: Declared, source: string): void {
 
 /** Versions that are kept only for a rollback do not count. @param cached reads a node's copies of the catalog and the sources */
 export function newerClasses(cached: (name: string) => string | undefined): NewerClass[] {
-  return [...cachedRecords(cached)].flatMap(([name, record]) => {
+  return [...cachedCatalog(cached).records].flatMap(([name, record]) => {
     const versions = takesCalls(record) ? servingVersionsOf(record) : []
     const features = FEATURES.filter(({ isUsed }) =>
       versions.some((version) => isUsed(version, cached(version.hash) ?? ''))

@@ -1,7 +1,14 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
-// real node and a simulated one (halley-dht/testing) each provide them. The functions at the end choose among them, and page through a scan.
+// real node and a simulated one (halley-dht/testing) each provide them. The functions at the end make them easier to use.
 
-import type { Client, ListedRows, RowsOptions, SignIn } from '@halley/local-client'
+import {
+  type Client,
+  errorOf,
+  HalleyError,
+  type ListedRows,
+  type RowsOptions,
+  type SignIn
+} from '@halley/local-client'
 import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
 import type { Invocation, ObjectsOptions, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/request-path'
@@ -119,6 +126,14 @@ export function clientOf({ clients }: ClassParts, { ordered }: { readonly ordere
 
 export function scannerOf(parts: ClassParts, { ordered }: { readonly ordered: boolean }): Scan {
   return ordered ? parts.scanOrdered : parts.scanPlain
+}
+
+/** Asks all groups about an index. @throws HalleyError */
+export async function askGroups({ askIndex }: ClassParts, question: IndexQuestion): Promise<IndexAnswer> {
+  const answer = await askIndex?.(question)
+  if (answer === undefined) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot reach indexes')
+  if ('code' in answer) throw errorOf(answer)
+  return answer
 }
 
 /** All pages of the objects whose keys begin with `name/`, as those of a class's instances do. */

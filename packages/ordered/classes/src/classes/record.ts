@@ -5,8 +5,8 @@
 // ever goes back, so those that have the latest version keep it.
 // Instead of the class's source, an instance stores a "stub" with the version's number and hash.
 
-import { HalleyError } from '@halley/local-client'
-import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
+import { HalleyError, invalidRequest } from '@halley/local-client'
+import { type ClassVersion, defined, isInShare, sha256, stubOf } from '@halley/model'
 import type { ClassView, FailedUpgrade, Migrating, VersionView } from './api.ts'
 
 export interface ClassRecord
@@ -125,7 +125,7 @@ export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
 
 /** The hold on calls (`heldUntil`), to carry over. It outlasts the deploys and imports of its undo, and is never taken from an imported file. */
 function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'> {
-  return record?.heldUntil === undefined ? {} : { heldUntil: record.heldUntil }
+  return defined({ heldUntil: record?.heldUntil })
 }
 
 export function lapsedHold(name: string): HalleyError {
@@ -176,14 +176,8 @@ export function deployed(
   percent: number
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
-  const added = { version, ...given, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
-  const described = {
-    ...holdOf(before),
-    ordered,
-    methods,
-    ...(isWorkflow && { isWorkflow }),
-    ...(queries && { queries })
-  }
+  const added = { version, ...given, ...defined({ indexes, hasGrace }) }
+  const described = { ...holdOf(before), ordered, methods, ...defined({ isWorkflow, queries }) }
   if (before === undefined || before.state === 'removed')
     return {
       ...described,
@@ -195,7 +189,7 @@ export function deployed(
       failures: []
     }
   if (before.state === 'removing')
-    throw new HalleyError('REQUEST_INVALID', 'the class is being removed; deploy it when it is gone')
+    throw invalidRequest('the class is being removed; deploy it when it is gone')
   if (before.isWorkflow !== isWorkflow)
     throw new HalleyError(
       'CODE_INVALID',
@@ -214,9 +208,7 @@ export function deployed(
   const { owner, cursorSecret, firstVersion } = before
   return {
     ...described,
-    ...(owner && { owner }),
-    ...(cursorSecret && { cursorSecret }),
-    ...(firstVersion && { firstVersion }),
+    ...defined({ owner, cursorSecret, firstVersion }),
     versions,
     percent,
     stable,
@@ -240,7 +232,7 @@ export function paused(name: string, record: ClassRecord): ClassRecord {
   const stable = formerOf(record)
   if (stable !== undefined) return { ...record, stable, isPaused: true }
   const message = `the class ${name} has no rollout in progress; "halley undo" and "halley class rollback" take back one that has ended`
-  throw new HalleyError('REQUEST_INVALID', message)
+  throw invalidRequest(message)
 }
 
 export function resumed(record: ClassRecord): ClassRecord {
@@ -279,7 +271,7 @@ export function withStableCode(
   { hash, indexes, hasGrace }: VersionView,
   deployedAt: number
 ): ClassRecord {
-  const description = { ...record, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
+  const description = { ...record, ...defined({ indexes, hasGrace }) }
   return deployed(rolledBack(record, hash), description, { hash, deployedAt }, 100)
 }
 
@@ -398,7 +390,6 @@ export function rolloutOf(record: ClassRecord): string {
 export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
   const { ordered, methods, queries, versions, percent, stable, state } = record
   const stalled = stallOf(record) ?? stallOf(record, own)
-  const migrating = migratingOf(record)
   return {
     ...{ name, ordered, methods, versions, percent, stable },
     ...(record.isWorkflow && { isWorkflow: true }),
@@ -407,8 +398,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
     ...(record.isPaused && { isPaused: true }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
-    ...(migrating && { migrating }),
-    ...(stalled !== undefined && { stalled })
+    ...defined({ migrating: migratingOf(record), stalled })
   }
 }
 

@@ -5,7 +5,7 @@
 // as it was.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { decodedRow, encodedRow } from '@halley/class-model'
-import { checked, type ExportedVersion, errorOf, HalleyError } from '@halley/local-client'
+import { checked, type ExportedVersion, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   bareKey,
   decodeValue,
@@ -98,16 +98,18 @@ export class Seeds {
 
   /** Creates the instance as a first call would, without its sends, and then sets the fields of the seed. */
   async #instanceOf(name: string, record: ClassRecord, key: Key, seed: ExportedVersion): Promise<Admitted> {
-    const { self, wall, evaluate, isPrivate } = this.#parts
+    const { self, wall, evaluate, isPrivate, queries } = this.#parts
     const target = targetOf(record, bareKey(key))
     const code = await this.#parts.sources.get(target.hash)
     const now = wall()
+    // A constructor may draw a secret, such as an invitation code, so nobody must be able to guess its random numbers.
+    const randomSeed = () => sha256(`${queries?.secret} ${key} ${now}`)
     const run = (given: Pick<Invocation, 'event'> & Partial<Invocation>) =>
       evaluate({
         ...(isPrivate && { isDeployed: true }),
         ...(record.ordered && { attachments: NO_ATTACHMENTS, withholdLocal: true }),
         ...{ key, source: code, hash: target.hash, caller: { id: self } },
-        ...{ time: now, seed: () => this.#seedOf(key, now), ...given }
+        ...{ time: now, seed: randomSeed, ...given }
       })
     const source = withCurrentUpgrade(code)
     const trial = await run({
@@ -117,7 +119,7 @@ export class Seeds {
     if (!trial.ok) throw errorOf(trial.failure)
     const fields = 'chain' in trial ? undefined : classFieldsOf(trial.reply)
     if ('chain' in trial || fields === undefined)
-      throw invalid(`the class ${name} does not tell its fields; deploy it again`)
+      throw invalidRequest(`the class ${name} does not tell its fields; deploy it again`)
     // An onPut may insist on a signed-in caller, which an operator is not. The state from the constructor alone is used then.
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
@@ -137,11 +139,6 @@ export class Seeds {
       ...(rows.length > 0 && { rows })
     }
   }
-
-  /** A constructor may draw a secret, such as an invitation code, so nobody must be able to guess this. */
-  #seedOf(key: Key, now: number): string {
-    return sha256(`${this.#parts.queries?.secret} ${key} ${now}`)
-  }
 }
 
 function isHandWritten({ owner }: ExportedVersion): boolean {
@@ -159,9 +156,9 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
   // The instances of a class that is being removed may return in another kind.
   if (!isHandWritten(version) && (stub === undefined || record.state === 'removing')) return
   if (stub === undefined && record.isWorkflow)
-    throw invalid(`the key is that of a run of the workflow ${name}, and a run has to be started`)
+    throw invalidRequest(`the key is that of a run of the workflow ${name}, and a run has to be started`)
   if (record.ordered !== isOrdered(key))
-    throw invalid(
+    throw invalidRequest(
       record.ordered
         ? `the instances of the class ${name} are ordered; add "ordered": true`
         : `the instances of the class ${name} are always-writable; leave out "ordered"`
@@ -169,13 +166,13 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
   if (!isPlainObject(version.value))
     throw new HalleyError('VALUE_INVALID', `the value of an instance of ${name} is an object with its fields`)
   if (stub !== undefined && !version.handlers?.includes('onGet'))
-    throw invalid('the "handlers" of an instance have to be as in an export')
+    throw invalidRequest('the "handlers" of an instance have to be as in an export')
   if (!isHandWritten(version)) return
   if (record.state === 'removing')
     throw new HalleyError('CONFLICT', `the class ${name} is being removed; deploy it again first`)
   const isKnown = record.versions.some((one) => one.version === stub?.version && one.hash === stub.hash)
   if (version.code !== undefined && !isKnown)
-    throw invalid(`the code is no version of the class ${name}; leave out "code" and "handlers"`)
+    throw invalidRequest(`the code is no version of the class ${name}; leave out "code" and "handlers"`)
   if (bareKey(key) === `${name}/`) throw new HalleyError('KEY_INVALID', `the key has no id after "${name}/"`)
 }
 
@@ -221,8 +218,4 @@ function rowsOf({ attached = [] }: Succeeded): ExportedRow[] {
   return [...new Map(attached)].flatMap(([name, value]) =>
     name.startsWith(ROWS_TABLE) && value ? decodedRow(encodedRow([name, value])) : []
   )
-}
-
-function invalid(message: string): HalleyError {
-  return new HalleyError('REQUEST_INVALID', message)
 }

@@ -126,9 +126,7 @@ export class Stragglers {
     if (failure === undefined) return
     this.#failed.set(key, targetOf(record, key).version)
     if (withFailure(record, failure) === record) return
-    await this.#catalog.update(name, (now) =>
-      now && isSameRollout(record, now) ? withFailure(now, failure) : now
-    )
+    await this.#catalog.updateRollout(name, record, (now) => withFailure(now, failure))
   }
 
   /** Repeats the work until it succeeds. */

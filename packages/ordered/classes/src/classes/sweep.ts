@@ -217,9 +217,7 @@ export class Sweeps {
     await lease.release()
     this.turns.add(name)
     const pass = { nodes: [this.#parts.self], missing: [...missing], inUse: [...inUse], failures }
-    const updated = await this.#catalog.update(name, (now) =>
-      now && isSameRollout(record, now) ? swept(now, pass) : now
-    )
+    const updated = await this.#catalog.updateRollout(name, record, (now) => swept(now, pass))
     const left = updated && progressOf(updated)?.missing
     // This node has had a turn before, and parts are still missing.
     if (left !== undefined && progressOf(record)?.nodes.includes(this.#parts.self))
@@ -268,8 +266,7 @@ export class Sweeps {
   }
 
   async #noteMigrating(name: string, record: ClassRecord, count: Migrating): Promise<void> {
-    await this.#catalog.update(name, (now) => {
-      if (now === undefined || !isSameRollout(record, now)) return now
+    await this.#catalog.updateRollout(name, record, (now) => {
       const noted = migratingOf(now)
       if (noted?.instances === count.instances && noted.failing === count.failing) return now
       // A sweep that has got this far is no longer stalled.

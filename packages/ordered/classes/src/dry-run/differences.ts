@@ -1,6 +1,7 @@
 // Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the timers and sends that it has caused.
 import {
   decodeValue,
+  defined,
   type EncodedValue,
   isPlainObject,
   keyText,
@@ -17,29 +18,22 @@ export type Change = Omit<Difference, 'instances' | 'id'>
 const SHOWN_CHARACTERS = 120
 
 export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[] {
+  const { formerRows, attached, timers, sends } = upgraded
   if (upgraded.deleteSelf) return [{ what: 'the instance', change: 'removed' }]
   const [before, after] = [state, upgraded.state].map((bytes) => ({ ...(jsonOf(bytes) as object) }))
   const fields = [...entriesOf(before, after)].flatMap(([field, from, to]) =>
     field === MIGRATIONS_FIELD ? [] : changeOf(`the field ${field}`, field, from, to)
   )
-  return [...fields, ...rowChanges(upgraded), ...effectsOf(upgraded)]
-}
-
-function rowChanges({ formerRows, attached }: Upgraded): Change[] {
-  return attached
+  const rows = attached
     .filter(([name]) => name.startsWith(ROWS_TABLE))
     .flatMap(([name, value]) =>
       changeOf('rows', keyText(name.slice(ROWS_TABLE.length)), jsonOf(formerRows.get(name)), jsonOf(value))
     )
-}
-
-function effectsOf({ timers, sends }: Upgraded): Change[] {
-  return [
-    ...timers.map(
-      ({ type, name }): Change => ({ what: `the timer ${name}`, change: type === 'set' ? 'set' : 'removed' })
-    ),
-    ...sends.map(({ kind }): Change => ({ what: `a ${kind}`, change: 'sent' }))
-  ]
+  const timed = timers.map(
+    ({ type, name }): Change => ({ what: `the timer ${name}`, change: type === 'set' ? 'set' : 'removed' })
+  )
+  const sent = sends.map(({ kind }): Change => ({ what: `a ${kind}`, change: 'sent' }))
+  return [...fields, ...rows, ...timed, ...sent]
 }
 
 /** None if the values are equal. A change inside a value is shown at the first place that differs. */
@@ -53,13 +47,8 @@ function changeOf(what: string, path: string, before: unknown, after: unknown): 
     if (inner === undefined || inner[0].startsWith('$')) break
     ;[at, from, to] = [Array.isArray(from) ? `${at}[${inner[0]}]` : `${at}.${inner[0]}`, inner[1], inner[2]]
   }
-  return [
-    {
-      ...{ what, change, path: shortened(at) },
-      ...(from !== undefined && { before: shortened(JSON.stringify(from)) }),
-      ...(to !== undefined && { after: shortened(JSON.stringify(to)) })
-    }
-  ]
+  const shown = (value: unknown) => (value === undefined ? value : shortened(JSON.stringify(value)))
+  return [{ what, change, path: shortened(at), ...defined({ before: shown(from), after: shown(to) }) }]
 }
 
 function* entriesOf(before: object = {}, after: object = {}): Generator<[string, unknown, unknown]> {

@@ -4,7 +4,7 @@
 // (differences.ts), offered to the new version's indexes (indexes.ts), and then dropped with its timers and sends. So the instances are not
 // held up, and the other nodes never see the new code.
 
-import { HalleyError } from '@halley/local-client'
+import { invalidRequest } from '@halley/local-client'
 import { type EncodedValue, type Failure, parseStub } from '@halley/model'
 import type {
   Difference,
@@ -42,7 +42,7 @@ export async function tryUpgrade(
   // `next` is "SKIP CURSOR": a page of the listing, and how many of its objects were tried already.
   const [, skip, start] = /^(\d{1,9}) (.*)$/s.exec(from) ?? []
   if (skip === undefined || !(limit >= 1))
-    throw new HalleyError('REQUEST_INVALID', '"next" is that of the page before, and "limit" at least 1')
+    throw invalidRequest('"next" is that of the page before, and "limit" at least 1')
   const upgrade = new Upgrade(parts, after.ordered, code)
   const stable = before.versions.find(({ version }) => version === before.stable)
   const report = new Report(triedIndexes(stable?.indexes), triedIndexes(latestOf(after).indexes), keys)
@@ -50,6 +50,19 @@ export async function tryUpgrade(
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
     const isBehind = own !== undefined && own.version < target.version && own.hash !== target.hash
     return isBehind && target.hash === upgrade.hash
+  }
+  // An always-writable instance may have several versions. It has no rows and no indexes then.
+  const tryInstance = async (key: string, id: string, outdated: readonly StoredVersion[]): Promise<void> => {
+    const changes: Change[] = []
+    for (const version of outdated) {
+      const result = await upgrade.try(key, version)
+      if (result === 'skipped') return void report.skipped.push(id)
+      if ('code' in result) return report.fail(id, result)
+      if (result.isUnfinished) report.unfinished.push(id)
+      if (!result.deleteSelf) report.index(id, version.state, result.state)
+      for (const change of differencesOf(version.state, result)) changes.push(change)
+    }
+    report.pass(id, changes)
   }
   const until = parts.steady() + PAGE_MS
   let [cursor, at] = [start || undefined, Number(skip)]
@@ -63,31 +76,13 @@ export async function tryUpgrade(
       // An index is built from all instances, also from those outside a canary.
       if (outdated.length === 0) for (const { state } of versions) report.index(id, state, state)
       else if (report.tried > 0 && isFull()) return report.page(`${at} ${cursor ?? ''}`)
-      else await tryInstance(upgrade, report, { key, id, outdated })
+      else await tryInstance(key, id, outdated)
       at++
     }
     if (next === undefined) return report.page()
     ;[cursor, at] = [next, 0]
     if (parts.steady() > until) return report.page(`0 ${cursor}`)
   }
-}
-
-/** An always-writable instance may have several versions. It has no rows and no indexes then. */
-async function tryInstance(
-  upgrade: Upgrade,
-  report: Report,
-  { key, id, outdated }: { key: string; id: string; outdated: readonly StoredVersion[] }
-): Promise<void> {
-  const changes: Change[] = []
-  for (const version of outdated) {
-    const result = await upgrade.try(key, version)
-    if (result === 'skipped') return void report.skipped.push(id)
-    if ('code' in result) return report.fail(id, result)
-    if (result.isUnfinished) report.unfinished.push(id)
-    if (!result.deleteSelf) report.index(id, version.state, result.state)
-    for (const change of differencesOf(version.state, result)) changes.push(change)
-  }
-  report.pass(id, changes)
 }
 
 /** Counts the instances by what happened to them, and keeps the first of each kind as its example. */

@@ -15,21 +15,25 @@ import {
 import {
   type Caller,
   decoderOf,
+  type Failure,
   getOrInsert,
   markUndefined,
   parseClassName,
+  priceOfWork,
+  seenRead,
   sha256,
   type Value
 } from '@halley/model'
-import { type InstanceReads, withdrawsValue } from '../calls/reads.ts'
+import { retryOf } from '@halley/model/retries'
+import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } from '@halley/objects'
+import { type InstanceReads, isSameError, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import { type Indexes, isBlocked } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { SourceParts } from '../classes/sources.ts'
-import { readFor } from './reads.ts'
-import { ask, type FunctionCall, keyOf, type Result, runFunction } from './run.ts'
+import { ask, type FunctionCall, keyOf, type ReadResult, type Result, runFunction } from './run.ts'
 import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
@@ -160,7 +164,7 @@ export class Queries {
         }
         const isKnown =
           'error' in result
-            ? result.error.code === error?.code && result.error.message === error.message
+            ? isSameError(error, result.error)
             : error === undefined && last !== undefined && isSameResult(last, result)
         if (isKnown) continue
         // The proof is checked again before each result, because a signature expires.
@@ -227,9 +231,38 @@ export class Queries {
           refusal = { index: question.index, error: found.error }
         return found
       },
-      read: (read) => readFor({ ...this.#parts, reads: this.#reads, run: this.#run }, call, read, host)
+      read: (read) => this.#read(call, read, host)
     })
     return { version, result, refusal }
+  }
+
+  /**
+   * Serves a function's read of an instance, or of another class's query function. Such a function runs at this node too, and its queries
+   * count as the reader's own, so a watch of the reader follows them.
+   */
+  async #read(reader: FunctionCall, call: ReadCall, host: RunHost): Promise<ReadResult> {
+    const { id, key, method, payload } = call
+    const rejected = (failure: Failure): ReadResult => ({ result: { id, ok: false, failure } })
+    if (reader.isRead) return rejected(nestedRead(`${reader.className}.${reader.name}`))
+    if (!this.#parts.isPrivate) return rejected(OPEN_NETWORK)
+    const object = keyOf(reader.className)
+    if (call.type === 'object') {
+      const response = await this.#reads.read(call, object)
+      host.charge(priceOfWork(usageOfRead(response)))
+      const result = resultOfRead(call, response)
+      if ('code' in result) return { outage: errorOf(result) }
+      host.onRead?.(seenRead(call, response))
+      return { result }
+    }
+    const asked = { className: key, name: method, payload, caller: { id: this.#parts.self, object } }
+    const found = await this.#run({ ...asked, hidden: [], isRead: true }, host)
+    if ('value' in found) {
+      const { value, isFleeting, isProvisional } = found
+      return { result: { id, ok: true, answer: { value } }, isFleeting, isProvisional }
+    }
+    // The result cannot be `needs`, because nothing about the caller was hidden from this run.
+    const { error } = found as Extract<typeof found, { error: unknown }>
+    return retryOf(error) === 'no' ? { ...rejected(error), isFleeting: true } : { outage: error }
   }
 
   /** @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN */

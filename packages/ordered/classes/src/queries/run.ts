@@ -23,7 +23,7 @@ import {
   priceOf,
   type ReadCall
 } from '@halley/objects'
-import { afterReads } from '../calls/reads.ts'
+import { afterReads, isSameError } from '../calls/reads.ts'
 import type { VersionView } from '../classes/api.ts'
 import type { Effort, Indexes } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
@@ -152,9 +152,7 @@ export async function runFunction(
       return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
     }
     // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
-    return {
-      error: failures.find(({ code, message }) => code === error.code && message === error.message) ?? error
-    }
+    return { error: failures.find((failure) => isSameError(failure, error)) ?? error }
   }
   if (hasSideEffects(outcome)) {
     const message = `${name} is a query function, so it cannot send, set timers or write; nothing was done. Do that in a method of an instance`
@@ -224,9 +222,7 @@ export async function ask(indexes: Indexes, question: Question): Promise<Answer>
     return { value, ms, isFleeting: effort.isCorrected === true, isProvisional: found.isProvisional }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
-    return {
-      error: error instanceof HalleyError ? error : new HalleyError(error.code, error.message),
-      ms: readingMs()
-    }
+    const own = error instanceof HalleyError ? error : new HalleyError(error.code, error.message)
+    return { error: own, ms: readingMs() }
   }
 }

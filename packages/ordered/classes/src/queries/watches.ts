@@ -9,7 +9,7 @@
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
 // differs. It also runs when an instance that it has read gives another result. A function that reads the clock, or has failed, runs at
 // intervals too.
-import { type Caller, getOrInsert, type Millis, type SeenRead } from '@halley/model'
+import { type Caller, defined, getOrInsert, type Millis, type SeenRead } from '@halley/model'
 import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -213,10 +213,7 @@ export class Watches {
       }
     })
     const { address } = payer.call.caller
-    watch.followed.update(reads, {
-      object: keyOf(watch.call.className),
-      ...(address !== undefined && { address })
-    })
+    watch.followed.update(reads, { object: keyOf(watch.call.className), ...defined({ address }) })
     watch.asked = asked
     watch.result = result
     watch.runAt = Math.min(watch.runAt, steady() + repeatMs(result))

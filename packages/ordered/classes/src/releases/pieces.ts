@@ -14,46 +14,37 @@ const UPLOAD_MS = 3_600_000
 /** Requests in flight. */
 const WIDTH = 16
 
-export class Pieces {
-  readonly #parts: ClassParts
+export async function storePiece({ clients }: ClassParts, piece: Uint8Array): Promise<string> {
+  const name = sha256(piece)
+  await clients.ordered.put(PREFIX + name, { value: new Uint8Array(piece) })
+  return name
+}
 
-  constructor(parts: ClassParts) {
-    this.#parts = parts
-  }
+/** @throws HalleyError RELEASE_UNKNOWN */
+export async function readPiece({ clients }: ClassParts, name: string): Promise<Uint8Array> {
+  const { value } = await clients.ordered.get(PREFIX + name)
+  if (value instanceof Uint8Array && sha256(value) === name) return value
+  throw new HalleyError('RELEASE_UNKNOWN', `the cluster lacks the piece ${name} of a page; deploy it again`)
+}
 
-  async store(piece: Uint8Array): Promise<string> {
-    const name = sha256(piece)
-    await this.#parts.clients.ordered.put(PREFIX + name, { value: new Uint8Array(piece) })
-    return name
-  }
+export async function absentPieces({ clients }: ClassParts, names: Iterable<string>): Promise<string[]> {
+  const absent: string[] = []
+  await inParallel(names, async (name) => {
+    const { versions } = await clients.ordered.inspect(PREFIX + name)
+    if (versions.length === 0) absent.push(name)
+  })
+  return absent
+}
 
-  /** @throws HalleyError RELEASE_UNKNOWN */
-  async read(name: string): Promise<Uint8Array> {
-    const { value } = await this.#parts.clients.ordered.get(PREFIX + name)
-    if (value instanceof Uint8Array && sha256(value) === name) return value
-    throw new HalleyError('RELEASE_UNKNOWN', `the cluster lacks the piece ${name} of a page; deploy it again`)
-  }
-
-  async absent(names: Iterable<string>): Promise<string[]> {
-    const absent: string[] = []
-    await inParallel(names, async (name) => {
-      const { versions } = await this.#parts.clients.ordered.inspect(PREFIX + name)
-      if (versions.length === 0) absent.push(name)
+/** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
+export async function sweepPieces({ scanOrdered, clients, wall }: ClassParts, used: ReadonlySet<string>) {
+  for await (const { objects } of scan(scanOrdered, FOLDER)) {
+    const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
+    await inParallel(unused, async ({ key }) => {
+      const { versions, context } = await clients.ordered.inspect(key)
+      if (versions.some(({ writtenAt }) => wall() - writtenAt > UPLOAD_MS))
+        await unlessUnmet(clients.ordered.delete(key, { ifMatch: context }))
     })
-    return absent
-  }
-
-  /** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
-  async sweep(used: ReadonlySet<string>): Promise<void> {
-    const { scanOrdered, clients, wall } = this.#parts
-    for await (const { objects } of scan(scanOrdered, FOLDER)) {
-      const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
-      await inParallel(unused, async ({ key }) => {
-        const { versions, context } = await clients.ordered.inspect(key)
-        if (versions.some(({ writtenAt }) => wall() - writtenAt > UPLOAD_MS))
-          await unlessUnmet(clients.ordered.delete(key, { ifMatch: context }))
-      })
-    }
   }
 }
 

@@ -2,7 +2,7 @@
 // page's files is stored like a piece of a file (pieces.ts).
 
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
-import { checked, HalleyError } from '@halley/local-client'
+import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { ClassView, Ownership } from '../classes/api.ts'
 import type { NodeClasses } from '../classes/classes.ts'
@@ -18,7 +18,7 @@ import type { ClassParts } from '../classes/parts.ts'
 import { type Running, runningOf } from '../classes/record.ts'
 import { unlessFails, unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
-import { Pieces } from './pieces.ts'
+import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 
 /** The code of one class in a release. */
 type Code = Release['classes'][number]
@@ -40,7 +40,6 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   const { api: classes, catalog } = nodeClasses
   const previousOf = (name: string) => catalog.records.get(name)?.previous
   const { ordered } = parts.clients
-  const pieces = new Pieces(parts)
 
   async function read() {
     const { found, value, context } = await ordered.get(RELEASES_KEY)
@@ -70,7 +69,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   }
 
   async function files(page: string): Promise<PageFile[]> {
-    return JSON.parse(Buffer.from(await pieces.read(page)).toString())
+    return JSON.parse(Buffer.from(await readPiece(parts, page)).toString())
   }
 
   /** The pieces of these releases. A page whose list is lost has none. */
@@ -85,15 +84,12 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
 
   async function storePage(page: readonly PageFile[]): Promise<NonNullable<Release['page']>> {
     const all = checked(() => parsePageFiles(page))
-    const [absent] = await pieces.absent(piecesOf(all))
+    const [absent] = await absentPieces(parts, piecesOf(all))
     if (absent !== undefined) {
       const { path } = all.find((file) => file.pieces.includes(absent)) as PageFile
-      throw new HalleyError(
-        'REQUEST_INVALID',
-        `the piece ${absent} of ${JSON.stringify(path)} was not uploaded`
-      )
+      throw invalidRequest(`the piece ${absent} of ${JSON.stringify(path)} was not uploaded`)
     }
-    const hash = await pieces.store(Buffer.from(JSON.stringify(all)))
+    const hash = await storePiece(parts, Buffer.from(JSON.stringify(all)))
     return { hash, files: all.length, bytes: all.reduce((sum, one) => sum + one.bytes, 0) }
   }
 
@@ -140,7 +136,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
 
   async function sweep(releases: readonly Release[]): Promise<void> {
     try {
-      await pieces.sweep(await usedBy(releases))
+      await sweepPieces(parts, await usedBy(releases))
     } catch (error) {
       if (!(error instanceof CodedError)) throw error
       if (!parts.stopping.aborted)
@@ -202,16 +198,16 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const wanted = piecesOf(checked(() => parsePageFiles(page)))
       // Only the pieces of a kept release count as present. Any other may be swept at any moment.
       const safe = wanted.intersection(await usedBy(await list()))
-      return [...wanted.difference(safe), ...(await pieces.absent(safe))]
+      return [...wanted.difference(safe), ...(await absentPieces(parts, safe))]
     },
     async upload(piece) {
       const [used, allowed] = [piece.length, PAGE_LIMITS.pieceBytes]
-      if (used <= allowed) return pieces.store(piece)
+      if (used <= allowed) return storePiece(parts, piece)
       throw new HalleyError('VALUE_TOO_LARGE', `a piece has at most ${allowed} bytes`, { used, allowed })
     },
     async read(file) {
       const all: Uint8Array[] = []
-      for (const piece of file.pieces) all.push(await pieces.read(piece))
+      for (const piece of file.pieces) all.push(await readPiece(parts, piece))
       return Buffer.concat(all)
     }
   }

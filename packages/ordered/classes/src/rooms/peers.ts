@@ -3,6 +3,7 @@ import type { Peer, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import {
   decodeResult,
+  defined,
   type EncodedValue,
   type Millis,
   ModelError,
@@ -43,18 +44,13 @@ export class Peers {
         if (this.#peers.delete(id)) gone.push(id)
         continue
       }
-      const presence = readValue(bytes, ROOM_LIMITS.presenceBytes)
+      const presence = readPresence(bytes)
       if (known !== undefined) {
         this.#peers.set(id, { ...known, presence })
         changed.push({ id, presence })
       } else if (identity !== undefined && this.#peers.size < 2 * ROOM_LIMITS.connections) {
         const { user, info } = identity
-        const peer = {
-          id,
-          ...(user !== undefined && { user }),
-          ...(info && { info: readValue(info, ROOM_LIMITS.presenceBytes) }),
-          presence
-        }
+        const peer = { id, ...defined({ user, info: info && readPresence(info) }), presence }
         this.#peers.set(id, peer)
         changed.push(peer)
       }
@@ -68,6 +64,11 @@ export class Peers {
     this.#all = undefined
     return { type: 'peers', changed, gone }
   }
+}
+
+/** A presence, or what `onJoin` has returned. */
+export function readPresence(bytes: EncodedValue): Value {
+  return readValue(bytes, ROOM_LIMITS.presenceBytes)
 }
 
 /** Another node has encoded the value. If that node is faulty, the value is null, and the room goes on. */

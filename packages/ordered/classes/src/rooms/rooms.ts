@@ -1,9 +1,10 @@
 // Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
 // instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
 import type { RoomHandle } from '@halley/aso/room'
-import { CONNECTION_ID_CHARACTERS, ROOM_LIMITS, sessionOf } from '@halley/class-model'
+import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
 import { type CallOptions, type CallResult, checked, errorOf, HalleyError } from '@halley/local-client'
 import {
+  defined,
   getOrInsert,
   instanceKey,
   JOIN_METHOD,
@@ -24,7 +25,7 @@ import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'
 import { Connection, sizeOfCall } from './connection.ts'
 import { roomOf } from './handle.ts'
 import type { RoomParts } from './parts.ts'
-import { readValue } from './peers.ts'
+import { readPresence } from './peers.ts'
 import { Subscription, WRONG_ANSWER } from './subscription.ts'
 
 /** Connections of one node, with those that are joining. */
@@ -117,17 +118,10 @@ export class NodeRooms implements RoomCommands {
     const result = await this.#parts.ask(group, { kind: 'connections', key })
     if ('code' in result) throw errorOf(result)
     if (result.kind !== 'connections') throw errorOf(WRONG_ANSWER)
-    const connections = result.connections.map(
-      ({ id, gateway, user, address, info, joinedAt, presence }) => ({
-        id,
-        gateway,
-        joinedAt,
-        ...(user !== undefined && { user }),
-        ...(address !== undefined && { address }),
-        ...(info && { info: readValue(info, ROOM_LIMITS.presenceBytes) }),
-        ...(presence && { presence: readValue(presence, ROOM_LIMITS.presenceBytes) })
-      })
-    )
+    const connections = result.connections.map(({ id, gateway, joinedAt, user, address, info, presence }) => {
+      const values = { info: info && readPresence(info), presence: presence && readPresence(presence) }
+      return { id, gateway, joinedAt, ...defined({ user, address, ...values }) }
+    })
     return { count: result.size, connections }
   }
 

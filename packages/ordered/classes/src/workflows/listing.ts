@@ -2,7 +2,7 @@
 // among ten runs and among a million.
 import { RUN_STATES, type RunState } from '@halley/aso/run'
 import type { IndexItem } from '@halley/class-model'
-import { HalleyError } from '@halley/local-client'
+import { invalidRequest } from '@halley/local-client'
 import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {
@@ -43,7 +43,7 @@ export async function listRuns(
   { state, limit, next }: RunsOptions = {}
 ): Promise<RunsPage> {
   if (state !== undefined && !RUN_STATES.includes(state))
-    throw new HalleyError('REQUEST_INVALID', `the state of a run is one of ${RUN_STATES.join(', ')}`)
+    throw invalidRequest(`the state of a run is one of ${RUN_STATES.join(', ')}`)
   const page = await index.query(name, INDEX, {
     where: state && { state },
     reverse: true,
