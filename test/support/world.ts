@@ -9,9 +9,10 @@ import { Disk, type DiskOptions, type Store } from '../../packages/measuring/sim
 import type { Build } from '../../packages/measuring/simulator/src/world/host.ts'
 import { exactly } from '../../packages/measuring/simulator/src/world/latency.ts'
 import { OVERLAY_DEFAULTS } from '../../packages/measuring/simulator/src/world/network/overlay.ts'
+import { SIMULATED_DEFAULTS } from '../../packages/measuring/simulator/src/world/options.ts'
 import type { Handle } from '../../packages/measuring/simulator/src/world/sandbox.ts'
 import { Trace, type TraceEvent } from '../../packages/measuring/simulator/src/world/trace.ts'
-import { SIMULATED_DEFAULTS, World } from '../../packages/measuring/simulator/src/world/world.ts'
+import { World } from '../../packages/measuring/simulator/src/world/world.ts'
 
 const INSTANT = exactly(0)
 

@@ -6,7 +6,6 @@ import { type Command, readCommand, USAGE } from './cli/arguments.ts'
 import { runAll } from './cli/pool.ts'
 import { summary, Tally } from './cli/report.ts'
 import { savePlan, shrunkPlan } from './cli/save-plan.ts'
-import type { Results } from './measure/large-world.ts'
 import { measure } from './measure/measure.ts'
 import { readPlan } from './plan/plan-text.ts'
 import { planOf, type RunResult, runPlan, runSeed } from './run/run.ts'
@@ -50,16 +49,15 @@ function show(result: RunResult, trace: boolean): number {
 
 function figures({ name, rest }: Command & { what: 'measure' }): number {
   const startedAt = performance.now()
-  let found: Results
   try {
-    found = measure(name, rest)
+    const found = measure(name, rest)
+    const seconds = Math.round((performance.now() - startedAt) / 100) / 10
+    console.log(JSON.stringify({ ...found, seconds }, undefined, 2))
+    return 0
   } catch (error) {
     console.error((error as Error).message)
     return 2
   }
-  const seconds = Math.round((performance.now() - startedAt) / 100) / 10
-  console.log(JSON.stringify({ ...found, seconds }, undefined, 2))
-  return 0
 }
 
 async function seeds(command: Command & { what: 'seeds' }): Promise<number> {
@@ -77,9 +75,7 @@ async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt'
   let at = Math.floor(Math.random() * 1_000_000_000)
   const next = (): string | undefined => (Date.now() < until ? family + at++ : undefined)
   const tally = new Tally({ fair, family, from: at })
-  await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) =>
-    tally.note(run)
-  )
+  await runAll(next, { fair, digest: false, workers, about: Infinity }, (run) => tally.note(run))
   for (const seed of tally.failed.slice(0, KEPT))
     console.log(`seed ${seed} is kept in ${savePlan(planOf(seed, { fair }))}`)
   return tally.conclude()

@@ -40,19 +40,12 @@ import type { Build, Host } from './world/host.ts'
 import { exactly } from './world/latency.ts'
 import { bothWays } from './world/network/links.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
+import { type WorldOptions, worldOptionsOf } from './world/options.ts'
 import { NOTHING_OUTSIDE, type Outside } from './world/outside.ts'
 import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
-import {
-  type Machine,
-  type OperatorQuery,
-  type Report,
-  type RequestOptions,
-  SIMULATED_DEFAULTS,
-  World,
-  type WorldOptions
-} from './world/world.ts'
+import { type Machine, type OperatorQuery, type Report, type RequestOptions, World } from './world/world.ts'
 
 export interface SimulationOptions {
   /** The seed of all randomness. Default: `scenario`. */
@@ -195,7 +188,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
   const { handle = handleAtOnce, rejecting, classesOf, outside = NOTHING_OUTSIDE } = given
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
-  const worldOptions = worldOptionsOf(given, farthestMs)
+  const worldOptions = optionsOf(given, farthestMs)
   const build: Build = (init) => new Node({ ...init, ...classesOf?.(init.self) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
@@ -345,42 +338,24 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
   }
 }
 
-function worldOptionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
+function optionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
   const { options, latencyMs = 1, loss = 0, bytes = true } = given
   const { coordinates = typeof latencyMs === 'function' } = given
-  return {
-    node: {
-      ...SIMULATED_DEFAULTS,
-      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
-      ...options
-    },
-    links: {
-      latency: exactly(farthestMs),
-      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
-      farthest: 1,
-      loss,
-      duplication: 0,
-      ordered: true
-    },
-    disk: {
-      storing: exactly(1),
-      loading: exactly(0),
-      storeFails: 0,
-      loadFails: 0,
-      commits: 'alone',
-      sharedCode: SHARED_CODE_CHARACTERS
-    },
+  const between = typeof latencyMs === 'number' ? {} : { between: latencyMs }
+  return worldOptionsOf({
+    node: { ...(coordinates && { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs }), ...options },
+    links: { latency: exactly(farthestMs), ...between, farthest: 1, loss },
+    disk: { commits: 'alone', sharedCode: SHARED_CODE_CHARACTERS },
     // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
-    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
+    overlay: { refreshMs: 60_000 },
     presence: {
       told: 1,
       noticing: exactly(farthestMs),
       connecting: exactly(2 * farthestMs),
       forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
     },
-    handling: exactly(1),
     bytes
-  }
+  })
 }
 
 /** When `skip` may set the clocks forward, and how far. */

@@ -22,26 +22,18 @@ export async function runAll(
     for (let seed = next(); seed !== undefined; seed = next()) note(reportSeed(seed, mode))
     return
   }
-  await Promise.all(Array.from({ length: workers }, () => runOnThread(next, mode, note)))
-}
-
-async function runOnThread(
-  next: () => string | undefined,
-  mode: Mode,
-  note: (report: Report) => void
-): Promise<void> {
-  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: mode })
-  try {
-    for (let seeds = take(next); seeds.length > 0; seeds = take(next)) {
-      worker.postMessage(seeds)
-      const [reports] = await once(worker, 'message')
-      for (const report of reports) note(report)
+  const nextBatch = (): string[] => Array.from({ length: BATCH }, next).filter((seed) => seed !== undefined)
+  const runOnThread = async (): Promise<void> => {
+    const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: mode })
+    try {
+      for (let seeds = nextBatch(); seeds.length > 0; seeds = nextBatch()) {
+        worker.postMessage(seeds)
+        const [reports] = await once(worker, 'message')
+        for (const report of reports) note(report)
+      }
+    } finally {
+      await worker.terminate()
     }
-  } finally {
-    await worker.terminate()
   }
-}
-
-function take(next: () => string | undefined): string[] {
-  return Array.from({ length: BATCH }, next).filter((seed) => seed !== undefined)
+  await Promise.all(Array.from({ length: workers }, runOnThread))
 }

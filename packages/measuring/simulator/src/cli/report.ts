@@ -117,14 +117,14 @@ export class Tally {
   #next: number
   /** Runs that have ended before those of lower seeds, on another thread. */
   readonly #early = new Map<number, Report>()
-  readonly #expected: readonly string[]
   readonly #digests: string[] = []
-  readonly #ways = new Set<string>()
+  /** The ways that no request has taken yet. */
+  readonly #untaken: Set<string>
   #requests = 0
   #writes = 0
 
   constructor({ fair, family, from }: { fair: boolean; family: string; from: number }) {
-    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === '' ? WAYS : []
+    this.#untaken = new Set(family === ORDERED_SEED ? ORDERED_WAYS : family === '' ? WAYS : [])
     this.#fair = fair
     this.#family = family
     this.#from = from
@@ -146,7 +146,7 @@ export class Tally {
   }
 
   #count(run: Report): void {
-    for (const way of run.ways) this.#ways.add(way)
+    for (const way of run.ways) this.#untaken.delete(way)
     this.#requests += run.requests
     this.#writes += run.writes
     if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
@@ -156,7 +156,7 @@ export class Tally {
   /** Prints the totals, and returns the exit code. */
   conclude(): number {
     for (const line of this.#digests) console.log(line)
-    const missed = this.#runs < COVERING_RUNS ? [] : this.#expected.filter((way) => !this.#ways.has(way))
+    const missed = this.#runs < COVERING_RUNS ? [] : [...this.#untaken]
     if (missed.length > 0) console.log(`no request took these ways: ${missed.join(', ')}`)
     console.log(this.#totals())
     return this.failed.length + missed.length === 0 ? 0 : 1

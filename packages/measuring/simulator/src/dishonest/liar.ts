@@ -12,18 +12,17 @@ import {
   createPrng,
   decodeEntries,
   EMPTY_RECORD,
+  getOrInsert,
   isOwned,
   join,
   type Key,
   type Message,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownedRecord,
-  type Prng,
   signedKey
 } from '@halley/model'
-import { type Effect, type Input, Node, type NodeInit } from '@halley/request-path'
+import { type Effect, Node, type NodeInit } from '@halley/request-path'
 import type { Lie, Plan } from '../plan/plan.ts'
 import type { Build, NodeLike } from '../world/host.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'
@@ -39,62 +38,49 @@ export function liesOf({ faults }: Plan, node: NodeId): Lie[] {
 export function withLiars(plan: Plan, build: Build = (init) => new Node(init)): Build {
   return (init) => {
     const lies = liesOf(plan, init.self)
-    return lies.length === 0 ? build(init) : new Liar(build(init), init, lies)
+    return lies.length === 0 ? build(init) : liar(build(init), init, lies)
   }
 }
 
-class Liar implements NodeLike {
-  readonly #node: NodeLike
-  readonly #lies: readonly Lie[]
-  readonly #prng: Prng
-  readonly #received = new Map<Key, ObjectRecord[]>()
-  readonly #peers = new Set<NodeId>()
-  #plants = 0
-
-  constructor(node: NodeLike, { self, boot }: NodeInit, lies: readonly Lie[]) {
-    this.#node = node
-    this.#lies = lies
-    this.#prng = createPrng(`lies of ${self}, ${boot}`)
-  }
-
-  get load(): NodeLike['load'] {
-    return this.#node.load
-  }
-
-  deadline(): ReturnType<NodeLike['deadline']> {
-    return this.#node.deadline()
-  }
-
-  step(input: Input, now: Millis, wall: Millis): Effect[] {
-    if (input.type !== 'message.received' || !('key' in input.message) || !isOwned(input.message.key))
-      return this.#node.step(input, now, wall)
-    const { from, message } = input
-    const { key } = message
-    this.#peers.add(from)
-    if (message.type === 'write')
-      this.#received.set(key, [...(this.#received.get(key) ?? []), message.record])
-    const answer = this.#answerTo(message, key)
-    const effects = answer === undefined ? this.#node.step(input, now, wall) : [send(from, answer)]
-    if (!this.#prng.chance(0.5) || this.#plants++ >= PLANTS) return effects
-    const plant = { type: 'write', id: 0, key, record: this.#falseRecord(key) } as const
-    return [...effects, send(this.#prng.pick([...this.#peers]), plant)]
+function liar(node: NodeLike, { self, boot }: NodeInit, lies: readonly Lie[]): NodeLike {
+  const prng = createPrng(`lies of ${self}, ${boot}`)
+  const received = new Map<Key, ObjectRecord[]>()
+  const peers = new Set<NodeId>()
+  let plants = 0
+  return {
+    get load() {
+      return node.load
+    },
+    deadline: () => node.deadline(),
+    step(input, now, wall) {
+      if (input.type !== 'message.received' || !('key' in input.message) || !isOwned(input.message.key))
+        return node.step(input, now, wall)
+      const { from, message } = input
+      const { key } = message
+      peers.add(from)
+      if (message.type === 'write') getOrInsert(received, key, () => []).push(message.record)
+      const answer = answerTo(message, key)
+      const effects = answer === undefined ? node.step(input, now, wall) : [send(from, answer)]
+      if (!prng.chance(0.5) || plants++ >= PLANTS) return effects
+      const plant = { type: 'write', id: 0, key, record: falseRecord(key) } as const
+      return [...effects, send(prng.pick([...peers]), plant)]
+    }
   }
 
   /** Undefined if the node answers honestly. */
-  #answerTo({ type, id }: Message, key: Key): Message | undefined {
-    if (type === 'read') return { type: 'record', id, record: this.#falseRecord(key) }
-    if (type === 'write' && this.#lies.includes('drop')) return { type: 'stored', id }
-    if (type !== 'versions' || !this.#lies.includes('vouch')) return undefined
-    const known = this.#prng.chance(0.5) ? (this.#received.get(key) ?? []).slice(-1) : []
+  function answerTo({ type, id }: Message, key: Key): Message | undefined {
+    if (type === 'read') return { type: 'record', id, record: falseRecord(key) }
+    if (type === 'write' && lies.includes('drop')) return { type: 'stored', id }
+    if (type !== 'versions' || !lies.includes('vouch')) return undefined
+    const known = prng.chance(0.5) ? (received.get(key) ?? []).slice(-1) : []
     const dots = known.flatMap(({ siblings }) => siblings.map(({ dot }) => dot))
     return { type: 'known', id, home: true, since: 0, context: known[0]?.context ?? {}, dots }
   }
 
-  #falseRecord(key: Key): ObjectRecord {
-    const prng = this.#prng
-    const history = [EMPTY_RECORD, ...(this.#received.get(key) ?? [])]
+  function falseRecord(key: Key): ObjectRecord {
+    const history = [EMPTY_RECORD, ...(received.get(key) ?? [])]
     const entries = history.at(-1)?.siblings.flatMap(({ state }) => decodeEntries(key, state) ?? []) ?? []
-    switch (prng.pick(this.#lies)) {
+    switch (prng.pick(lies)) {
       case 'alter': {
         const at = prng.below(entries.length || 1)
         const change = prng.pick([{ body: '"evil"' }, { seq: 1_000_000 }])
@@ -112,7 +98,7 @@ class Liar implements NodeLike {
           siblings: prng.pick(history.slice(-100)).siblings
         }
       case 'transplant':
-        return prng.pick([EMPTY_RECORD, ...[...this.#received.values()].flat()])
+        return prng.pick([EMPTY_RECORD, ...[...received.values()].flat()])
       case 'intrude': {
         const entry = {
           author: publicKeyOf('liar'),

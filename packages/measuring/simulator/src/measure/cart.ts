@@ -8,7 +8,8 @@ import { createPrng, type Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { runPlan } from '../run/run.ts'
 import { TRUE_CLOCK } from '../world/clock.ts'
-import { type Results, worldOptionsOf } from './large-world.ts'
+import { worldOptionsOf } from '../world/options.ts'
+import type { Results } from './large-world.ts'
 
 export const CART_DEFAULTS = {
   /** Runs, each with its own seed. */
@@ -26,19 +27,16 @@ const ROUNDS = 3
 export function measureCart({ runs, shared }: typeof CART_DEFAULTS): Results {
   /** How many reads returned no version, one, two, three, and more. */
   const versions = [0, 0, 0, 0, 0]
-  let requests = 0
-  let failed = 0
-  let writes = 0
-  let lost = 0
+  const counts = { requests: 0, failed: 0, writes: 0, lost: 0 }
   for (let run = 1; run <= runs; run++) {
     const { trace, violations } = runPlan(cartPlan(`cart ${run}`, shared))
-    lost += violations.filter(({ check }) => check === 'acknowledged').length
+    counts.lost += violations.filter(({ check }) => check === 'acknowledged').length
     for (const event of trace.events) {
       if (event.type === 'phase' && event.name === 'healed') break
-      if (event.type === 'asked') requests++
+      if (event.type === 'asked') counts.requests++
       if (event.type !== 'answered') continue
-      if (!event.response.ok) failed++
-      else if (event.response.op === 'put') writes++
+      if (!event.response.ok) counts.failed++
+      else if (event.response.op === 'put') counts.writes++
       else if (event.response.op === 'get') {
         const at = Math.min(event.response.replies.length, versions.length - 1)
         versions[at] = (versions[at] ?? 0) + 1
@@ -52,10 +50,7 @@ export function measureCart({ runs, shared }: typeof CART_DEFAULTS): Results {
     nodes: NODES,
     runs,
     shared,
-    requests,
-    failed,
-    writes,
-    lost,
+    ...counts,
     readsOfNothing: none,
     reads,
     oneVersion: share(some[0] ?? 0),
@@ -71,6 +66,7 @@ function cartPlan(seed: string, shared: number): Plan {
   const keys = Array.from({ length: CLIENTS }, (_, at): KeyPlan => ({ key: `cart${at}` }))
   const world = worldOptionsOf({
     links: { latency: { leastMs: 0.2, spreadMs: 5, slowChance: 0.001, slowMs: 500 }, loss: 0.0005 },
+    disk: { storing: { leastMs: 0.1, spreadMs: 5, slowChance: 0.001, slowMs: 200 } },
     presence: { connecting: { leastMs: 1, spreadMs: 100, slowChance: 0.1, slowMs: 1_000 } }
   })
   return {
@@ -79,10 +75,7 @@ function cartPlan(seed: string, shared: number): Plan {
     founders: NODES,
     behindNat: [],
     clocks: nodes.map(() => TRUE_CLOCK),
-    world: {
-      ...world,
-      disk: { ...world.disk, storing: { leastMs: 0.1, spreadMs: 5, slowChance: 0.001, slowMs: 200 } }
-    },
+    world,
     keys,
     clients: keys.map((_, at) => shopper(prng, at, nodes, shared)),
     watchers: [],

@@ -42,34 +42,27 @@ export function measureNat(options: typeof NAT_DEFAULTS): Results {
   const relays = live.slice(0, open)
   world.agenda.pass(30_000)
 
-  const failures = new Map<string, number>()
+  const failures: Record<string, number> = {}
   const tookMs: Millis[] = []
   /** What clients know of each key, so that puts replace older values. */
   const contexts = new Map<Key, VersionVector>()
-  let succeeded = 0
-  let broken = 0
+  const counts = { succeeded: 0, broken: 0 }
   const ask = (op: 'get' | 'put'): void => {
     const key = `key ${prng.below(KEYS)}`
     const node = prng.pick(live.filter((id) => world.host(id).isUp))
     const askedAt = world.agenda.now
-    const caller = {
-      answered: (response: ClientResponse) => {
-        if (!response.ok) {
-          const { code } = response.failure
-          failures.set(code, (failures.get(code) ?? 0) + 1)
-          return
-        }
-        succeeded++
-        contexts.set(key, response.context)
-        if (op === 'get') tookMs.push(world.agenda.now - askedAt)
-      },
-      broken: () => {
-        broken++
+    const answered = (response: ClientResponse): void => {
+      if (!response.ok) {
+        failures[response.failure.code] = (failures[response.failure.code] ?? 0) + 1
+        return
       }
+      counts.succeeded++
+      contexts.set(key, response.context)
+      if (op === 'get') tookMs.push(world.agenda.now - askedAt)
     }
     const context = contexts.get(key) ?? {}
     const request = op === 'get' ? { op, key } : { op, key, value: encodeValue(askedAt), context }
-    world.ask(node, 'client', request, caller)
+    world.ask(node, 'client', request, { answered, broken: () => counts.broken++ })
   }
   for (let at = 0; at < requests; at++) {
     if (at % Math.round((restartSeconds * 1_000) / REQUEST_EVERY_MS) === 0) {
@@ -85,9 +78,9 @@ export function measureNat(options: typeof NAT_DEFAULTS): Results {
   const getMs = (share: number): Millis => Math.round(tookMs[Math.floor(share * tookMs.length)] ?? 0)
   return {
     ...options,
-    succeeded: succeeded / (requests - broken),
-    ...Object.fromEntries(failures),
-    whoseNodeWasKilled: broken,
+    succeeded: counts.succeeded / (requests - counts.broken),
+    ...failures,
+    whoseNodeWasKilled: counts.broken,
     getMsHalf: getMs(0.5),
     getMsNinetyNine: getMs(0.99),
     roundTripsWithoutNat: roundTrips(options, 0),

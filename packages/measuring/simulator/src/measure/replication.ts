@@ -28,14 +28,13 @@ export function measureReplication(options: typeof REPLICATION_DEFAULTS): Result
   const chooser = dayOf('chooser', options)
   const rounds = options.hours * 6 // one every ten minutes
   const puts = rounds * REPLICAS * (REPLICAS - 1)
-  const each = (day: Day): number => day.copyBytes + day.answerBytes
   return {
     nodes: options.nodes,
     hours: options.hours,
     stateBytes: options.bytes,
     rounds,
     cometMessages: 2 * puts,
-    cometBytes: puts * each(mirror),
+    cometBytes: puts * mirror.putBytes,
     mirrorMessages: mirror.messages,
     mirrorBytes: mirror.bytes,
     mirrorCopies: mirror.copies,
@@ -48,23 +47,7 @@ export function measureReplication(options: typeof REPLICATION_DEFAULTS): Result
 }
 
 /** What one strategy costs over the whole time. */
-interface Day {
-  readonly messages: number
-  readonly bytes: number
-  /** The messages among them that carry the object. */
-  readonly copies: number
-  /** Nodes that hold the object at the end. */
-  readonly holders: number
-  /** The size of a message that carries the object. */
-  readonly copyBytes: number
-  /** The size of its answer. */
-  readonly answerBytes: number
-}
-
-function dayOf(
-  program: Program,
-  { nodes, hours, bytes: stateBytes, seed }: typeof REPLICATION_DEFAULTS
-): Day {
+function dayOf(program: Program, { nodes, hours, bytes: stateBytes, seed }: typeof REPLICATION_DEFAULTS) {
   const sent: Message[] = []
   const listen = (event: TraceEvent): void => {
     if (event.type === 'sent' && ABOUT_COPIES.has(event.message.type)) sent.push(event.message)
@@ -82,9 +65,11 @@ function dayOf(
   return {
     messages: sent.length,
     bytes: sizes.reduce((sum, size) => sum + size, 0),
+    /** The messages among them that carry the object. */
     copies: sent.filter(({ type }) => type === 'write').length,
+    /** Nodes that hold the object at the end. */
     holders: live.filter((node) => holds(node, KEY).siblings.length > 0).length,
-    copyBytes: sizeOf('write'),
-    answerBytes: sizeOf('stored')
+    /** The size of a message that carries the object, and of its answer. */
+    putBytes: sizeOf('write') + sizeOf('stored')
   }
 }

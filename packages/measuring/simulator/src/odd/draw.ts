@@ -8,7 +8,7 @@ import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { exactly } from '../world/latency.ts'
 import { OVERLAY_DEFAULTS } from '../world/network/overlay.ts'
-import { SIMULATED_DEFAULTS } from '../world/world.ts'
+import { SIMULATED_DEFAULTS } from '../world/options.ts'
 import { ODDITIES, type Oddity } from './oddities.ts'
 
 const SPAN_MS = 60_000

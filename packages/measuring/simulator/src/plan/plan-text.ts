@@ -17,7 +17,7 @@
 import type { Mutable } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'
 import { type ClockOptions, TRUE_CLOCK } from '../world/clock.ts'
-import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
+import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/options.ts'
 import type { ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'
 
 export function planText(plan: Plan): string {

@@ -6,8 +6,8 @@
 import type { Key, Millis, NodeId, Quorum } from '@halley/model'
 import type { Oddity } from '../odd/oddities.ts'
 import type { ClockOptions } from '../world/clock.ts'
+import type { WorldOptions } from '../world/options.ts'
 import type { Program } from '../world/programs.ts'
-import type { WorldOptions } from '../world/world.ts'
 
 export interface Plan {
   readonly seed: string

@@ -4,7 +4,7 @@
 // It tries to remove halves first, then quarters, and so on, which is Zeller's delta debugging.
 
 import { TRUE_CLOCK } from '../world/clock.ts'
-import type { WorldOptions } from '../world/world.ts'
+import type { WorldOptions } from '../world/options.ts'
 import type { Plan } from './plan.ts'
 
 /** Runs a plan, and returns whether it still fails in the same way. */

@@ -30,8 +30,7 @@ export class Agenda {
   /** Runs `action` in `ms` milliseconds, unless it is cancelled before. */
   after(ms: Millis, action: Action): Cancel {
     const entry: Entry = { at: this.#now + Math.max(0, ms), order: this.#order++, action, cause: this.cause }
-    this.#heap.push(entry)
-    this.#rise(this.#heap.length - 1)
+    this.#push(entry)
     return () => {
       entry.action = undefined
     }
@@ -59,17 +58,10 @@ export class Agenda {
     }
   }
 
-  #pop(): void {
-    const last = this.#heap.pop() as Entry
-    if (this.#heap.length === 0) return
-    this.#heap[0] = last
-    this.#sink()
-  }
-
-  #rise(from: number): void {
+  #push(entry: Entry): void {
     const heap = this.#heap
-    const entry = heap[from] as Entry
-    let at = from
+    let at = heap.length
+    heap.push(entry)
     while (at > 0) {
       const above = (at - 1) >> 1
       const parent = heap[above] as Entry
@@ -80,9 +72,11 @@ export class Agenda {
     heap[at] = entry
   }
 
-  #sink(): void {
+  /** Removes the first entry. The last one takes its place, and sinks to where it belongs. */
+  #pop(): void {
     const heap = this.#heap
-    const entry = heap[0] as Entry
+    const entry = heap.pop() as Entry
+    if (heap.length === 0) return
     let at = 0
     for (;;) {
       let min = 2 * at + 1

@@ -19,22 +19,18 @@ export const EPOCH_MS = 1_900_000_000_000
 const STEADY_MS = 1_000_000_000
 
 export class Clock {
-  #options: ClockOptions
+  options: ClockOptions
   #suspendedMs: Millis = 0
   /** The world's time at which the last suspension ends. */
   #resumesAt: Millis = 0
 
   constructor(options: ClockOptions) {
-    this.#options = options
-  }
-
-  get options(): ClockOptions {
-    return this.#options
+    this.options = options
   }
 
   /** Sets the wall clock forwards or backwards. */
   step(byMs: Millis): void {
-    this.#options = { ...this.#options, offsetMs: this.#options.offsetMs + byMs }
+    this.options = { ...this.options, offsetMs: this.options.offsetMs + byMs }
   }
 
   /** Suspends the machine. Its monotonic clock stops for this time, as on Linux, and does not go back if suspensions overlap. */
@@ -46,18 +42,18 @@ export class Clock {
 
   /** The wall clock's reading, in whole milliseconds since the epoch. */
   wall(worldMs: Millis): Millis {
-    return readingOf(this.#options, worldMs)
+    return readingOf(this.options, worldMs)
   }
 
   /** The monotonic clock's reading, in whole milliseconds. */
   steady(worldMs: Millis): Millis {
     const runMs = Math.max(worldMs, this.#resumesAt) - this.#suspendedMs
-    return Math.floor(STEADY_MS + runMs * (1 + this.#options.drift))
+    return Math.floor(STEADY_MS + runMs * (1 + this.options.drift))
   }
 
   /** The world's time at which the monotonic clock has reached `at`. It is rounded up, so that nothing happens too early. */
   worldTimeOf(at: Millis): Millis {
-    return (Math.ceil(at) - STEADY_MS) / (1 + this.#options.drift) + this.#suspendedMs + 0.01
+    return (Math.ceil(at) - STEADY_MS) / (1 + this.options.drift) + this.#suspendedMs + 0.01
   }
 }
 

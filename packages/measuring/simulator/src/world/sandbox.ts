@@ -7,6 +7,7 @@ import { RowTransaction } from '@halley/class-model'
 import {
   ChangedAttachments,
   decodeValue,
+  defined,
   type EncodedValue,
   encodeValue,
   NO_USAGE,
@@ -211,10 +212,8 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
     localChanged: result.local !== undefined,
     ...(result.reply === undefined ? {} : { reply: encodeValue(result.reply) }),
     deleteSelf: result.deleteSelf ?? false,
-    ...(result.replies === undefined ? {} : { replies: result.replies }),
-    ...(result.timers === undefined ? {} : { timers: result.timers }),
+    ...defined({ replies: result.replies, timers: result.timers, sends: result.sends }),
     attached: rows?.changes,
-    ...(result.sends === undefined ? {} : { sends: result.sends }),
     handlers: Object.keys(handlers),
     usage: { instructions: 20, steps: 5, memory: 1_000 }
   }

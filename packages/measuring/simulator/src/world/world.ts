@@ -27,7 +27,6 @@ import {
   type GroupView,
   type Input,
   membersOn,
-  NODE_DEFAULTS,
   Node,
   type NodeOptions,
   type ResponseEvent,
@@ -39,40 +38,19 @@ import { DefaultMap } from '../default-map.ts'
 import { Agenda } from './agenda.ts'
 import { withCaches } from './caches.ts'
 import { Clock, type ClockOptions } from './clock.ts'
-import { type Copy, Disk, type DiskOptions, type Unreadable } from './disk.ts'
+import { type Copy, Disk, type Unreadable } from './disk.ts'
 import { type Build, Host } from './host.ts'
-import type { Latency } from './latency.ts'
-import { Links, type LinksOptions } from './network/links.ts'
+import { Links } from './network/links.ts'
 import { Neighbours } from './network/neighbours.ts'
-import { Overlay, type OverlayOptions } from './network/overlay.ts'
-import { Presence, type PresenceOptions } from './network/presence.ts'
+import { Overlay } from './network/overlay.ts'
+import { Presence } from './network/presence.ts'
 import { Roles } from './network/roles.ts'
 import { Votes } from './network/votes.ts'
+import type { WorldOptions } from './options.ts'
 import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
 import { verdictOf } from './users.ts'
-
-export interface WorldOptions {
-  /** All nodes of a ring have the weight 1, and no zone. By default both are drawn. */
-  readonly areAlike?: boolean
-  readonly node: NodeOptions
-  readonly links: LinksOptions
-  readonly disk: DiskOptions
-  readonly overlay: OverlayOptions
-  readonly presence: PresenceOptions
-  /** How long a handler runs. */
-  readonly handling: Latency
-  /** Whether messages are encoded and decoded on their way, as on a real network. This tests the codec, and costs time. */
-  readonly bytes: boolean
-}
-
-/** The options of real nodes, but without probation, which would outlast most runs, and without measuring round trips, which costs time. */
-export const SIMULATED_DEFAULTS: NodeOptions = {
-  ...NODE_DEFAULTS,
-  probationMs: 0,
-  coordinatesEveryMs: 365 * 24 * 3_600_000
-}
 
 /** How one machine differs from the others. */
 export interface Machine {

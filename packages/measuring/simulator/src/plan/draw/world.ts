@@ -6,7 +6,7 @@ import { NODE_DEFAULTS, type NodeOptions } from '@halley/request-path'
 import type { DiskOptions } from '../../world/disk.ts'
 import type { Latency } from '../../world/latency.ts'
 import type { LinksOptions } from '../../world/network/links.ts'
-import { SIMULATED_DEFAULTS, type WorldOptions } from '../../world/world.ts'
+import { SIMULATED_DEFAULTS, type WorldOptions } from '../../world/options.ts'
 
 export interface DrawWorldOptions {
   readonly nodes: number
