@@ -33,6 +33,7 @@ import type { Origin } from './request/origin.ts'
 export interface CallsInit {
   readonly self: NodeId
   readonly replication: Pick<Replication, 'nodesOf' | 'copies'>
+  readonly now: () => Millis
   readonly origin: Pick<Origin, 'start'>
   /** Reports the bytes of the object that were sent to nodes that its handlers named. */
   readonly sent: (key: Key, bytes: number) => void
@@ -55,7 +56,7 @@ export class Calls {
     const { replication } = this.#init
     const lookedUp = (list: readonly NodeId[]): void => this.#done(effect, { nodes: list.slice(0, REPLICAS) })
     if (call.type === 'lookup') return replication.nodesOf(call.key, now, lookedUp, true)
-    if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list, now))
+    if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list))
     const id = this.#next--
     this.#open.set(id, effect)
     this.#init.origin.start(id, requestOf(effect), this.#callerOf(effect))
@@ -78,7 +79,7 @@ export class Calls {
     replication.copies(now)[type](key, nodes, (bytes) => sent(key, bytes))
   }
 
-  #askNodes(effect: CallEffect, list: readonly NodeId[], now: Millis): void {
+  #askNodes(effect: CallEffect, list: readonly NodeId[]): void {
     const { key, call } = effect
     const nodes = [...new Set(call.nodes)]
     const foreignNode = nodes.find((node) => !list.includes(node))
@@ -86,7 +87,7 @@ export class Calls {
       const message = `${foreignNode.slice(0, 128)} is not responsible for this object; comet.lookup() tells who is`
       return this.#failed(effect, { code: 'NODE_FOREIGN', message })
     }
-    const copies = this.#init.replication.copies(now)
+    const copies = this.#init.replication.copies(this.#init.now())
     if (call.type === 'get') this.#gather(effect, nodes, copies)
     else copies.give(key, nodes, (answers) => this.#done(effect, { answers }))
   }
