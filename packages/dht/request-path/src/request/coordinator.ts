@@ -73,6 +73,11 @@ const NOT_ITS_NODE: Failure = {
   message: 'the request names a calling object, but came from a node that is far from the key of that object'
 }
 
+const LOOKUP_FAILED: Failure = {
+  code: 'NO_REPLICA',
+  message: 'this node has found no node near the calling object; try again'
+}
+
 export class Coordinator {
   readonly counts = new Counts({ busyPeers: ADMISSION_COUNTS.busyPeers })
   readonly permissions: Permissions
@@ -150,13 +155,14 @@ export class Coordinator {
 
   /** Handlers trust `caller.object`. So on an open network, only a node that could have run that object may name it: one on its preference list. */
   #checkCallingObject(turn: number, { id, object }: Caller, proceed: () => void): void {
-    const { options, replication, standings, now } = this.#init
+    const { options, replication, now } = this.#init
     if (object === undefined || mayExport(options, id)) return proceed()
     replication.nodesOf(object, now(), (cached) => {
-      if (cached.includes(id) || standings.leaving.includes(id)) return proceed()
-      replication.shared.preferences.findAnew(object, (list) =>
-        list.includes(id) ? proceed() : this.respond(turn, { ok: false, failure: NOT_ITS_NODE })
-      )
+      if (cached.includes(id)) return proceed()
+      replication.shared.preferences.findAnew(object, (list) => {
+        if (list.includes(id)) proceed()
+        else this.respond(turn, { ok: false, failure: list.length > 0 ? NOT_ITS_NODE : LOOKUP_FAILED })
+      })
     })
   }
 
