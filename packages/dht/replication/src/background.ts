@@ -261,6 +261,7 @@ export class Background {
    */
   rangesChanged(ranges: Ranges, now: Millis, all = ranges): void {
     this.#leftovers.rangesChanged(ranges)
+    this.#contacts.rangesChanged(ranges.of(this.#init.options.quorum.n))
     this.#absence.placed(now, this.#init.wall())
     this.#ranges = ranges
     this.#exchanges.rangesChanged(ranges, all)

@@ -71,7 +71,7 @@ export class QuorumWrite {
 
   /**
    * If an acknowledged write has reached no other home: the homes that other nodes stand in for. The coordinator keeps a hint for them too. After a long
-   * absence, a hint for every home is the only proof that the homes never got the write, rather than deleted it (repair/survey.ts).
+   * absence, such a hint shows that the home never got the write, rather than deleted it (repair/survey.ts).
    */
   get bypassed(): NodeId[] {
     if (this.phase !== 'done' || this.#homes.some((home) => this.#stored.has(home))) return []

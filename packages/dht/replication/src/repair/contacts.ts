@@ -3,7 +3,7 @@
 //
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
 // been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
-import { LruMap, type Message, type Millis, type NodeId } from '@halley/model'
+import { LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]
@@ -31,8 +31,11 @@ export interface ContactsInit {
   readonly changed: () => void
 }
 
-/** Only nodes near this one send these. Reads come from everywhere, and would push those nodes out of the table. */
-const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'compare', 'sums'])
+/** These show that copies pass between the two nodes. Another request may arrive although nothing gets through in the other direction. */
+const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'sums'])
+
+/** Clocks may differ by this much before the nodes notice it. */
+const CLOCK_SKEW_MS = 60_000
 
 const CONTACTS = 256
 
@@ -43,6 +46,8 @@ export class Contacts {
   readonly #init: ContactsInit
   #firstUsedAt: Millis | undefined
   readonly #contacts = new LruMap<NodeId, Contact>(CONTACTS)
+  /** The nodes that share keys with this one. Others may fill only half of the table, so that they cannot push these out. */
+  #homes = new Set<NodeId>()
 
   constructor(init: ContactsInit) {
     this.#init = init
@@ -64,13 +69,21 @@ export class Contacts {
     return { since: this.#since, nodes: Array.from(this.#contacts.values(), (contact) => ({ ...contact })) }
   }
 
+  /** @param ranges the keys that this node is a home of */
+  rangesChanged(ranges: readonly Range[]): void {
+    this.#homes = new Set(ranges.flatMap(({ homes }) => homes))
+  }
+
   heard(node: NodeId, message: Message): void {
     if (!ABOUT_COPIES.has(message.type)) return
     const before = this.#contacts.peek(node)
-    let heardAt = Math.max(this.#init.wall(), before?.heardAt ?? 0)
+    if (before === undefined && !this.#homes.has(node) && this.#contacts.size >= CONTACTS / 2) return
+    const now = this.#init.wall()
+    let heardAt = Math.max(now, before?.heardAt ?? 0)
     // The writer's clock may be ahead. A version that the node has sent must not seem to be from a later silence.
     if (message.type === 'write')
-      for (const { writtenAt } of message.record.siblings) heardAt = Math.max(heardAt, writtenAt)
+      for (const { writtenAt } of message.record.siblings)
+        if (writtenAt < now + CLOCK_SKEW_MS) heardAt = Math.max(heardAt, writtenAt)
     this.#contacts.set(node, { node, heardAt, isDown: false, silence: this.#silenceOf(node) })
     if (before?.isDown !== false) this.#init.changed()
   }
