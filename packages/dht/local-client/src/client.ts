@@ -641,9 +641,7 @@ function toWriteResult(key: Key, response: Success): WriteResult {
     ...encodedContext(key, context),
     usage,
     coordinator,
-    ...(signed === undefined ? {} : { signed }),
-    ...(value === undefined ? {} : { value: decodeValue(value, 'the answer') }),
-    ...(code === undefined ? {} : { code }),
+    ...defined({ signed, value: value && decodeValue(value, 'the answer'), code }),
     ...(codeKept ? { codeKept } : {}),
     ...(concurrent === undefined ? {} : { concurrent: concurrent.map(showDot) })
   }

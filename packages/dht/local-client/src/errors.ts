@@ -201,3 +201,18 @@ export async function checkedAsync<T>(make: () => Promise<T>): Promise<T> {
     throw publicError(error)
   }
 }
+
+/** The result of the request, or undefined if it fails with this code. */
+export async function unlessFails<T>(code: string, request: T): Promise<Awaited<T> | undefined> {
+  try {
+    return await request
+  } catch (error) {
+    if (error instanceof CodedError && error.code === code) return undefined
+    throw error
+  }
+}
+
+/** The result of a write with `ifAbsent` or `ifMatch`, or undefined if its condition did not hold. */
+export function unlessUnmet<T>(write: Promise<T>): Promise<T | undefined> {
+  return unlessFails('PRECONDITION_FAILED', write)
+}

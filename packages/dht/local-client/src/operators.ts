@@ -14,7 +14,7 @@ import {
   sign,
   verify
 } from 'node:crypto'
-import { LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
+import { getOrInsert, LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
 import { HalleyError, invalidRequest } from './errors.ts'
 
 /** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */
@@ -87,10 +87,7 @@ export class Operators {
   /** Whether an operator has signed the code with this SHA-256, in hex. */
   hasSigned(hash: string, signature: string | undefined): boolean {
     if (signature === undefined || this.#keys.size === 0) return false
-    const name = `${hash} ${signature}`
-    const verdict = this.#verdicts.get(name) ?? this.#verify(hash, signature)
-    this.#verdicts.set(name, verdict)
-    return verdict
+    return getOrInsert(this.#verdicts, `${hash} ${signature}`, () => this.#verify(hash, signature))
   }
 
   #verify(hash: string, signature: string): boolean {

@@ -3,7 +3,7 @@
 export { toLegacyChange } from './disk/downgrade.ts'
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { FEW_GROUPS, MAX_GROUPS } from './disk/layout.ts'
-export type { GroupMessage, MemberState } from './group-messages.ts'
+export type { GroupMessage } from './group-messages.ts'
 export type { Allowances } from './groups/allowances.ts'
 export { assign } from './groups/assignment.ts'
 export type { CreationFacts } from './groups/creation.ts'
@@ -12,13 +12,7 @@ export { groupOf } from './groups/group-of.ts'
 export { membersOn, withoutGroupSet, withoutMembers } from './groups/local-groups.ts'
 export type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from './indexes/format.ts'
 export { stagingToken } from './objects/imports.ts'
-export {
-  groupsOnDisk,
-  nextWorkOnDisk,
-  outboxesOnDisks,
-  recordOnDisk,
-  recordsOnDisks
-} from './objects/on-disk.ts'
+export * from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/run.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
 export { Order, type OrderEffect } from './order.ts'

@@ -10,11 +10,12 @@ import {
   type ExportPage,
   encodeCursor,
   exported,
-  invalidRequest
+  invalidRequest,
+  unlessFails
 } from '@halley/local-client'
-import { type Key, keyBytes, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
+import { defined, type Key, keyBytes, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
 import { groupOf, type Listed, type Listing, type Page } from '@halley/request-path'
-import { type Ask, askEachGroup, unless } from '../backup/ask.ts'
+import { type Ask, askEachGroup } from '../backup/ask.ts'
 import { EMPTY_PAGE } from '../backup/ordered.ts'
 import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
 import type { ExportOneOptions } from './api.ts'
@@ -45,7 +46,7 @@ export class OrderedListing {
     const share = Math.min(limit, 16 + Math.ceil((2 * limit) / groupTotal))
     const listing = { prefix, after, limit: share, withRecords: false }
     const answers = await askEachGroup(groupTotal, (group) =>
-      options.partial ? unless(REFUSED, this.#list(group, listing)) : this.#list(group, listing)
+      options.partial ? unlessFails(REFUSED, this.#list(group, listing)) : this.#list(group, listing)
     )
     const pages = answers.filter((page) => page !== undefined)
     const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
@@ -65,12 +66,12 @@ export class OrderedListing {
           versions: 1,
           revision,
           stateBytes,
-          ...(codeHash === undefined ? {} : { codeHash }),
+          ...defined({ codeHash }),
           writtenAt
         })),
       unread: pages.flatMap(({ unread }) => unread).filter(isCovered),
       ...(silent.length > 0 && { silent }),
-      ...(next === undefined ? {} : { next })
+      ...defined({ next })
     }
   }
 
@@ -152,7 +153,7 @@ export class OrderedListing {
 
   /** One page of the objects with a prefix, for the sweep of a class. A group that refuses this node is skipped, and named in `silent`. */
   async scan(prefix: string, cursor?: string, withRecords = false): ReturnType<Scan> {
-    const page = await unless(REFUSED, this.#scanGroups(cursor, { prefix, withRecords }))
+    const page = await unlessFails(REFUSED, this.#scanGroups(cursor, { prefix, withRecords }))
     if (page === undefined) {
       const { group } = readCursor(cursor)
       const next =

@@ -1,6 +1,6 @@
 // How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
 
-import { errorOf, type HalleyError } from '@halley/local-client'
+import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
 import type { AnswerTo, Question } from '@halley/request-path'
 
@@ -16,14 +16,6 @@ export function throwingFailures(ask: AskLeader): Ask {
     if ('code' in answer) throw errorOf(answer)
     return answer
   }
-}
-
-/** The answer, or undefined if it fails with this code. */
-export function unless<T>(code: string, answer: Promise<T>): Promise<T | undefined> {
-  return answer.catch((error: HalleyError) => {
-    if (error.code !== code) throw error
-    return undefined
-  })
 }
 
 /** More questions at once would only wait for each other, and then be repeated as if their leaders had failed. */

@@ -10,11 +10,11 @@
 // against the class.
 import { type Arrivals, CATALOG_KEY, UNDER_HASH } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
-import { checkGuards, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
+import { checkGuards, errorOf, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
 import { isOwned, isPlainObject, type Key, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
-import { type Ask, unless } from './ask.ts'
+import type { Ask } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
 /** `admit` checks an entry against the deployed classes. `importing` wraps each write, so that sweeps wait for the import. */
@@ -119,5 +119,5 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
 async function exists({ client, hasGroups }: OrderedImportParts, key: string): Promise<boolean> {
   const isStored = async () => (await hasGroups()) && (await client.inspect(key)).versions.length > 0
   // An import may be the repair of a damaged object.
-  return (await unless('STORAGE_FAILED', isStored())) === true
+  return (await unlessFails('STORAGE_FAILED', isStored())) === true
 }

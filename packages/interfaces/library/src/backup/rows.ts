@@ -23,7 +23,8 @@ import {
   exported,
   HalleyError,
   invalidRequest,
-  isWhole
+  isWhole,
+  unlessFails
 } from '@halley/local-client'
 import {
   type ExportedRow,
@@ -38,7 +39,7 @@ import {
   type Value
 } from '@halley/model'
 import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/request-path'
-import { type Ask, unless } from './ask.ts'
+import type { Ask } from './ask.ts'
 
 /** @throws HalleyError NOT_FOUND, REQUEST_INVALID */
 export async function listRows(
@@ -111,7 +112,7 @@ export async function exportRows(
     from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
   // 0 asks for a new snapshot of the object. Later pages name it by its revision.
   const snapshot = part === 0 ? 0 : from?.revision
-  const page = await unless(
+  const page = await unlessFails(
     'STORAGE_FAILED',
     ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut })
   )

@@ -21,11 +21,11 @@ import {
   LruMap,
   type Message,
   type MessageId,
-  ModelError,
   mayTakeEffect,
   parsePeerVersion,
   REPLICAS,
-  TransitMap
+  TransitMap,
+  unlessInvalid
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
 import type { Failed, Invocation } from '@halley/objects'
@@ -279,14 +279,8 @@ export class Driver {
   }
 
   #receive(from: NodeId, frame: Uint8Array): void {
-    let message: Message
-    try {
-      message = decodeMessage(frame)
-    } catch (error) {
-      if (!(error instanceof ModelError)) throw error
-      this.#init.counters.add('malformedMessages')
-      return
-    }
+    const message = unlessInvalid(() => decodeMessage(frame))
+    if (message === undefined) return this.#init.counters.add('malformedMessages')
     if (message.type === 'inquiry' || message.type === 'report')
       return this.#init.activity?.received(from, message)
     this.#timeAnswer(message)

@@ -5,7 +5,7 @@
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
 // Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
 
-import { HalleyError, type WriteResult } from '@halley/local-client'
+import { HalleyError, unlessFails, type WriteResult } from '@halley/local-client'
 import {
   bareKey,
   type ClassVersion,
@@ -32,7 +32,6 @@ import {
   takesCalls,
   targetOf
 } from './record.ts'
-import { unlessFails } from './unmet.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 

@@ -8,7 +8,7 @@ import {
   indexId,
   parseIndexDefinitions
 } from '@halley/class-model'
-import { ModelError } from '@halley/model'
+import { unlessInvalid } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { type ClassRecord, latestOf, servingVersionsOf, takesCalls } from './record.ts'
 
@@ -25,12 +25,7 @@ export type Variants = ReadonlyMap<string, readonly Variant[]>
 
 /** Any admitted node can write the catalog, so malformed definitions count as none. */
 export function definitionsOf({ indexes = {} }: Pick<VersionView, 'indexes'>): IndexDefinitions {
-  try {
-    return parseIndexDefinitions(indexes)
-  } catch (error) {
-    if (error instanceof ModelError) return {}
-    throw error
-  }
+  return unlessInvalid(() => parseIndexDefinitions(indexes)) ?? {}
 }
 
 export function variantsOf(className: string, record: ClassRecord): Variants {

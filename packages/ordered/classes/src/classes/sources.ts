@@ -6,7 +6,7 @@
 //   source/HASH/0   the first piece, as bytes
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { mentionsUnique } from '@halley/class-model'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, unlessFails, unlessUnmet } from '@halley/local-client'
 import {
   CLASS_BYTES,
   type ClassVersion,
@@ -25,7 +25,6 @@ import {
 import type { ClassFields, Failed, Invocation } from '@halley/objects'
 import type { Catalog } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
-import { unlessFails, unlessUnmet } from './unmet.ts'
 
 /** The services of a node, with the sources of its classes. */
 export type SourceParts = ClassParts & { readonly sources: Sources }

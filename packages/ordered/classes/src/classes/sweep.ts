@@ -5,7 +5,7 @@
 // In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
 // the catalog what is still missing (record.ts). The sweep ends when nothing is.
 
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { hasMigrations } from '@halley/objects'
 import type { FailedUpgrade, Migrating } from './api.ts'
@@ -31,7 +31,6 @@ import {
   withUnknownVersion
 } from './record.ts'
 import type { SourceParts } from './sources.ts'
-import { unlessUnmet } from './unmet.ts'
 
 const LEASE_MS = 15_000
 /** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */

@@ -1,6 +1,7 @@
 // For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the checks that its coordinator would apply.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
+import { unlessFails } from '@halley/local-client'
 import {
   type AttachmentChange,
   type Attachments,
@@ -31,7 +32,6 @@ import {
 } from '@halley/objects'
 import type { StoredVersion } from '../classes/parts.ts'
 import type { SourceParts } from '../classes/sources.ts'
-import { unlessFails } from '../classes/unmet.ts'
 
 /** The most bytes of an instance's rows that are copied into memory, if its upgrade uses them. */
 const ROWS_BYTES = 64 * 1024 * 1024

@@ -1,9 +1,8 @@
 // Stores the pieces of pages (ordered/class-model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
 
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { RESERVED_PREFIX, sha256 } from '@halley/model'
 import { type ClassParts, scan } from '../classes/parts.ts'
-import { unlessUnmet } from '../classes/unmet.ts'
 
 const FOLDER = `${RESERVED_PREFIX}page`
 const PREFIX = `${FOLDER}/`

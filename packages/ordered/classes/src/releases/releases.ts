@@ -2,7 +2,7 @@
 // page's files is stored like a piece of a file (pieces.ts).
 
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
-import { checked, HalleyError, invalidRequest } from '@halley/local-client'
+import { checked, HalleyError, invalidRequest, unlessFails, unlessUnmet } from '@halley/local-client'
 import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { ClassView, Ownership } from '../classes/api.ts'
 import type { NodeClasses } from '../classes/classes.ts'
@@ -16,7 +16,6 @@ import {
 } from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type Running, runningOf } from '../classes/record.ts'
-import { unlessFails, unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 

@@ -6,7 +6,7 @@ import {
   defined,
   type EncodedValue,
   type Millis,
-  ModelError,
+  unlessInvalid,
   type Value,
   withinSize
 } from '@halley/model'
@@ -73,10 +73,5 @@ export function readPresence(bytes: EncodedValue): Value {
 
 /** Another node has encoded the value. If that node is faulty, the value is null, and the room goes on. */
 export function readValue(bytes: EncodedValue, limit: number, decode = decodeResult): Value {
-  try {
-    return decode(withinSize(bytes, 'the value', limit), 'the value')
-  } catch (error) {
-    if (error instanceof ModelError) return null
-    throw error
-  }
+  return unlessInvalid(() => decode(withinSize(bytes, 'the value', limit), 'the value')) ?? null
 }

@@ -8,7 +8,7 @@
 // has to name the sender, since a real leader has followers. A message that arrives before the verdict is dropped, and its sender retries.
 //
 // If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
-import { LruMap, type Millis, type NodeId } from '@halley/model'
+import { getOrInsert, LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -70,8 +70,7 @@ export class Witnesses {
     }
     if (this.#believed.get(group)?.get(node) === true) return true
     if (!this.#isNamed(group, node)) return false
-    this.#believed.set(group, this.#believed.get(group) ?? new LruMap(BELIEVED))
-    this.#believed.get(group)?.set(node, true)
+    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, true)
     return true
   }
 
@@ -148,8 +147,7 @@ export class Witnesses {
   /** Asks at most once in a heartbeat. */
   #ask(group: number, { witnesses }: Inquiry, node: NodeId): Witness {
     const { options, now, ask } = this.#init
-    const witness = witnesses.get(node) ?? { firstAskedAt: now(), askedAt: Number.NEGATIVE_INFINITY }
-    witnesses.set(node, witness)
+    const witness = getOrInsert(witnesses, node, () => ({ firstAskedAt: now(), askedAt: -Infinity }))
     if (now() - witness.askedAt >= options.heartbeatMs) {
       witness.askedAt = now()
       ask(node, group)

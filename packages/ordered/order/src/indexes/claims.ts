@@ -9,7 +9,7 @@
 //
 // Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
 // Nothing is stored: a claim ends with its term, and so does its event. docs/internals/indexes.md has the whole argument.
-import { type Cancel, Deadlines, type Failure, type Millis } from '@halley/model'
+import { type Cancel, CountMap, Deadlines, type Failure, type Millis } from '@halley/model'
 import type { GroupParts } from '../shared-parts.ts'
 import type { IndexAnswer, RivalsQuestion } from './format.ts'
 
@@ -45,7 +45,7 @@ export class Claims {
   /** The announced keys. Each belongs to one claim, so the rivals within a group take turns. */
   readonly #announced = new Set<string>()
   /** The number of claims to each key, announced or not. */
-  readonly #wanted = new Map<string, number>()
+  readonly #wanted = new CountMap<string>()
   readonly #undecided = new Map<Claim, { readonly decided: () => void; readonly cancel: Cancel }>()
   readonly #timers = new Deadlines<() => void>()
 
@@ -66,8 +66,8 @@ export class Claims {
     const names = new Set(namesOf(indexes))
     const claim: Claim = { indexes, names, isAnnounced: false, pauseMs: PAUSE_MS.first, obstacle: SILENT }
     // A claim that finds others waiting does not announce itself yet. Otherwise new claims could keep the lowest group from ever winning.
-    if (!names.values().some((name) => this.#wanted.has(name))) this.#announce(claim)
-    for (const name of names) this.#wanted.set(name, (this.#wanted.get(name) ?? 0) + 1)
+    if (!names.values().some((name) => this.#wanted.of(name) > 0)) this.#announce(claim)
+    for (const name of names) this.#wanted.add(name, 1)
     // The client's node must still be waiting when the claim is given up.
     const cancel = this.#later(this.#init.options.requestTimeoutMs / 2, () =>
       this.#decide(claim, undecided(claim))
@@ -79,11 +79,7 @@ export class Claims {
 
   release(claim: Claim): void {
     this.#withdraw(claim)
-    for (const name of claim.names) {
-      const others = (this.#wanted.get(name) ?? 0) - 1
-      if (others > 0) this.#wanted.set(name, others)
-      else this.#wanted.delete(name)
-    }
+    for (const name of claim.names) this.#wanted.add(name, -1)
   }
 
   tick(): void {

@@ -1,7 +1,7 @@
 // Asks all Raft groups a question about an index, and merges the answers. Each node that is known to lead some groups gets one request.
 // A group for which that node cannot answer is asked separately, so that the router looks for its leader.
 // If any group does not answer, the question fails. Only a question for the status leaves out the groups that refuse this node.
-import type { Failure, NodeId } from '@halley/model'
+import { type Failure, getOrInsert, type NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
   type AnyIndexQuestion,
@@ -86,7 +86,7 @@ export function askAllGroups(
   for (let group = 0; group < count; group++) {
     const leader = router.leaderOf(group)
     if (leader === undefined) ask([group])
-    else if (!byNode.get(leader)?.push(group)) byNode.set(leader, [group])
+    else getOrInsert(byNode, leader, () => []).push(group)
   }
   for (const groups of byNode.values()) ask(groups)
 }

@@ -1,7 +1,7 @@
 // Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
 
 import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
-import { type ClassVersion, ModelError, type Span } from '@halley/model'
+import { type ClassVersion, type Span, unlessInvalid } from '@halley/model'
 import { changeBytes, type Pair } from '../disk/journal.ts'
 import {
   EMPTY_ANSWER,
@@ -185,12 +185,7 @@ function counted(
 
 /** The types come from another node, so the list may be longer than the key. */
 function hasTypes(position: string, types: KeyTypes): boolean {
-  try {
-    return mistypedField(position, types) === undefined
-  } catch (error) {
-    if (error instanceof ModelError) return false
-    throw error
-  }
+  return unlessInvalid(() => mistypedField(position, types) === undefined) ?? false
 }
 
 /** The first entries of several sorted lists. It reads little more of each than it takes. */

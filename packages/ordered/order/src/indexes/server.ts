@@ -6,7 +6,7 @@
 // But any proof will do that a majority was in the leader's term after the query had begun, since no later leader can have been elected by then.
 // A request therefore names the terms of its sender's own members, which with three voters is enough. For the other groups, this node asks each voter's
 // node once. That wakes no quiescent group. Requests that arrive together share the round.
-import type { Failure, Millis, NodeId } from '@halley/model'
+import { type Failure, getOrInsert, type Millis, type NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import type { Service } from '../objects/service.ts'
@@ -173,12 +173,9 @@ export class IndexServer {
     for (const [group, { leader }] of round.open) {
       const epoch = this.#init.groups()?.epochOf(group) ?? 0
       for (const { member, node, nonce } of votersOf(leader.members)) {
-        if (node === self) {
-          if (this.#holds({ group, epoch, term: leader.term, nonce })) agree(round, group, member)
-          continue
-        }
-        if (!round.asked.has(node)) round.asked.set(node, [])
-        round.asked.get(node)?.push({ group, epoch, term: leader.term, nonce })
+        const check = { group, epoch, term: leader.term, nonce }
+        if (node !== self) getOrInsert(round.asked, node, () => []).push(check)
+        else if (this.#holds(check)) agree(round, group, member)
       }
     }
     const number = this.#nextRound++
@@ -251,7 +248,7 @@ export class IndexServer {
   #watch(asker: Asker): void {
     const { id } = asker.request.question
     this.#watches.add(asker)
-    this.#watchesById.set(id, (this.#watchesById.get(id) ?? new Set()).add(asker))
+    getOrInsert(this.#watchesById, id, () => new Set()).add(asker)
     if (this.#isOutdated(asker)) this.#endWatch(asker)
   }
 
@@ -287,15 +284,8 @@ function agree({ open }: Round, group: number, member: MemberId): void {
 const VOTERS = new WeakMap<Members, readonly { member: MemberId; node: NodeId; nonce: string }[]>()
 
 function votersOf(members: Members) {
-  const voters =
-    VOTERS.get(members) ??
-    allVoters(members).map((member) => ({
-      member,
-      node: nodeOf(member),
-      nonce: member.slice(0, NONCE_DIGITS)
-    }))
-  VOTERS.set(members, voters)
-  return voters
+  const split = (member: MemberId) => ({ member, node: nodeOf(member), nonce: member.slice(0, NONCE_DIGITS) })
+  return getOrInsert(VOTERS, members, () => allVoters(members).map(split))
 }
 
 function missedBy({ request, led }: Asker): number[] {

@@ -6,7 +6,7 @@
 // A client address is refused when it holds four times what is still free. For a large receipt, it is refused when it holds as much as is free.
 // So other addresses still find room, and so do small answers at the same address.
 import { type Source, sourceOf } from '@halley/model'
-import type { Change } from '../disk/journal.ts'
+import { type Change, changeBytes } from '../disk/journal.ts'
 import type { GroupParts } from '../shared-parts.ts'
 import { KEYS, RECEIPT_BYTES } from './format.ts'
 
@@ -66,10 +66,7 @@ export class ReceiptRoom {
 
   /** Counts a receipt, unless it has no room. @param isForced it is counted in any case */
   take(address: string | undefined, receipt: readonly Change[], isForced: boolean): boolean {
-    const bytes = receipt.reduce(
-      (sum, [key, value]) => sum + key.length + (value?.length ?? 0) + OVERHEAD_BYTES,
-      0
-    )
+    const bytes = receipt.reduce((sum, change) => sum + changeBytes(change) + OVERHEAD_BYTES, 0)
     if (!isForced && !this.admits(address, bytes, receipt[0]?.[1]?.length ?? 0)) return false
     this.charge(sourceOf(address), bytes)
     return true

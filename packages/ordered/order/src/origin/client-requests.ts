@@ -6,6 +6,7 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  getOrInsert,
   type Key,
   Numbering,
   sha256
@@ -56,12 +57,9 @@ export class ClientRequests {
   }
 
   #sessionOf(group: number): Numbering {
-    const known = this.#sessions.get(group)
-    if (known !== undefined) return known
     const { secret, boot } = this.#init
-    const session = new Numbering(sha256(`${secret} session ${boot} ${group}`).slice(0, 32))
-    this.#sessions.set(group, session)
-    return session
+    const begin = () => new Numbering(sha256(`${secret} session ${boot} ${group}`).slice(0, 32))
+    return getOrInsert(this.#sessions, group, begin)
   }
 
   #withLifetime(attempt: Attempt, request: ClientRequest): Attempt {

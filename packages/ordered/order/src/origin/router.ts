@@ -10,6 +10,7 @@
 // The maker is the node that generated the cluster's id (groups/creation.ts).
 import {
   type Failure,
+  getOrInsert,
   type Key,
   type Millis,
   mayTakeEffect,
@@ -478,30 +479,25 @@ export class Router {
   }
 
   #route(group: number): Route {
-    let route = this.#routes.get(group)
-    if (route === undefined) {
-      const never = Number.NEGATIVE_INFINITY
-      route = {
-        group,
-        pending: new TransitMap(),
-        epoch: 0,
-        term: 0,
-        members: [],
-        voters: NO_MEMBERS,
-        answeredAt: new Map(),
-        seenAt: new Map(),
-        majorityAt: never,
-        via: undefined,
-        isDirect: true,
-        heardAt: never,
-        relay: undefined,
-        findAt: 0,
-        findMs: FIND_MS.first,
-        formingAt: never
-      }
-      this.#routes.set(group, route)
-    }
-    return route
+    const never = Number.NEGATIVE_INFINITY
+    return getOrInsert(this.#routes, group, () => ({
+      group,
+      pending: new TransitMap(),
+      epoch: 0,
+      term: 0,
+      members: [],
+      voters: NO_MEMBERS,
+      answeredAt: new Map(),
+      seenAt: new Map(),
+      majorityAt: never,
+      via: undefined,
+      isDirect: true,
+      heardAt: never,
+      relay: undefined,
+      findAt: 0,
+      findMs: FIND_MS.first,
+      formingAt: never
+    }))
   }
 }
 

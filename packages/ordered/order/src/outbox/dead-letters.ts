@@ -2,7 +2,7 @@
 // time is over (docs/build/outbox.md). A send whose onAnswer has failed for good is kept with its answer.
 //
 // The leader keeps only an index in memory. If a method returns changes, the caller has to put them into the next entry of the log.
-import { type Millis, under } from '@halley/model'
+import { getOrInsert, type Millis, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Readable } from '../objects/view.ts'
@@ -141,8 +141,7 @@ export class DeadLetters {
     const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
     const bytes = envelope.bytes + HEAD_BYTES
     const letter = { serial, id, from: envelope.from, kind, queue, failedAt, bytes } as const
-    const own = this.#queues.get(queue) ?? { letters: new Set(), bytes: 0 }
-    this.#queues.set(queue, own)
+    const own = getOrInsert(this.#queues, queue, () => ({ letters: new Set<Indexed>(), bytes: 0 }))
     own.letters.add(letter)
     own.bytes += bytes
     this.#byId.set(letter.id, letter)

@@ -3,7 +3,7 @@
 //
 // Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A tenant gets a slot only while it holds
 // fewer than are free. Of 32 slots, one slow tenant thus takes at most 16, a second one 8, and so on, which leaves slots for the others.
-import type { Millis } from '@halley/model'
+import { CountMap, getOrInsert, type Millis } from '@halley/model'
 
 /** Works on the first items of a lane, and deletes those that it is done with. It calls `done` once, with the lane's pause. */
 export type Serve<T> = (items: Set<T>, done: (pauseMs: Millis) => void) => void
@@ -15,11 +15,11 @@ export class Lanes<T> {
   /** The lanes that wait for a slot, by tenant. */
   readonly #ready = new Map<string, Set<string>>()
   /** The number of slots that each tenant holds. */
-  readonly #held = new Map<string, number>()
-  #free: number
+  readonly #held = new CountMap<string>()
+  readonly #slots: number
 
   constructor(slots: number, later: (ms: Millis, task: () => void) => void, serve: Serve<T>) {
-    this.#free = slots
+    this.#slots = slots
     this.#later = later
     this.#serve = serve
   }
@@ -46,11 +46,11 @@ export class Lanes<T> {
       // The tenant goes to the back of the queue.
       this.#ready.delete(tenant)
       if (lanes.size > 0) this.#ready.set(tenant, lanes)
-      this.#hold(tenant, 1)
+      this.#held.add(tenant, 1)
       const items = this.#lanes.get(lane) as Set<T>
       const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(tenant, lane))
       this.#serve(items, (pauseMs) => {
-        this.#hold(tenant, -1)
+        this.#held.add(tenant, -1)
         if (pauseMs > 0) this.#later(pauseMs, resume)
         else resume()
       })
@@ -59,18 +59,15 @@ export class Lanes<T> {
 
   #next(): [tenant: string, lanes: Set<string>] | undefined {
     if (this.#free === 0) return undefined
-    for (const next of this.#ready) if ((this.#held.get(next[0]) ?? 0) < this.#free) return next
+    for (const next of this.#ready) if (this.#held.of(next[0]) < this.#free) return next
     return undefined
   }
 
   #wait(tenant: string, lane: string): void {
-    this.#ready.set(tenant, (this.#ready.get(tenant) ?? new Set<string>()).add(lane))
+    getOrInsert(this.#ready, tenant, () => new Set()).add(lane)
   }
 
-  #hold(tenant: string, change: 1 | -1): void {
-    const held = (this.#held.get(tenant) ?? 0) + change
-    this.#free -= change
-    if (held === 0) this.#held.delete(tenant)
-    else this.#held.set(tenant, held)
+  get #free(): number {
+    return this.#slots - this.#held.total
   }
 }

@@ -24,6 +24,7 @@ import {
   EXCHANGE_BYTES,
   encodeValue,
   type Failure,
+  getOrInsert,
   type Key,
   LruMap,
   type Millis,
@@ -330,15 +331,12 @@ export class Outbox {
   }
 
   #pool(name: string, serve: Serve<Entry>, slots = SLOTS): Lanes<Entry> {
-    const pool =
-      this.#pools.get(name) ??
-      new Lanes<Entry>(slots, this.#later, (lane, done) => {
-        while (first(lane)?.isRemoved) lane.delete(first(lane))
-        if (lane.size === 0) done(0)
-        else serve(lane, done)
-      })
-    this.#pools.set(name, pool)
-    return pool
+    const serveWaiting: Serve<Entry> = (lane, done) => {
+      while (first(lane)?.isRemoved) lane.delete(first(lane))
+      if (lane.size === 0) done(0)
+      else serve(lane, done)
+    }
+    return getOrInsert(this.#pools, name, () => new Lanes(slots, this.#later, serveWaiting))
   }
 
   // ── messages ──

@@ -36,12 +36,12 @@ import {
   LEAVE_METHOD,
   LEAVING_TABLE,
   type Millis,
-  ModelError,
   type NodeId,
   orderedKey,
   parseStub,
   sha256,
-  under
+  under,
+  unlessInvalid
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, roomKey } from '../objects/format.ts'
@@ -483,12 +483,8 @@ export class Rooms {
 }
 
 function connectionIn(bytes: Uint8Array): StoredConnection {
-  try {
-    return storedConnection(decodeConnection(bytes))
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    return storedConnection({ gateway: NO_GATEWAY })
-  }
+  const stored = unlessInvalid(() => storedConnection(decodeConnection(bytes)))
+  return stored ?? storedConnection({ gateway: NO_GATEWAY })
 }
 
 /** Whether the connection is in its grace period. */

@@ -1,6 +1,6 @@
 // The stream from a group's leader to one gateway: what the gateway has yet to hear about the group's rooms. It fetches pages by long polls.
 // Events wait in a queue. Of each peer's presence only the latest value waits, so a slow gateway skips values and costs no memory.
-import type { Key, Millis } from '@halley/model'
+import { getOrInsert, type Key, type Millis } from '@halley/model'
 import {
   type Cursor,
   LISTEN_MS,
@@ -57,11 +57,7 @@ export class Stream {
   }
 
   change(key: Key, change: PeerChange): void {
-    let room = this.#peers.get(key)
-    if (room === undefined) {
-      room = { isFirst: false, changes: new Map() }
-      this.#peers.set(key, room)
-    }
+    const room = getOrInsert(this.#peers, key, () => ({ isFirst: false, changes: new Map() }))
     const identity = change.presence && room.changes.get(change.id)?.identity
     room.changes.set(change.id, identity === undefined ? change : { ...change, identity })
   }

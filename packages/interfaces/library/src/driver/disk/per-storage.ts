@@ -1,14 +1,9 @@
 // State that the driver keeps beside a database, such as a cache.
+import { getOrInsert } from '@halley/model'
 import type { Storage } from '@halley/storage'
 
 /** Returns a function that gives each storage its own value, which is created on first use. */
 export function perStorage<T extends object>(create: (storage: Storage) => T): (storage: Storage) => T {
   const all = new WeakMap<Storage, T>()
-  return (storage) => {
-    const known = all.get(storage)
-    if (known !== undefined) return known
-    const created = create(storage)
-    all.set(storage, created)
-    return created
-  }
+  return (storage) => getOrInsert(all, storage, () => create(storage))
 }

@@ -9,6 +9,7 @@
 // counter, because a full disk may refuse one batch and accept the next. A replica stores only one change of a key at a time.
 import {
   type Code,
+  CountMap,
   type Key,
   keyBytes,
   keyFromBytes,
@@ -34,7 +35,7 @@ class DiskSources implements StoredSources {
   /** Only sources that are durable. */
   readonly #cache = new SourceCache()
   /** For each source, how many batches in flight add a use of it. */
-  readonly #adding = new Map<string, number>()
+  readonly #adding = new CountMap<string>()
   /** Sources that a batch in flight removes. */
   readonly #removing = new Set<string>()
   /** Whether the database has SHARED_CODE_MARK, which is written with the first source that is stored by its hash. */
@@ -89,7 +90,7 @@ class DiskSources implements StoredSources {
     const changes = [...batch(stored)]
     if (!this.#hasSharedCode) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
     for (const hash of added) {
-      this.#adding.set(hash, (this.#adding.get(hash) ?? 0) + 1)
+      this.#adding.add(hash, 1)
       changes.push(noteChange(USE + hash + key, NOTHING))
       if (this.#removing.has(hash) || this.#loadIfReadable(hash) === undefined)
         changes.push(noteChange(SOURCE + hash, sourceIn(record, hash)))
@@ -102,7 +103,7 @@ class DiskSources implements StoredSources {
         this.#hasSharedCode = true
       })
       .finally(() => {
-        for (const hash of added) this.#endAdding(hash)
+        for (const hash of added) this.#adding.add(hash, -1)
         for (const hash of [...added, ...ended]) void this.#freeIfUnused(hash)
       })
   }
@@ -123,15 +124,9 @@ class DiskSources implements StoredSources {
     await this.#storage.write([{ space: 'meta', key: SHARED_CODE_MARK, value: null }])
   }
 
-  #endAdding(hash: string): void {
-    const left = (this.#adding.get(hash) ?? 0) - 1
-    if (left > 0) this.#adding.set(hash, left)
-    else this.#adding.delete(hash)
-  }
-
   /** Frees the source if it has no use. A batch in flight that adds one calls this again when it ends. */
   async #freeIfUnused(hash: string): Promise<void> {
-    if (this.#adding.has(hash) || this.#removing.has(hash)) return
+    if (this.#adding.of(hash) > 0 || this.#removing.has(hash)) return
     try {
       const done = noteChange(CHECK + hash, null)
       if (this.#names(USE + hash, 1).length > 0)

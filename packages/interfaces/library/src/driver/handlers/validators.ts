@@ -13,6 +13,7 @@ import { setImmediate } from 'node:timers/promises'
 import {
   boxedFromJson,
   codeLimits,
+  getOrInsert,
   ModelError,
   NOT_THE_HANDLERS_FAULT,
   OBJECT_LIMITS,
@@ -172,9 +173,7 @@ class NestedQueue<T> {
   push([name, ...rest]: readonly string[], item: T): void {
     this.size++
     if (name === undefined) return void this.#items.push(item)
-    const branch = this.#branches.get(name) ?? new NestedQueue<T>()
-    this.#branches.set(name, branch)
-    branch.push(rest, item)
+    getOrInsert(this.#branches, name, () => new NestedQueue<T>()).push(rest, item)
   }
 
   shift(): T | undefined {
