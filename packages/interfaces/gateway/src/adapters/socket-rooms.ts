@@ -10,14 +10,14 @@
 // Most of a room's cost is writing to its sockets. So an update is encoded once for all its listeners, and the updates of a few
 // milliseconds go to a socket in one write.
 import { steadyMs } from '@halley/clock'
-import { boxedFromJson, isPlainObject, ModelError, toJson, toPlainJson, type Value } from '@halley/model'
+import { boxedFromJson, isPlainObject, type ModelError, toJson, toPlainJson, type Value } from '@halley/model'
 import { HalleyError, type RoomConnection, type RoomUpdate } from 'halley'
 import { addressLimits, type SocketLimits } from '../admission/room-limits.ts'
 import { bodyTooLarge } from '../admission/sizes.ts'
 import type { Answer, Body, JoinedRooms, Joining } from '../call.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
-import { parseStrictJson } from '../parsing/read-request.ts'
+import { invalid, parseStrictJson } from '../parsing/read-request.ts'
 import { checkCallable } from '../routes/methods.ts'
 import type { Outbox } from './socket-frames.ts'
 
@@ -264,7 +264,7 @@ function refusalOf(error: Error | undefined, reason: Left['reason']): Error {
 }
 
 function wrongMessage(): ModelError {
-  return new ModelError('REQUEST_INVALID', 'a message to a room has one of: presence, emit, jwt, leave')
+  return invalid('a message to a room has one of: presence, emit, jwt, leave')
 }
 
 /** Cache of each update's JSON, for clients that take dates, maps and sets in their typed forms (routes/json-forms.ts) and for the others. */

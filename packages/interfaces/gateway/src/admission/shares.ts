@@ -11,7 +11,7 @@
 // its heavy ones, and its connections with only light requests count as other users.
 //
 // One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help nobody.
-import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
+import { getOrInsert, LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
 
 /** A request above this price is heavy. */
 export const HEAVY_MS = 4
@@ -210,12 +210,7 @@ export class Shares {
   }
 
   #accountOf(visitor: Visitor, now: Millis): Account {
-    let account = this.#accounts.get(visitor)
-    if (account === undefined) {
-      account = new Account(now)
-      this.#accounts.set(visitor, account)
-    }
-    return account
+    return getOrInsert(this.#accounts, visitor, () => new Account(now))
   }
 }
 

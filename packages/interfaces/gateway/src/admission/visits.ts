@@ -7,6 +7,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
 import { activeMs, steadyMs } from '@halley/clock'
 import {
+  CountMap,
   LruMap,
   METHOD_RUNS,
   type MethodRun,
@@ -65,7 +66,7 @@ export class Visits {
   readonly #meters = new Map<string, Set<Meter>>()
   readonly #users = new LruMap<string, Visitor>(JWTS)
   /** How many delayed refusals each visitor has waiting. */
-  readonly #held = new Map<Visitor, number>()
+  readonly #held = new CountMap<Visitor>()
   #sample = { at: 0, active: 0 }
 
   /** @param node the id of the node */
@@ -133,13 +134,11 @@ export class Visits {
     const [gone, { visitor }] = [call.signal(), visit]
     let decision = first
     if ('retryAfterMs' in decision) {
-      const held = (this.#held.get(visitor) ?? 0) + 1
-      this.#held.set(visitor, held)
+      this.#held.add(visitor, 1)
+      const held = this.#held.of(visitor)
       // Refusals that end together would bring their next requests together, and reading those stalls the node.
       await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS) * (1 - Math.random() / 2))
-      const left = (this.#held.get(visitor) as number) - 1
-      if (left === 0) this.#held.delete(visitor)
-      else this.#held.set(visitor, left)
+      this.#held.add(visitor, -1)
       if (!gone.aborted) decision = this.#shares.decide(visit, this.#now())
     }
     if ('retryAfterMs' in decision) throw this.#busy(decision.retryAfterMs)

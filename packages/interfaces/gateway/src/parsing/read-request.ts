@@ -17,6 +17,7 @@ import {
   orderedKey,
   parseJsonText,
   parseKey,
+  unlessInvalid,
   type Value
 } from '@halley/model'
 import type { DeleteOptions, DeployOptions, GetOptions, PutOptions, WatchOptions } from 'halley'
@@ -269,17 +270,7 @@ function readContexts(
   return tags
     .filter(isCompared)
     .map(contextOf)
-    .filter((context) => isContext(key, context))
-}
-
-function isContext(key: string, text: string): boolean {
-  try {
-    decodeContext(key, text)
-    return true
-  } catch (error) {
-    if (error instanceof ModelError) return false
-    throw error
-  }
+    .filter((context) => unlessInvalid(() => decodeContext(key, context)) !== undefined)
 }
 
 /** Whether If-None-Match says that the client already has the answer with this tag. */

@@ -1,6 +1,6 @@
 // Turns the journal of a run into its timeline. The journal has an entry for each input, and a step begins in one entry and ends in another.
 // The timeline has one item for each step, with its duration and the beginning of its outcome, which is what a person wants to read.
-import { defined, toPlainJson, type Value } from '@halley/model'
+import { defined, type ResponseHead, toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
 /** `aborted`: the run has stopped waiting for the step. */
@@ -65,7 +65,7 @@ export class Timeline {
     if (item === undefined) return
     // A streamed response has its head in the first of several outcomes.
     if (item.kind !== 'fetch') Object.assign(item, detailOf(value))
-    else if (value !== undefined) Object.assign(item, { detail: showResponse(value as Head, body) })
+    else if (value !== undefined) Object.assign(item, { detail: showResponse(value as ResponseHead, body) })
     if (error !== undefined) Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
     const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
     const hasFailed = isRetried || error !== undefined || isRefused
@@ -95,12 +95,7 @@ function stateAfter({ kind, until = Infinity }: TimelineItem, { type, at }: Jour
   return isDue ? 'timed out' : 'done'
 }
 
-interface Head {
-  readonly status: number
-  readonly statusText: string
-}
-
-function showResponse({ status, statusText }: Head, body: Uint8Array | undefined): string {
+function showResponse({ status, statusText }: ResponseHead, body: Uint8Array | undefined): string {
   const text = new TextDecoder().decode(body?.subarray(0, 4 * DETAIL_CHARACTERS)).replace(/\s+/g, ' ')
   return shortened([status, statusText, text].filter(Boolean).join(' ').trim())
 }
