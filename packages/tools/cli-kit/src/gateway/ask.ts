@@ -4,9 +4,9 @@
 import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from 'node:http'
 import type { SecureContext } from 'node:tls'
-import { toJson, type Value } from '@halley/model'
+import { isPlainObject, toJson, type Value } from '@halley/model'
 import { CliError, hasCode, unless } from '../errors.ts'
-import { readText, readToken } from '../input/files.ts'
+import { readAtMost, readText, readToken } from '../input/files.ts'
 import { type OwnerOptions, proofOf } from './owner.ts'
 
 /** A node, and the token for it. */
@@ -314,8 +314,9 @@ async function bodyOf(
   response: IncomingMessage
 ): Promise<JsonObject> {
   const { statusCode: status = 0 } = response
-  const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, apiRequest, error)))
-  const body = parsed(text)
+  const tooLarge = () => new Error(`the answer is larger than ${ANSWER_BYTES} bytes`)
+  const broken = (error: unknown) => Promise.reject(unreachable(node, apiRequest, error))
+  const body = parsed(String(await readAtMost(response, ANSWER_BYTES, tooLarge).catch(broken)))
   if (body !== undefined && status < 400) return body
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
   // The error of a method keeps its own message, and its code says nothing about the node.
@@ -343,24 +344,19 @@ function lackOfFeature(node: string, path: string, code: unknown, message: unkno
   return lacksOrdered ? new CliError('ORDERED_ABSENT', without('ordered objects')) : undefined
 }
 
+/** Whether a node has refused a dry run because its release has none. */
+export function lacksDryRuns(error: unknown): boolean {
+  if (!(error instanceof CliError)) return false
+  return error.code === 'ROUTE_UNKNOWN' || /unknown (?:query parameter|property) "dryRun"/.test(error.message)
+}
+
 /** What proxies answer when their node is down or slow. */
 const FROM_PROXY = new Set([502, 503, 504])
-
-async function readAll(response: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = []
-  let bytes = 0
-  for await (const part of response) {
-    bytes += part.length
-    if (bytes > ANSWER_BYTES) throw new Error(`the answer is larger than ${ANSWER_BYTES} bytes`)
-    parts.push(part)
-  }
-  return Buffer.concat(parts).toString('utf8')
-}
 
 function parsed(text: string): Record<string, unknown> | undefined {
   try {
     const json = JSON.parse(text)
-    return typeof json === 'object' && json !== null && !Array.isArray(json) ? json : undefined
+    return isPlainObject(json) ? json : undefined
   } catch (error) {
     if (error instanceof SyntaxError) return undefined
     throw error

@@ -12,6 +12,7 @@ import {
   parseKey,
   parsePin,
   parseQuorum,
+  type Quorum,
   trimPasted,
   type Value
 } from '@halley/model'
@@ -172,14 +173,8 @@ export const originsArgument = eachArgument((typed) => {
   )
 })
 
-export interface QuorumArguments {
-  readonly n?: number
-  readonly r?: number
-  readonly w?: number
-}
-
 /** @returns why N, R and W do not fit together, or undefined if they do */
-export function quorumFault({ n, r, w }: QuorumArguments): string | undefined {
+export function quorumFault({ n, r, w }: Partial<Quorum>): string | undefined {
   const check = (): undefined => void parseQuorum({ n, r, w })
   return parseOr(check, (reason) => reason)
 }

@@ -1,7 +1,7 @@
 // Reads the files that are given as arguments: text, and the code of objects.
 import { extname } from 'node:path'
 import { readObject, SourceError } from '@halley/aso'
-import { decodeText } from '@halley/model'
+import { decodeText, getOrInsert } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { bytesOf, invalidInput, isStream } from './streams.ts'
 
@@ -63,19 +63,19 @@ export async function readCode(file: string, onImport: (path: string) => void = 
 const piped = new Map<string, Promise<Uint8Array>>()
 
 async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {
-  if (!(await isStream(file))) return readAll(file, maxBytes)
-  const bytes = piped.get(file) ?? readAll(file, maxBytes)
-  piped.set(file, bytes)
-  return bytes
+  const tooLarge = () => invalidInput(file, `is too large; at most ${maxBytes} bytes are allowed`)
+  const read = () => readAtMost(bytesOf(file), maxBytes, tooLarge)
+  return (await isStream(file)) ? getOrInsert(piped, file, read) : read()
 }
 
-async function readAll(file: string, maxBytes: number): Promise<Uint8Array> {
+/** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */
+export async function readAtMost(source: AsyncIterable<Buffer>, maxBytes: number, tooLarge: () => Error) {
   const parts: Buffer[] = []
   let size = 0
-  for await (const part of bytesOf(file)) {
-    parts.push(part)
+  for await (const part of source) {
     size += part.length
-    if (size > maxBytes) throw invalidInput(file, `is too large; at most ${maxBytes} bytes are allowed`)
+    if (size > maxBytes) throw tooLarge()
+    parts.push(part)
   }
   return Buffer.concat(parts)
 }

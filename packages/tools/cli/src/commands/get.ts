@@ -22,6 +22,7 @@ import {
   withQuery
 } from '@halley/cli-kit'
 import { parseDuration, type Usage } from '@halley/model'
+import type { ObjectSource } from 'halley'
 
 interface GetCommand extends ObjectOptions {
   readonly payload?: OptionValue
@@ -111,12 +112,6 @@ async function mergeAdvice(options: ObjectOptions, key: string, context = ''): P
   ]
 }
 
-interface Source {
-  readonly version: string
-  readonly hash: string
-  readonly source: string
-}
-
 export function addSource(program: Command, terminal: Terminal): void {
   program
     .command('source')
@@ -127,12 +122,12 @@ export function addSource(program: Command, terminal: Terminal): void {
     .examples('halley source greeting', 'halley source greeting > greeting.aso.js')
     .action(async (key: string, options: ObjectOptions) => {
       const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
-      terminal.out(options.json ? JSON.stringify(body) : showSources(body.sources as Source[]))
+      terminal.out(options.json ? JSON.stringify(body) : showSources(body.sources as ObjectSource[]))
     })
 }
 
 /** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
-function showSources(sources: readonly Source[]): string {
+function showSources(sources: readonly ObjectSource[]): string {
   const [one] = sources
   if (one !== undefined && sources.length === 1) return printable(one.source.trimEnd())
   return sources

@@ -24,29 +24,23 @@ import {
   hasRunHandlers,
   isClassName,
   type OutboxSummary,
-  type Quorum,
   type SendSummary,
   type Timer,
   type VersionSummary
 } from '@halley/model'
-import type { ConnectionsPage } from 'halley'
+import type { ConnectionsPage, Inspection } from 'halley'
 
 /** The gateway's answer. */
-export interface Inspected {
+export interface Inspected
+  extends Pick<Inspection, 'quorum' | 'spent' | 'outbox' | 'revision' | 'coordinator'> {
   readonly versions: readonly (Omit<VersionSummary, 'dot'> & { readonly version: string })[]
   readonly replicas: readonly {
     readonly node: string
     readonly role: 'home' | 'fallback' | 'leased'
     readonly versions?: readonly string[]
   }[]
-  readonly quorum: Quorum
-  readonly spent: BudgetUsage
-  readonly outbox?: OutboxSummary
   /** Added by the command, if clients have joined the instance. */
   readonly room?: ConnectionsPage
-  /** Only for an ordered object. */
-  readonly revision?: number
-  readonly coordinator: string
   /** `valueBytes` is absent at nodes of earlier versions. */
   readonly limits: { readonly stateBytes: number; readonly valueBytes?: number; readonly siblings: number }
 }

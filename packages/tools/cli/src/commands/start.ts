@@ -10,7 +10,6 @@ import {
   nodeSettingsOption,
   originsArgument,
   proxiesArgument,
-  type QuorumArguments,
   quorumFault,
   readFlags,
   readLimits,
@@ -29,6 +28,7 @@ import {
   LIMIT_OPTIONS,
   NODE_OPTIONS,
   parseDuration,
+  type Quorum,
   TUNING_OPTIONS,
   trimPasted
 } from '@halley/model'
@@ -44,7 +44,7 @@ import { LOG_FORMATS, type LogFormat } from '../node/log-line.ts'
 import type { HostedApplication } from '../node/process.ts'
 
 /** The flags of the process and of its HTTP interface. The node's own flags come from the option tables in `@halley/model`. */
-export interface StartCommand extends QuorumArguments, BittorrentArguments {
+export interface StartCommand extends Partial<Quorum>, BittorrentArguments {
   readonly data: string
   readonly http: HostPort
   readonly httpHost?: string[]

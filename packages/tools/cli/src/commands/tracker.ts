@@ -23,7 +23,7 @@ import {
   unless,
   withQuery
 } from '@halley/cli-kit'
-import { ModelError, showDuration, trimPasted } from '@halley/model'
+import { ModelError, showDuration, trimPasted, unlessInvalid } from '@halley/model'
 import { Argument, InvalidArgumentError } from 'commander'
 
 /** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
@@ -263,11 +263,7 @@ function switchArgument(text: string): boolean {
 /** @returns whether the word names a torrent, and nothing else: in a file, a second hash would pass for a comment */
 function addWord(list: HashList, word: string): boolean {
   const before = list.bytes.length
-  try {
-    if (/^(?:[\da-f]+|magnet:.*)$/i.test(word)) list.add(word)
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-  }
+  if (/^(?:[\da-f]+|magnet:.*)$/i.test(word)) unlessInvalid(() => list.add(word))
   return list.bytes.length > before
 }
 

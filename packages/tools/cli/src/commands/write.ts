@@ -21,7 +21,6 @@ import {
   parseOr,
   pinArgument,
   printableLine,
-  type QuorumArguments,
   quoted,
   type Reply,
   readCode,
@@ -34,11 +33,11 @@ import {
   versionRow,
   withQuery
 } from '@halley/cli-kit'
-import { parseJson, toJson, trimPasted, type Usage, type Value } from '@halley/model'
+import { parseJson, type Quorum, toJson, trimPasted, type Usage, type Value } from '@halley/model'
 import { Option } from 'commander'
 
 /** The flags that `put` and `set` share. */
-interface WriteCommand extends ObjectOptions, QuorumArguments, Condition {
+interface WriteCommand extends ObjectOptions, Partial<Quorum>, Condition {
   readonly ttl?: string
   readonly update?: boolean
 }

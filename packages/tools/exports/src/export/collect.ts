@@ -10,8 +10,9 @@
 import { hasCode, keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
-import type { ExportedSend, Status } from 'halley'
+import type { ExportedSend, ExportPage, Status } from 'halley'
 import { isRowsPart } from '../import/store-objects.ts'
+import { type Exported, markedKeyOf } from '../undo/classes.ts'
 import { readRevisions } from './revisions.ts'
 import type { Output } from './write.ts'
 
@@ -45,21 +46,7 @@ export interface Part {
   readonly classes?: readonly string[]
 }
 
-interface Line {
-  readonly key: string
-  readonly ordered?: true
-  readonly w?: number
-  readonly versions?: readonly { readonly w?: number }[]
-}
-
-interface Page extends Omit<ExportTotals, 'objects'> {
-  readonly objects: readonly Line[]
-  readonly ordered?: true
-  readonly sends?: readonly object[]
-  readonly flaw?: string
-  readonly revision?: number
-  readonly next?: string
-}
+type Page = Omit<ExportPage, 'objects'> & { readonly objects: readonly Exported[]; readonly ordered?: true }
 
 /** The allowed clock skew between nodes. An object that is older than the export by more than this existed when the export began. */
 const MAX_CLOCK_SKEW_MS = 60_000
@@ -96,8 +83,8 @@ export class Collector {
   note(object: object): void {
     if ('send' in object) this.#sends++
     if (isRowsPart(object) || !('key' in object)) return
-    const { key, ordered, w, versions = [{ w }] } = object as Line
-    this.#keys.add(ordered ? orderedKey(key) : key)
+    const { key, ordered, w, versions = [{ w }] } = object as Exported
+    this.#keys.add(markedKeyOf(object))
     this.#objects++
     if (ordered && key.startsWith(RESERVED_PREFIX)) this.#reservedObjects++
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
@@ -212,8 +199,8 @@ export class Collector {
 
 /** The marked key of an object, or those of the objects at the ends of a send. */
 function keysOf(line: object): string[] {
-  const { key, ordered, kind, from, to } = line as Line & ExportedSend
-  if (!('send' in line)) return [ordered ? orderedKey(key) : key]
+  if (!('send' in line)) return [markedKeyOf(line)]
+  const { kind, from, to } = line as ExportedSend
   return (kind === 'message' ? [from, to] : [from]).map(orderedKey)
 }
 

@@ -1,10 +1,10 @@
 // Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
 
-import { CliError, type Retries, resumable, type Target } from '@halley/cli-kit'
+import { CliError, lacksDryRuns, type Retries, resumable, type Target } from '@halley/cli-kit'
 import { RESERVED_PREFIX } from '@halley/model'
 import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
 import { Batches, windowsOf } from './batches.ts'
-import { DRY_RUN, lacksDryRuns } from './instances.ts'
+import { DRY_RUN } from './instances.ts'
 import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from './store-objects.ts'
 
 /** Lines in flight. */

@@ -1,7 +1,7 @@
 // Brings the classes of imported instances and runs along, and warns of lines that will not work as such. The node sees one line at a time, so it cannot tell whether
 // their code is still to come.
 
-import { CliError, isTransient, plural, type Retries } from '@halley/cli-kit'
+import { isTransient, lacksDryRuns, plural, type Retries } from '@halley/cli-kit'
 import { isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'
 import type { ClassView } from 'halley'
 import {
@@ -140,13 +140,6 @@ function isChecked(dryRun: Promise<unknown>): Promise<boolean> {
   return dryRun.then(
     () => true,
     (error: unknown) => (lacksDryRuns(error) ? false : Promise.reject(error))
-  )
-}
-
-export function lacksDryRuns(error: unknown): boolean {
-  return (
-    error instanceof CliError &&
-    (error.code === 'ROUTE_UNKNOWN' || /unknown (?:query parameter|property) "dryRun"/.test(error.message))
   )
 }
 

@@ -16,7 +16,7 @@ import { bareKey, orderedKey } from '@halley/model'
 import type { ExportedSend } from 'halley'
 import { Collector } from '../export/collect.ts'
 import { isRowsPart } from '../import/store-objects.ts'
-import { classOf, type Line, markedKeyOf } from './classes.ts'
+import { classOf, type Exported, type Line, markedKeyOf } from './classes.ts'
 
 export interface Books {
   /** The sends to store after the objects. */
@@ -92,11 +92,6 @@ function settled(send: ExportedSend, since: ExportedSend | undefined, isSender: 
   return answer.error ? [] : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]
 }
 
-interface ObjectLine {
-  readonly value?: unknown
-  readonly rows?: readonly object[]
-}
-
 /** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
 class Ledger {
   /** By their ids, without the prefix that an export gives to those of failed sends. */
@@ -115,7 +110,7 @@ class Ledger {
     if (!('ordered' in line)) return
     const key = bareKey(markedKeyOf(line))
     if (!this.#isWanted(key)) return
-    const { value, rows = [] } = line as ObjectLine
+    const { value, rows = [] } = line as Partial<Exported>
     const hash = this.#unfinished.get(key) ?? createHash('sha256')
     // The connections of a room are exported among the rows, but are no part of the state.
     for (const row of rows) if (!('connection' in row)) hash.update(JSON.stringify(row))

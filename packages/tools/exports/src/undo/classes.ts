@@ -38,7 +38,9 @@ export interface Exported {
   readonly value?: unknown
   readonly code?: string
   readonly timers?: readonly unknown[]
-  readonly versions?: readonly { readonly code?: string }[]
+  readonly rows?: readonly object[]
+  readonly w?: number
+  readonly versions?: readonly { readonly code?: string; readonly w?: number }[]
 }
 
 /** The keys under which the nodes keep classes (ordered/classes/src/classes). */

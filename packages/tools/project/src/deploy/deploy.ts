@@ -3,7 +3,7 @@
 //
 //   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
 
-import { CliError, nameOfFile, quoted, readCode } from '@halley/cli-kit'
+import { CliError, lacksDryRuns, nameOfFile, quoted, readCode } from '@halley/cli-kit'
 import { CodedError, classNameOf, mayInheritRules, RULES, sha256, workflowUnder } from '@halley/model'
 import type { Classes, ClassView } from 'halley'
 import { errorIn, failure } from '../trial/show.ts'
@@ -99,10 +99,6 @@ export async function apply(all: readonly Compiled[], cluster: Cluster, percent 
     deployed.push({ ...one, view })
   }
   return deployed
-}
-
-function lacksDryRuns(error: unknown): boolean {
-  return error instanceof CliError && error.message.includes('unknown query parameter "dryRun"')
 }
 
 /** Names the file at which the deploy stopped, and what became of the others. */
