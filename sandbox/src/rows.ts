@@ -4,19 +4,8 @@
 //
 // A read blocks the handler until the caller's thread has answered. Writes need no answer, so they travel with the next read, or with the
 // handler's reply.
+import type { RowRange } from '@halley/model'
 import type { Value } from './values/value.ts'
-
-/** Which rows to list or count. Keys are in the order of their UTF-8 bytes. */
-export type RowRange = {
-  readonly prefix?: string | undefined
-  /** The lowest key, included. */
-  readonly start?: string | undefined
-  /** The highest key, excluded. */
-  readonly end?: string | undefined
-  /** Only the rows that follow this key, in the direction of the list. */
-  readonly after?: string | undefined
-  readonly reverse?: boolean | undefined
-}
 
 export type Row = { readonly key: string; readonly value: Value }
 

@@ -6,7 +6,7 @@
 // Neither way runs any of the object's code.
 import { FIXED_LENGTH, TAG } from '../values/format.ts'
 import { messageOf, Sink } from '../values/sink.ts'
-import { VALUE_DEPTH } from '../values/value.ts'
+import { UNUSUAL, unlessUnusual, VALUE_DEPTH } from '../values/value.ts'
 import {
   BIGINT,
   BUFFER,
@@ -37,10 +37,7 @@ export function serialiseCollections(
 ): Uint8Array | undefined {
   const writer = new Writer(instance, heap, texts)
   try {
-    return writer.message(at)
-  } catch (error) {
-    if (error instanceof Unsupported) return undefined
-    throw error
+    return unlessUnusual(() => writer.message(at))
   } finally {
     instance.meters.steps.value = writer.steps
   }
@@ -48,8 +45,6 @@ export function serialiseCollections(
 
 /** The objects that are written as strings, by their addresses: URLs and URLSearchParams (losses.ts). */
 type Texts = ReadonlyMap<number, string>
-
-class Unsupported extends Error {}
 
 /** Steps for each slot that is read and each object, and the bytes that one step copies. A step represents 4 to 5 ns. */
 const SLOT_STEPS = 8
@@ -147,7 +142,7 @@ class Writer {
         this.#object(low, depth + 1)
         break
       default:
-        if (type <= LAST_SPECIAL || type >= TYPE.bigint) throw new Unsupported()
+        if (type <= LAST_SPECIAL || type >= TYPE.bigint) throw UNUSUAL
         body.float(floatOf(low, type))
     }
   }
@@ -198,7 +193,7 @@ class Writer {
       body.unsigned(known)
       return
     }
-    if (depth > MAX_DEPTH) throw new Unsupported()
+    if (depth > MAX_DEPTH) throw UNUSUAL
     this.#spend(OBJECT_STEPS)
     const number = this.#objectCount++
     if (this.#heap.isShared(object)) this.#objects.set(object, number)
@@ -225,7 +220,7 @@ class Writer {
         break
       }
       default:
-        throw new Unsupported()
+        throw UNUSUAL
     }
   }
 
@@ -239,7 +234,7 @@ class Writer {
       const flags = heap.flagsAt(object, slot)
       const atom = heap.atomAt(object, slot)
       if (atom === DELETED || (flags & ENUMERABLE_VALUE.flags) === 0 || !heap.isNamed(atom)) continue
-      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unsupported()
+      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
       slots.push(atom, values + 8 * slot)
     }
     return slots
@@ -301,7 +296,7 @@ class Writer {
     const view = heap.word(object + OBJECT.first)
     const buffer = heap.word(heap.word(view + VIEW.buffer) + OBJECT.first)
     const isDetached = this.#memory[buffer + BUFFER.state] !== 0
-    if (isDetached || heap.word(buffer + BUFFER.max) !== FIXED_LENGTH) throw new Unsupported()
+    if (isDetached || heap.word(buffer + BUFFER.max) !== FIXED_LENGTH) throw UNUSUAL
     const length = heap.word(object + OBJECT.third)
     this.#objectCount++
     this.#body.uint8ArrayHead(length)

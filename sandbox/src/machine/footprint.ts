@@ -8,7 +8,8 @@
 // This walk visits the same structures in the same order, and records every word. It supports only what the decoder builds: plain objects,
 // dense arrays, dates, maps, sets and primitives. Any other value has no footprint, and is serialised and compared instead. The walk also returns the value
 // that it read, so that the caller can check it against the original bytes before trusting the footprint.
-import { setOwn, VALUE_DEPTH, type Value } from '../values/value.ts'
+import { setOwn } from '@halley/model'
+import { UNUSUAL, unlessUnusual, VALUE_DEPTH, type Value } from '../values/value.ts'
 import {
   ATOMS,
   BIGINT,
@@ -43,15 +44,8 @@ export interface Footprint {
  */
 export function footprint(interpreter: Interpreter, root: Pointer): Footprint | undefined {
   const walk = new Walk(interpreter)
-  try {
-    return { value: walk.value(root, 0), words: Int32Array.from(walk.words) }
-  } catch (error) {
-    if (error instanceof Unsupported) return undefined
-    throw error
-  }
+  return unlessUnusual(() => ({ value: walk.value(root, 0), words: Int32Array.from(walk.words) }))
 }
-
-class Unsupported extends Error {}
 
 class Walk {
   readonly words: number[] = []
@@ -84,10 +78,10 @@ class Walk {
       case TYPE.bigint:
         return this.#bigint(low)
       case TYPE.object:
-        if (depth >= VALUE_DEPTH) throw new Unsupported()
+        if (depth >= VALUE_DEPTH) throw UNUSUAL
         return this.#object(low, depth + 1)
       default:
-        if (type <= LAST_SPECIAL || type > 0xfffffff0) throw new Unsupported()
+        if (type <= LAST_SPECIAL || type > 0xfffffff0) throw UNUSUAL
         return floatOf(low, type)
     }
   }
@@ -131,7 +125,7 @@ class Walk {
       case CLASS.object:
         return this.#properties(shape, properties, count, depth)
       case CLASS.array:
-        if ((flags & DENSE) === 0) throw new Unsupported()
+        if ((flags & DENSE) === 0) throw UNUSUAL
         return this.#elements(at, properties, depth)
       case CLASS.uint8Array:
         return this.#uint8Array(at)
@@ -147,7 +141,7 @@ class Walk {
       case CLASS.set:
         return new Set(this.#links(at).map((link) => this.value(link + ENTRY.key, depth)))
       default:
-        throw new Unsupported()
+        throw UNUSUAL
     }
   }
 
@@ -157,7 +151,7 @@ class Walk {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26
       const atom = this.#word(shape + SHAPE.entries + 8 * index + 4)
       if (atom === DELETED) continue
-      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unsupported()
+      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
       setOwn(object, this.#name(atom), this.value(properties + 8 * index, depth))
     }
     return object
@@ -167,8 +161,8 @@ class Walk {
   #name(atom: number): string {
     if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
     const text = this.#word(this.#atoms + 4 * atom)
-    if (atom === 0 || text % 4 !== 0) throw new Unsupported()
-    if (this.#word(text + TEXT.hash) >>> 30 !== NAME) throw new Unsupported()
+    if (atom === 0 || text % 4 !== 0) throw UNUSUAL
+    if (this.#word(text + TEXT.hash) >>> 30 !== NAME) throw UNUSUAL
     return this.#text(text)
   }
 
@@ -177,7 +171,7 @@ class Walk {
     const count = this.#word(at + OBJECT.third)
     // An array's length is its first property.
     const length = this.#word(properties)
-    if (this.#word(properties + 4) !== TYPE.integer || length !== count) throw new Unsupported()
+    if (this.#word(properties + 4) !== TYPE.integer || length !== count) throw UNUSUAL
     const items: Value[] = []
     for (let index = 0; index < count; index++) items.push(this.value(elements + 8 * index, depth))
     return items
@@ -188,7 +182,7 @@ class Walk {
     const head = this.#word(collection + OBJECT.first) + TABLE.head
     const links: number[] = []
     for (let link = this.#word(head + ENTRY.next); link !== head; link = this.#word(link + ENTRY.next)) {
-      if ((this.#word(link + ENTRY.isDeleted) & 0xff) !== 0) throw new Unsupported()
+      if ((this.#word(link + ENTRY.isDeleted) & 0xff) !== 0) throw UNUSUAL
       links.push(link)
     }
     return links
@@ -202,12 +196,12 @@ class Walk {
     const offset = this.#word(view + VIEW.offset)
     const viewed = this.#word(view + VIEW.length)
     this.#word(view + VIEW.tracks)
-    if (this.#word(arrayBuffer + OBJECT.flags) >>> 16 !== CLASS.buffer) throw new Unsupported()
+    if (this.#word(arrayBuffer + OBJECT.flags) >>> 16 !== CLASS.buffer) throw UNUSUAL
     const buffer = this.#word(arrayBuffer + OBJECT.first)
     const size = this.#word(buffer + BUFFER.length)
     this.#word(buffer + BUFFER.max)
     this.#word(buffer + BUFFER.state)
-    if (offset !== 0 || viewed !== length || size !== length) throw new Unsupported()
+    if (offset !== 0 || viewed !== length || size !== length) throw UNUSUAL
     return new Uint8Array(this.#run(this.#word(buffer + BUFFER.bytes), length))
   }
 }

@@ -3,7 +3,7 @@
 //
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
 // nor serialising calls anything that the object could have replaced.
-import type { Mutable } from '@halley/model'
+import { areSameRuns, type Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
@@ -178,7 +178,10 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
   const body = bodyStart(before)
   if (after instanceof Uint8Array) {
     // In both messages, all names belong to the first item.
-    return same(before, 0, body, bytes, 0) && same(bytes, body + HEAD, bytes.length, before, body + HEAD)
+    return (
+      areSameRuns(before, 0, body, bytes, 0) &&
+      areSameRuns(bytes, body + HEAD, bytes.length, before, body + HEAD)
+    )
   }
   const { names, start, end } = after.first!
   const nameStart = endOfNames(bytes, 0)
@@ -186,8 +189,8 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
   const head = endOfNames(before, 0)
   return (
     nameEnd - nameStart <= body - head &&
-    same(bytes, nameStart, nameEnd, before, head) &&
-    same(bytes, start, end, before, body + HEAD)
+    areSameRuns(bytes, nameStart, nameEnd, before, head) &&
+    areSameRuns(bytes, start, end, before, body + HEAD)
   )
 }
 
@@ -210,12 +213,4 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
     if (error instanceof SizeError) return true
     throw error
   }
-}
-
-// Whether `a[start..end]` equals the bytes of `b` starting at `at`.
-function same(a: Uint8Array, start: number, end: number, b: Uint8Array, at: number): boolean {
-  if (at + end - start > b.length) return false
-  if (end - start > 256) return Buffer.compare(a.subarray(start, end), b.subarray(at, at + end - start)) === 0
-  for (let index = start; index < end; index++) if (a[index] !== b[at + index - start]) return false
-  return true
 }

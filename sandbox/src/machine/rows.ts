@@ -1,7 +1,8 @@
 // The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the rows that it reads into its heap. The rows themselves
 // are in the caller's thread (../rows.ts). Writes are buffered, and sent there with the next read or when the handler ends.
+import type { RowRange } from '@halley/model'
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
-import type { Row, RowChannel, RowExchange, RowRange, RowRead, RowWrite } from '../rows.ts'
+import type { Row, RowChannel, RowExchange, RowRead, RowWrite } from '../rows.ts'
 import { ValueReader } from '../values/decode.ts'
 import { encodeItems } from '../values/encode.ts'
 import { encodedSize } from '../values/size.ts'

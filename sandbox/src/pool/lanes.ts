@@ -7,7 +7,7 @@
 //
 // Starting again is safe, because a run is a pure function of its request, and its counts do not depend on its limits. Strangers' code
 // uses only the short lane: its own limits keep it short.
-import { sourceOf } from '@halley/model'
+import { getOrInsert, sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
 import { isExceeded } from '../machine/in-turn.ts'
@@ -113,9 +113,5 @@ function lengthOf(reply: MachineReply): Length {
 const SHORT_LIMITS = new WeakMap<RunLimits, RunLimits>()
 
 function shortLimitsOf(limits: RunLimits): RunLimits {
-  const known = SHORT_LIMITS.get(limits)
-  if (known !== undefined) return known
-  const short: RunLimits = { ...capped(limits, SHORT_RUN.limits), isShort: true }
-  SHORT_LIMITS.set(limits, short)
-  return short
+  return getOrInsert(SHORT_LIMITS, limits, () => ({ ...capped(limits, SHORT_RUN.limits), isShort: true }))
 }

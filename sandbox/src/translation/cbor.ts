@@ -1,32 +1,9 @@
-// Constants and helpers for CBOR (RFC 8949), as nodes write it (packages/dht/model/src/values/value.ts). The two translators between CBOR and QuickJS's
-// format share them (from-cbor.ts, to-cbor.ts).
+// What the two translators between CBOR and QuickJS's format share (from-cbor.ts, to-cbor.ts). The constants of CBOR are in packages/dht/model/src/values/cbor.ts.
 import { isAscii } from 'node:buffer'
 import type { Sink } from '../values/sink.ts'
-import { ValueError } from '../values/value.ts'
-
-/** The top three bits of an item's first byte. */
-export const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const
-
-/** Items of major type 7, by their first byte. */
-export const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, half: 0xf9, single: 0xfa, double: 0xfb } as const
-
-export const CBOR_TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259 } as const
 
 /** A valid Date is at most this many milliseconds from 1970. */
 export const MAX_TIME = 8.64e15
-
-/** Thrown to abandon a translation. The slower general codecs then take the value, and explain what is wrong with it, if anything. */
-export const UNUSUAL = new Error('the value is left to the general codecs')
-
-/** The result of a translation, or undefined if it was abandoned. A ValueError means that its input ends early. */
-export function unlessUnusual<T>(translate: () => T): T | undefined {
-  try {
-    return translate()
-  } catch (error) {
-    if (error === UNUSUAL || error instanceof ValueError) return undefined
-    throw error
-  }
-}
 
 /** The highest array index. JavaScript lists the properties whose names are array indices first, in ascending order. */
 export const MAX_INDEX = 2 ** 32 - 2

@@ -3,23 +3,12 @@
 // translation gives up, and the caller uses those codecs.
 
 import { isUtf8 } from 'node:buffer'
+import { CBOR_TAG, halfFloat, MAJOR, SIMPLE, timeAt } from '@halley/model'
 import { Cursor } from '../values/cursor.ts'
 import { TAG } from '../values/format.ts'
 import { messageOf, Sink } from '../values/sink.ts'
-import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
-import {
-  arrayIndex,
-  CBOR_TAG,
-  copyAscii,
-  isProto,
-  MAJOR,
-  MAX_INDEX,
-  MAX_INTEGER_NAME,
-  MAX_TIME,
-  SIMPLE,
-  UNUSUAL,
-  unlessUnusual
-} from './cbor.ts'
+import { BIGINT_BYTES, UNUSUAL, unlessUnusual, VALUE_DEPTH } from '../values/value.ts'
+import { arrayIndex, copyAscii, isProto, MAX_INDEX, MAX_INTEGER_NAME, MAX_TIME } from './cbor.ts'
 
 /** The message `[state]`, or undefined for an unusual state. The bytes are untrusted. */
 export function fromCbor(cbor: Uint8Array): Uint8Array | undefined {
@@ -235,10 +224,7 @@ class Translation {
     const first = this.#input.byte()
     const major = first >> 5
     const number = major > MAJOR.negative ? this.#float(first) : this.#argument(first)
-    const seconds = major === MAJOR.negative ? -1 - number : number
-    // The fraction is converted by itself, as in the model's codec.
-    const whole = Math.floor(seconds)
-    const time = whole * 1000 + Math.round((seconds - whole) * 1000)
+    const time = timeAt(major === MAJOR.negative ? -1 - number : number)
     if (!(Math.abs(time) <= MAX_TIME)) throw UNUSUAL
     body.byte(TAG.date)
     writeNumber(time)
@@ -281,13 +267,4 @@ class Translation {
 function writeNumber(value: number): void {
   if (!Number.isFinite(value)) throw UNUSUAL
   body.number(value)
-}
-
-/** RFC 8949, appendix D. */
-function halfFloat(bits: number): number {
-  const exponent = (bits >> 10) & 0x1f
-  const mantissa = bits & 0x3ff
-  if (exponent === 0x1f) throw UNUSUAL
-  const magnitude = exponent === 0 ? mantissa * 2 ** -24 : (mantissa + 1024) * 2 ** (exponent - 25)
-  return bits & 0x8000 ? -magnitude : magnitude
 }

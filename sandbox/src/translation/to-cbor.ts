@@ -1,25 +1,13 @@
 // Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
 // same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
 // rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
-import { copyOf } from '@halley/model'
+import { CBOR_TAG, copyOf, halfBits, MAJOR, SIMPLE } from '@halley/model'
 import { Cursor } from '../values/cursor.ts'
 import type { Position } from '../values/decode.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
-import { halfBits } from '../values/size.ts'
-import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
-import {
-  arrayIndex,
-  CBOR_TAG,
-  copyAscii,
-  isProto,
-  MAJOR,
-  MAX_INTEGER_NAME,
-  MAX_TIME,
-  SIMPLE,
-  UNUSUAL,
-  unlessUnusual
-} from './cbor.ts'
+import { BIGINT_BYTES, UNUSUAL, unlessUnusual, VALUE_DEPTH } from '../values/value.ts'
+import { arrayIndex, copyAscii, isProto, MAX_INTEGER_NAME, MAX_TIME } from './cbor.ts'
 import { fromCbor } from './from-cbor.ts'
 
 /** One state in both formats. */

@@ -4,7 +4,7 @@
 // The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: NaN, a cycle,
 // shared parts that expand exponentially. Such parts are refused with their path before anything large is built.
 
-import { boxedCollection, type CollectionBuilder, plainCollection } from '@halley/model'
+import { boxedCollection, type CollectionBuilder, plainCollection, setOwn } from '@halley/model'
 import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
@@ -12,7 +12,6 @@ import {
   BIGINT_BYTES,
   type Path,
   SizeError,
-  setOwn,
   showPath,
   VALUE_DEPTH,
   type Value,

@@ -1,6 +1,7 @@
 // The size of a value, as limits count it: its bytes in CBOR (RFC 8949), which is how nodes store and send it.
 //
 // The length of the interpreter's own format (format.ts) is not used: it writes a repeated name once, and a small number in two bytes.
+import { halfBits } from '@halley/model'
 import { isArray, isCollection, itemsOf, type Value } from './value.ts'
 
 export function encodedSize(value: Value): number {
@@ -46,18 +47,4 @@ function numberSize(value: number): number {
   if (Number.isSafeInteger(value)) return head(value < 0 ? -1 - value : value)
   if (Math.fround(value) !== value) return 9
   return halfBits(value) === undefined ? 5 : 3
-}
-
-const float = new DataView(new ArrayBuffer(4))
-
-/** A single float as a half float, or undefined if that cannot hold it. Of the subnormal ones, the encoder of nodes writes only powers of two. */
-export function halfBits(single: number): number | undefined {
-  float.setFloat32(0, single)
-  const bits = float.getUint32(0)
-  const sign = (bits >>> 31) << 15
-  const exponent = ((bits >>> 23) & 0xff) - 127
-  const mantissa = bits & 0x7fffff
-  if (exponent < -24 || exponent > 15) return undefined
-  if (exponent < -14) return mantissa === 0 ? sign | (1 << (24 + exponent)) : undefined
-  return (mantissa & 0x1fff) === 0 ? sign | ((exponent + 15) << 10) | (mantissa >>> 13) : undefined
 }

@@ -47,6 +47,19 @@ export class SizeError extends Error {
   }
 }
 
+/** Thrown from any depth of a walk or a translation, to abandon a value that it does not support. */
+export const UNUSUAL = new Error('the value is not supported here')
+
+/** The result of a walk or a translation, or undefined if it was abandoned. A ValueError means that its input ends early. */
+export function unlessUnusual<T>(walk: () => T): T | undefined {
+  try {
+    return walk()
+  } catch (error) {
+    if (error === UNUSUAL || error instanceof ValueError) return undefined
+    throw error
+  }
+}
+
 /** Returns the property name. @throws ValueError if it has a lone surrogate, which would change as soon as it is written as UTF-8 */
 export function wellFormedName(name: string): string {
   if (name.isWellFormed()) return name
@@ -68,15 +81,6 @@ export function hasPlainPrototype(value: object): boolean {
 // Objects of another realm (a test runner's context, say) have another Object.prototype.
 function isForeignObjectPrototype(prototype: object): boolean {
   return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'hasOwnProperty')
-}
-
-/** `object[key] = value` that also works for the key `__proto__`. */
-export function setOwn(object: Record<string, Value>, key: string, value: Value): void {
-  if (key === '__proto__') {
-    Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })
-  } else {
-    object[key] = value
-  }
 }
 
 /** Deep equality of values. The order of an object's keys counts, because programs can see it. */

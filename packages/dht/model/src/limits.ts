@@ -57,6 +57,12 @@ export const VECTOR_ENTRIES = VECTOR_LATEST + RECORD_SIBLINGS
 /** Highest counter of an actor. With a write every millisecond it lasts for 8,900 years. */
 export const VECTOR_COUNTER = 2 ** 48 - 1
 
+/** The latest time that fits into four bytes, in seconds since 1970: in the year 2106. */
+export const LAST_SECOND = 2 ** 32 - 1
+
+/** The hex digits of an incarnation id, which tells an object from earlier ones with the same key. */
+export const INCARNATION_DIGITS = 16
+
 /** The maximum number of bytes of all siblings after a put: four objects of maximum size. */
 export const SIBLINGS_BYTES = 4 * (CODE_BYTES + VALUE_BYTES)
 

@@ -1,6 +1,7 @@
 // Fair sharing of a node's resources among client addresses. There is no fixed cap per address, because a proxy or a benchmark legitimately
 // uses most of a node from one address. An address is throttled only when the resource runs short.
 
+import { CountMap } from './collections/count-map.ts'
 import { LruMap } from './collections/lru-map.ts'
 import type { Failure } from './failure.ts'
 
@@ -29,8 +30,7 @@ export function priceOfWork({ instructions, steps }: Record<'instructions' | 'st
  */
 export class Quota {
   readonly allowed: number
-  readonly #held = new Map<Source, number>()
-  #used = 0
+  readonly #held = new CountMap<Source>()
 
   constructor(allowed: number) {
     this.allowed = allowed
@@ -38,24 +38,21 @@ export class Quota {
 
   /** What each source holds. */
   get held(): ReadonlyMap<Source, number> {
-    return this.#held
+    return this.#held.counts
   }
 
   get isExceeded(): boolean {
-    return this.#used > this.allowed
+    return this.#held.total > this.allowed
   }
 
   admits(source: Source): boolean {
-    const held = source === OWN_PROGRAM ? 0 : (this.#held.get(source) ?? 0)
-    return held < 4 * (this.allowed - this.#used)
+    const held = source === OWN_PROGRAM ? 0 : this.#held.of(source)
+    return held < 4 * (this.allowed - this.#held.total)
   }
 
   /** A negative amount releases. */
   add(source: Source, amount: number): void {
-    const held = (this.#held.get(source) ?? 0) + amount
-    this.#used += amount
-    if (held === 0) this.#held.delete(source)
-    else this.#held.set(source, held)
+    this.#held.add(source, amount)
   }
 }
 

@@ -120,7 +120,7 @@ export function callRefusal(call: Call, handler: CallingHandler): Failure | unde
       'FOREIGN_NODES',
       'nodes can be named only for the object’s own key; other objects are asked as a whole'
     )
-  const depth = depthOf(handler.caller) + 1
+  const depth = (handler.caller.depth ?? 0) + 1
   if (depth <= CALL_DEPTH) return undefined
   return failure('CALLS_NESTED', `${depth} handlers would wait for each other; at most ${CALL_DEPTH} may`)
 }
@@ -132,10 +132,6 @@ export function callRefusal(call: Call, handler: CallingHandler): Failure | unde
 export function costOf({ type, key, nodes }: Call, own: Key, self: NodeId): number {
   if (type === 'lookup' && key === own) return 0
   return Math.max(1, nodes?.filter((node) => node !== self).length ?? 1)
-}
-
-export function depthOf({ depth = 0 }: Caller): number {
-  return depth
 }
 
 function ownKeyRefusal({ type, nodes, value }: Call): Failure | undefined {

@@ -28,7 +28,6 @@ import {
   type CallResult,
   callRefusal,
   costOf,
-  depthOf,
   type Waiting
 } from './calls.ts'
 import type { ObjectsCounts } from './counts.ts'
@@ -204,7 +203,7 @@ export class Chains {
       // A put of its own key gives copies of the object to nodes.
       if (call.type === 'put' && call.key === key)
         chain.turn.copies = [...(chain.turn.copies ?? []), ...(call.nodes ?? [])]
-      emit({ type: 'call', turn, key, depth: depthOf(caller) + 1, call })
+      emit({ type: 'call', turn, key, depth: (caller.depth ?? 0) + 1, call })
     }
   }
 

@@ -7,6 +7,7 @@ import {
   dotsOfEquals,
   type Edit,
   type EncodedValue,
+  INCARNATION_DIGITS,
   includesDot,
   type Millis,
   type Mutable,
@@ -74,8 +75,6 @@ export function tombstone(
     ...(quorum === undefined ? {} : { quorum })
   }
 }
-
-const INCARNATION_DIGITS = 16
 
 /**
  * The incarnation id for an object that this event creates. It tells the object from earlier ones with the same key. Each version stores it

@@ -6,7 +6,7 @@ import { Budget, MAX_PENALTY, PENALTY_DECAY_MS } from '../src/budgets/budget.ts'
 import { Ledger, SlidingSum } from '../src/budgets/ledger.ts'
 
 /** 600 in a minute: one in 100 ms. */
-const TERMS = { max: 600, perMs: 0.01 }
+const TERMS = { size: 600, gain: 0.01, everyMs: 1 }
 const MINUTE = 60_000
 
 /** Runs dry at each of the times, and is full again before the next one. */
@@ -71,12 +71,12 @@ describe('a budget', () => {
 
   it('with a penalty fills as much more slowly, and faster again as it eases', () => {
     const budget = drained(0, 2 * MINUTE)
-    assert.equal(budget.waitMs(2 * MINUTE), 1 / (TERMS.perMs / 2) + 1)
+    assert.equal(budget.waitMs(2 * MINUTE), 1 / (TERMS.gain / 2) + 1)
     const owing = new Budget(TERMS, 0)
     owing.spend(1_000, 0)
     owing.spend(600 + 3_000 + 100, 2 * MINUTE)
     // Ten minutes at half the gain, and the rest at all of it.
-    assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS), 100 / TERMS.perMs + 1)
+    assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS), 100 / TERMS.gain + 1)
     assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS + 10_001), 0)
   })
 
@@ -116,7 +116,7 @@ describe('a budget', () => {
       for (let from = 0; from < spent.length; from++) {
         let sum = 0
         for (const { at, amount } of spent.slice(from)) {
-          const max = TERMS.max + TERMS.perMs * (at - (spent[from]?.at ?? 0))
+          const max = TERMS.size + TERMS.gain * (at - (spent[from]?.at ?? 0))
           assert.ok(sum < max + 1e-6, `${sum} spent before ${at}, when ${max} were allowed`)
           sum += amount
         }

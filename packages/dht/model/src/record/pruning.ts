@@ -24,7 +24,7 @@
 //
 // Why superseding renews an entry: otherwise, if an old version was superseded, its entry could be removed at once. Then a replica that
 // does not know of the new version yet would bring the old one back.
-import { VECTOR_LATEST } from '../limits.ts'
+import { LAST_SECOND, VECTOR_LATEST } from '../limits.ts'
 import type { Millis } from '../time.ts'
 import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 
@@ -83,6 +83,3 @@ function eventTime(times: readonly number[], now: Millis): number {
 }
 
 const AHEAD_SECONDS = 2 * 24 * 3_600
-
-/** The latest time that fits into four bytes: in the year 2106. */
-const LAST_SECOND = 2 ** 32 - 1

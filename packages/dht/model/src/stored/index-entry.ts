@@ -8,7 +8,9 @@
 //
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
 // separately.
+
 import { type Key, keyBytes, keyFromBytes } from '../key.ts'
+import { LAST_SECOND } from '../limits.ts'
 import { type Bits64, positionOf, type Region, regionBits, regionStart } from '../positions.ts'
 import type { OwnerBytes } from './owner-bytes.ts'
 
@@ -35,8 +37,6 @@ export interface IndexEntry extends IndexMark {
 const HEAD_BYTES = 9
 const VALUE_BYTES = 17
 const PER_OWNER_BYTES = 12
-/** In the year 2106. A peer or an import can name a later expiry, which four bytes cannot hold. */
-const LAST_SECOND = 2 ** 32 - 1
 
 export function indexKey(n: number, key: Key): Uint8Array {
   const text = keyBytes(key)
@@ -73,6 +73,7 @@ export function indexValue({ digest, epoch, goneAt, apart, held }: IndexMark): U
   value.writeUInt32BE(digest.high, 0)
   value.writeUInt32BE(digest.low, 4)
   value.writeUInt32BE(epoch, 8)
+  // A peer or an import can name an expiry that four bytes cannot hold.
   value.writeUInt32BE(Math.min(goneAt, LAST_SECOND), 12)
   value[16] = apart ? 1 : 0
   let at = VALUE_BYTES

@@ -3,6 +3,7 @@
 //
 //   incarnation (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one
+import { INCARNATION_DIGITS } from '../limits.ts'
 import type { Millis } from '../time.ts'
 import type { EncodedValue } from '../values/value.ts'
 
@@ -43,8 +44,6 @@ export function withoutState(packed: Uint8Array): Uint8Array {
 }
 
 const NO_TICKS: Ticks = new Map()
-
-const INCARNATION_DIGITS = 16
 
 function belongs(incarnations: readonly string[], packed: Uint8Array): boolean {
   return incarnations.includes(incarnationOf(packed))

@@ -2,8 +2,10 @@
 // converting and garbage-collecting them would block the thread for half a second.
 //
 // The text is that of `toJson` or `toPlainJson` (json.ts), except that a Map which becomes an object keeps the order of its integer keys.
+
 import { VALUE_DEPTH } from '../limits.ts'
-import { BIGINT, dateAt, decodeFast, MAJOR, NEGATIVE_BIGINT, SIMPLE, TAG } from './fast-value.ts'
+import { CBOR_TAG, MAJOR, SIMPLE, timeAt } from './cbor.ts'
+import { decodeFast } from './fast-value.ts'
 import { base64Of, isFormName } from './json.ts'
 import type { EncodedValue, Value } from './value.ts'
 
@@ -195,15 +197,15 @@ class Writer {
   #tagged(depth: number): void {
     const start = this.#at
     const tag = this.#head(MAJOR.tag)
-    if (tag === BIGINT || tag === NEGATIVE_BIGINT) {
-      this.#bigint(start, tag === NEGATIVE_BIGINT)
+    if (tag === CBOR_TAG.bigint || tag === CBOR_TAG.negativeBigint) {
+      this.#bigint(start, tag === CBOR_TAG.negativeBigint)
       return
     }
     if (this.#hasTypes)
-      this.#literal(tag === TAG.date ? OPENING.date : tag === TAG.set ? OPENING.set : OPENING.map)
-    if (tag === TAG.date) this.#date()
-    else if (tag === TAG.set) this.#items(depth)
-    else if (tag !== TAG.map) throw UNUSUAL
+      this.#literal(tag === CBOR_TAG.date ? OPENING.date : tag === CBOR_TAG.set ? OPENING.set : OPENING.map)
+    if (tag === CBOR_TAG.date) this.#date()
+    else if (tag === CBOR_TAG.set) this.#items(depth)
+    else if (tag !== CBOR_TAG.map) throw UNUSUAL
     else if (this.#hasTypes || this.#shapeOfMap(depth) === AS_PAIRS) this.#pairs(depth)
     else this.#object(depth, true)
     if (this.#hasTypes) this.#close(CLOSE_ARRAY)
@@ -222,7 +224,7 @@ class Writer {
 
   /** `toISOString` takes ten times as long. The calendar is computed in eras of 400 years, with years that begin in March. */
   #date(): void {
-    const time = dateAt(this.#number()).getTime()
+    const time = new Date(timeAt(this.#number())).getTime()
     if (Number.isNaN(time)) throw UNUSUAL
     const days = Math.floor(time / DAY_MS)
     const ms = time - days * DAY_MS
@@ -287,7 +289,7 @@ class Writer {
   #skip(depth: number, shapes: Uint8Array): void {
     let major = this.#nextMajor()
     if (major === MAJOR.tag) {
-      if (this.#head(major) === TAG.map) {
+      if (this.#head(major) === CBOR_TAG.map) {
         this.#skipMap(depth + 1, shapes)
         return
       }

@@ -4,16 +4,10 @@
 //
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
 // write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
+
 import { VALUE_DEPTH } from '../limits.ts'
+import { CBOR_TAG, halfBits, halfFloat, MAJOR, SIMPLE, timeAt } from './cbor.ts'
 import { plainCollection, unboxed, type Value } from './collections.ts'
-
-// Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
-// length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
-export const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const
-export const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, half: 0xf9, single: 0xfa, double: 0xfb } as const
-
-export const TAG = { date: 1, set: 258, map: 259 } as const
-export const [BIGINT, NEGATIVE_BIGINT] = [2, 3]
 
 /** Up to this length, a loop copies text or bytes faster than a call of native code. */
 const SHORT = 32
@@ -112,28 +106,14 @@ function writeNumber(value: number): true {
     FLOAT.setFloat64(0, value)
     return writeByte(SIMPLE.double) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
   }
+  const half = Number.isNaN(value) ? 0x7e00 : halfBits(value)
+  if (half !== undefined) return writeByte(SIMPLE.half) && writeWord(half, 2)
   FLOAT.setFloat32(0, value)
-  const bits = FLOAT.getInt32(0)
-  const half = Number.isNaN(value) ? 0x7e00 : halfOf(bits)
-  return half < 0
-    ? writeByte(SIMPLE.single) && writeWord(bits, 4)
-    : writeByte(SIMPLE.half) && writeWord(half, 2)
-}
-
-/** The bits of a single float as a half float, or -1. Of the subnormal ones, the general encoder writes only powers of two. */
-function halfOf(bits: number): number {
-  const sign = (bits >>> 31) << 15
-  const exponent = ((bits >>> 23) & 0xff) - 127
-  const mantissa = bits & 0x7fffff
-  if (bits << 1 === 0) return sign
-  if (exponent === 128) return sign | 0x7c00
-  if (exponent < -24 || exponent > 15) return -1
-  if (exponent < -14) return mantissa === 0 ? sign | (1 << (24 + exponent)) : -1
-  return (mantissa & 0x1fff) === 0 ? sign | ((exponent + 15) << 10) | (mantissa >>> 13) : -1
+  return writeByte(SIMPLE.single) && writeWord(FLOAT.getInt32(0), 4)
 }
 
 function writeBigint(value: bigint): true {
-  writeHead(MAJOR.tag, value < 0n ? NEGATIVE_BIGINT : BIGINT)
+  writeHead(MAJOR.tag, value < 0n ? CBOR_TAG.negativeBigint : CBOR_TAG.bigint)
   const hex = (value < 0n ? -1n - value : value).toString(16)
   writeHead(MAJOR.bytes, Math.ceil(hex.length / 2))
   for (let end = 2 - (hex.length % 2); end <= hex.length; end += 2)
@@ -226,7 +206,9 @@ function writeBuiltIn(value: object, level: number): boolean {
   if (value instanceof Uint8Array) return writeBytes(value)
   if (value instanceof Date)
     return (
-      !Number.isNaN(value.getTime()) && writeHead(MAJOR.tag, TAG.date) && writeNumber(value.getTime() / 1000)
+      !Number.isNaN(value.getTime()) &&
+      writeHead(MAJOR.tag, CBOR_TAG.date) &&
+      writeNumber(value.getTime() / 1000)
     )
   return (
     level <= VALUE_DEPTH &&
@@ -235,14 +217,14 @@ function writeBuiltIn(value: object, level: number): boolean {
 }
 
 function writeSet(set: ReadonlySet<unknown>, level: number): boolean {
-  writeHead(MAJOR.tag, TAG.set)
+  writeHead(MAJOR.tag, CBOR_TAG.set)
   writeHead(MAJOR.array, set.size)
   for (const member of set) if (!write(unboxed(member, set.size), level)) return false
   return true
 }
 
 function writeMap(map: ReadonlyMap<unknown, unknown>, level: number): boolean {
-  writeHead(MAJOR.tag, TAG.map)
+  writeHead(MAJOR.tag, CBOR_TAG.map)
   writeHead(MAJOR.map, map.size)
   for (const [key, item] of map)
     if (!write(unboxed(key, map.size), level) || !write(item, level)) return false
@@ -308,25 +290,20 @@ function readFloat(first: number): number | typeof UNSUPPORTED {
   const length = first === SIMPLE.half ? 2 : first === SIMPLE.single ? 4 : first === SIMPLE.double ? 8 : 0
   if (length === 0 || readAt + length > source.length) return UNSUPPORTED
   for (let index = 0; index < length; index++) FLOAT.setUint8(index, source[readAt++] as number)
-  if (first !== SIMPLE.half) return first === SIMPLE.single ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
-  const half = FLOAT.getUint16(0)
-  const exponent = (half >> 10) & 0x1f
-  const mantissa = half & 0x3ff
-  const sign = half < 0x8000 ? 1 : -1
-  if (exponent === 31) return mantissa === 0 ? sign * Number.POSITIVE_INFINITY : Number.NaN
-  return (sign * (exponent === 0 ? mantissa : (mantissa + 0x400) * (1 << (exponent - 1)))) / 2 ** 24
+  if (first === SIMPLE.half) return halfFloat(FLOAT.getUint16(0))
+  return first === SIMPLE.single ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
 }
 
 function readTagged(tag: number, level: number): Value | typeof UNSUPPORTED {
   const major = (source[readAt] as number) >> 5
-  if (tag === TAG.date) return major === MAJOR.tag ? UNSUPPORTED : readDate()
+  if (tag === CBOR_TAG.date) return major === MAJOR.tag ? UNSUPPORTED : readDate()
   const count = readArgument((source[readAt++] as number) & 0x1f)
   if (count < 0 || readAt + count > source.length) return UNSUPPORTED
-  if (major === MAJOR.bytes && tag === BIGINT) return readMagnitude(count)
-  if (major === MAJOR.bytes && tag === NEGATIVE_BIGINT) return -1n - readMagnitude(count)
+  if (major === MAJOR.bytes && tag === CBOR_TAG.bigint) return readMagnitude(count)
+  if (major === MAJOR.bytes && tag === CBOR_TAG.negativeBigint) return -1n - readMagnitude(count)
   if (level >= VALUE_DEPTH) return UNSUPPORTED
-  if (major === MAJOR.array && tag === TAG.set) return readCollection(count, false, level + 1)
-  return major === MAJOR.map && tag === TAG.map ? readCollection(count, true, level + 1) : UNSUPPORTED
+  if (major === MAJOR.array && tag === CBOR_TAG.set) return readCollection(count, false, level + 1)
+  return major === MAJOR.map && tag === CBOR_TAG.map ? readCollection(count, true, level + 1) : UNSUPPORTED
 }
 
 /** Reads an item that must not be a collection. At the deepest level, `read` refuses those. */
@@ -336,14 +313,8 @@ function readScalar(): Value | typeof UNSUPPORTED {
 
 function readDate(): Date | typeof UNSUPPORTED {
   const seconds = readScalar()
-  const date = typeof seconds === 'number' ? dateAt(seconds) : undefined
+  const date = typeof seconds === 'number' ? new Date(timeAt(seconds)) : undefined
   return date === undefined || Number.isNaN(date.getTime()) ? UNSUPPORTED : date
-}
-
-// The fraction is converted by itself. Multiplying the whole number could be a millisecond off for the most distant dates.
-export function dateAt(seconds: number): Date {
-  const whole = Math.floor(seconds)
-  return new Date(whole * 1000 + Math.round((seconds - whole) * 1000))
 }
 
 function readMagnitude(length: number): bigint {

@@ -1,8 +1,8 @@
-// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (fast-value.ts explains them). Indexes use this: most calls do
+// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (cbor.ts explains them). Indexes use this: most calls do
 // not change the indexed fields, and comparing their bytes shows that cheaply.
+import { areSameRuns } from '../wire/bytes.ts'
+import { MAJOR } from './cbor.ts'
 import { decodeBoxed, type EncodedValue, type Value } from './value.ts'
-
-const [BYTES, TEXT, ARRAY, MAP, TAG] = [2, 3, 4, 5, 6]
 
 /** The start and the end of each field's value, in turn. Both are 0 for a field that is missing. */
 type Places = number[]
@@ -23,7 +23,7 @@ export class FieldReader {
     for (let at = 0; at < a.length; at += 2) {
       const length = (a[at + 1] as number) - (a[at] as number)
       if (length !== (b[at + 1] as number) - (b[at] as number)) return false
-      if (!isEqual(one, a[at] as number, other, b[at] as number, length)) return false
+      if (!areSameRuns(one, a[at] as number, a[at + 1] as number, other, b[at] as number)) return false
     }
     return true
   }
@@ -51,14 +51,14 @@ export class FieldReader {
     const names = this.#encoded
     const places: Places = []
     for (let at = 0; at < names.length; at++) places.push(0, 0)
-    if ((state[0] as number) >> 5 !== MAP) return places
+    if ((state[0] as number) >> 5 !== MAJOR.map) return places
     for (let at = afterHead(state, 0), missing = names.length; missing > 0 && at < state.length; ) {
       const text = afterHead(state, at)
       const start = afterItem(state, at)
       at = afterItem(state, start)
       for (let index = 0; index < names.length; index++) {
         const name = names[index] as Uint8Array
-        if (name.length !== start - text || !isEqual(name, 0, state, text, name.length)) continue
+        if (name.length !== start - text || !areSameRuns(name, 0, name.length, state, text)) continue
         places[2 * index] = start
         places[2 * index + 1] = at
         missing--
@@ -82,15 +82,10 @@ function afterItem(bytes: Uint8Array, start: number): number {
     // A head of one byte holds its argument itself.
     let argument = end === at + 1 ? first & 0x1f : 0
     for (at++; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
-    if (major === BYTES || major === TEXT) at += argument
-    else if (major === ARRAY) items += argument
-    else if (major === MAP) items += 2 * argument
-    else if (major === TAG) items++
+    if (major === MAJOR.bytes || major === MAJOR.text) at += argument
+    else if (major === MAJOR.array) items += argument
+    else if (major === MAJOR.map) items += 2 * argument
+    else if (major === MAJOR.tag) items++
   }
   return Math.min(at, bytes.length)
-}
-
-function isEqual(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number, length: number): boolean {
-  for (let at = 0; at < length; at++) if (a[aAt + at] !== b[bAt + at]) return false
-  return true
 }

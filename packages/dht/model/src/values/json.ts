@@ -56,8 +56,8 @@ export function isFormName(name: string): boolean {
   return READERS.has(name)
 }
 
-/** An assignment to `__proto__` would change the prototype. */
-function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
+/** `object[name] = value` that also works for `__proto__`, where an assignment would change the prototype. */
+export function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
   if (name !== '__proto__') object[name] = value
   else Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
 }

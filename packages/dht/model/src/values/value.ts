@@ -5,9 +5,11 @@
 //   2, 3   each bigint, so that 5n remains a bigint
 //   258    a Set, as an array in its order
 //   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
+
 import { decode, type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
+import { CBOR_TAG, timeAt } from './cbor.ts'
 import {
   boxedCollection,
   type CollectionBuilder,
@@ -15,7 +17,7 @@ import {
   plainCollection,
   type Value
 } from './collections.ts'
-import { dateAt, decodeFast, encodeFast, TAG } from './fast-value.ts'
+import { decodeFast, encodeFast } from './fast-value.ts'
 
 export type { Value }
 
@@ -72,7 +74,7 @@ export function decoderOf(options: object): ResultDecoder {
   return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
-const TYPE_TAGS: readonly number[] = [TAG.date, TAG.set, TAG.map]
+const TYPE_TAGS: readonly number[] = [CBOR_TAG.date, CBOR_TAG.set, CBOR_TAG.map]
 
 /** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */
 export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
@@ -164,10 +166,10 @@ const ENCODING: EncodeOptions = {
     // Without this the encoder would write -0 as the integer 0.
     number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, -0)] : null),
     bigint: (value: bigint) => (value >= 0n ? bigNumber(2, value) : bigNumber(3, -1n - value)),
-    Date: (date: Date) => [new Token(Type.tag, TAG.date), tokensOf(date.getTime() / 1000)],
-    Set: (set: Set<Value>) => [new Token(Type.tag, TAG.set), tokensOf(contentOf(set))],
+    Date: (date: Date) => [new Token(Type.tag, CBOR_TAG.date), tokensOf(date.getTime() / 1000)],
+    Set: (set: Set<Value>) => [new Token(Type.tag, CBOR_TAG.set), tokensOf(contentOf(set))],
     Map: (map: Map<Value, Value>) => [
-      new Token(Type.tag, TAG.map),
+      new Token(Type.tag, CBOR_TAG.map),
       new Token(Type.map, map.size),
       (contentOf(map) as Value[][]).flat().map(tokensOf)
     ]
@@ -184,13 +186,13 @@ const decodingWith = (build: CollectionBuilder) => ({
   tags: {
     2: (inner: () => unknown) => fromBytes(inner()),
     3: (inner: () => unknown) => -1n - fromBytes(inner()),
-    [TAG.date]: (inner: () => unknown) => dateOf(inner()),
-    [TAG.set]: (inner: () => unknown) => {
+    [CBOR_TAG.date]: (inner: () => unknown) => dateOf(inner()),
+    [CBOR_TAG.set]: (inner: () => unknown) => {
       const members = inner()
       if (!Array.isArray(members)) throw new Error('a Set must be made of an array')
       return withoutRepeats(build(members.map(distinct), false))
     },
-    [TAG.map]: (inner: { entries(): Iterable<[unknown, unknown]> }) => {
+    [CBOR_TAG.map]: (inner: { entries(): Iterable<[unknown, unknown]> }) => {
       const items = ([...inner.entries()] as [Value, Value][]).flatMap(([key, item]) => [distinct(key), item])
       return withoutRepeats(build(items, true))
     }
@@ -199,7 +201,7 @@ const decodingWith = (build: CollectionBuilder) => ({
 
 function dateOf(seconds: unknown): Date {
   if (typeof seconds !== 'number') throw new Error('a Date must be made of a number')
-  return dateAt(seconds)
+  return new Date(timeAt(seconds))
 }
 
 /** The decoder returns one and the same object for all empty byte strings. As keys they have to differ. */

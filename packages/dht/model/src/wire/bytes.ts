@@ -24,6 +24,14 @@ export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true
 }
 
+/** Whether `a[start..end]` equals the bytes of `b` starting at `at`. */
+export function areSameRuns(a: Uint8Array, start: number, end: number, b: Uint8Array, at: number): boolean {
+  if (at + end - start > b.length) return false
+  if (end - start > 256) return Buffer.compare(a.subarray(start, end), b.subarray(at, at + end - start)) === 0
+  for (let index = start; index < end; index++) if (a[index] !== b[at + index - start]) return false
+  return true
+}
+
 export function includesBytes(whole: Uint8Array, part: Buffer): boolean {
   if (whole.length > SHORT_BYTES)
     return Buffer.from(whole.buffer, whole.byteOffset, whole.length).includes(part)

@@ -5,6 +5,8 @@
 // (dot) is unknown to the vector, and two siblings with the same dot.
 
 import {
+  INCARNATION_DIGITS,
+  LAST_SECOND,
   NODE_ID_CHARACTERS,
   PLAIN_VALUE_BYTES,
   RECORD_SIBLINGS,
@@ -68,7 +70,7 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
     const actor = from.actor()
     if (context[actor] !== undefined) throw new WireError('an actor has two entries')
     context[actor] = from.varint('a counter', 1, VECTOR_COUNTER)
-    const time = from.varint('a time', 0, MAX_TIME)
+    const time = from.varint('a time', 0, LAST_SECOND)
     if (time > 0) {
       times ??= {}
       times[actor] = time
@@ -76,9 +78,6 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
   }
   return times === undefined ? { context } : { context, times }
 }
-
-/** The latest time of an entry, in seconds since 1970: in the year 2106. */
-const MAX_TIME = 2 ** 32 - 1
 
 const [CODE, TIMERS, QUORUM, OWNER, EXPIRES, FIELDS] = [1, 2, 4, 8, 16, 32]
 const KINDS = ['value', 'tombstone'] as const
@@ -129,5 +128,3 @@ function readSibling(from: Reader, mayOmit: boolean): Sibling {
   if (flags & FIELDS) CONTENT_FIELDS.read(from, sibling)
   return sibling
 }
-
-const INCARNATION_DIGITS = 16

@@ -6,15 +6,8 @@
 //                                      └── PENALTY_DECAY_MS without running dry: twice as fast again, and so on
 //
 // The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
-// overdraft is paid off. In any time t, at most `max` + `perMs` · t is spent, plus that last event.
+// overdraft is paid off. In any time t, at most the bucket's size and its gain in t are spent, plus that last event.
 import { type Millis, type Rate, TokenBucket } from '@halley/model'
-
-export interface BudgetLimits {
-  /** The size of the bucket. */
-  readonly max: number
-  /** The refill rate per millisecond, without a penalty. */
-  readonly perMs: number
-}
 
 /** A bucket and its penalty, as they are stored. A time of 0 means never. */
 export interface BudgetState {
@@ -44,7 +37,7 @@ export const MAX_PENALTY = 16
 const PENALTY_STEP_MS = 60_000
 
 export class Budget {
-  readonly #limits: BudgetLimits
+  readonly #rate: Rate
   readonly #hasNoPenalty: boolean
   #bucket: TokenBucket
   #penalty = 1
@@ -53,16 +46,16 @@ export class Budget {
   #steppedAt: Millis = Number.NEGATIVE_INFINITY
 
   /** @param forgives pass 'forgiving' for a budget that is never penalised */
-  constructor(limits: BudgetLimits, now: Millis, forgives?: 'forgiving') {
-    this.#limits = limits
+  constructor(rate: Rate, now: Millis, forgives?: 'forgiving') {
+    this.#rate = rate
     this.#hasNoPenalty = forgives !== undefined
-    this.#bucket = new TokenBucket(rateOf(limits), now)
+    this.#bucket = new TokenBucket(rate, now)
   }
 
   /** Restores a stored state, with the current size and rate. */
-  static from(limits: BudgetLimits, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
-    const budget = new Budget(limits, at)
-    budget.#bucket = new TokenBucket(rateOf(limits), at, left)
+  static from(rate: Rate, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
+    const budget = new Budget(rate, at)
+    budget.#bucket = new TokenBucket(rate, at, left)
     budget.#penalty = Math.min(MAX_PENALTY, Math.max(1, penalty))
     budget.#easeAt = easeAt
     budget.#steppedAt = steppedAt
@@ -91,14 +84,14 @@ export class Budget {
   /** Milliseconds until the bucket holds more than `reserved`; 0: it does now. */
   waitMs(now: Millis, reserved = 0): Millis {
     this.#refill(now)
-    const refillPerMs = this.#limits.perMs / this.#penalty
+    const refillPerMs = this.#rate.gain / this.#rate.everyMs / this.#penalty
     return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / refillPerMs) + 1
   }
 
   /** The part of the bucket that is used, 0 to 1; above 1 if it is overdrawn. */
   used(now: Millis): number {
     this.#refill(now)
-    return 1 - this.#left / this.#limits.max
+    return 1 - this.#left / this.#rate.size
   }
 
   /** The divisor of the refill rate: 1, 2, 4, 8 or 16. */
@@ -137,8 +130,4 @@ export class Budget {
     }
     this.#bucket.refill(now, this.#penalty)
   }
-}
-
-function rateOf({ max, perMs }: BudgetLimits): Rate {
-  return { size: max, gain: perMs, everyMs: 1 }
 }

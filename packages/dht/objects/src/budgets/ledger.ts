@@ -3,8 +3,8 @@
 // An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget that is overdrawn or under a penalty.
 // Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that
 // they can be stored (debts.ts).
-import { type BudgetSummary, LruMap, type Millis } from '@halley/model'
-import { Budget, type BudgetLimits, type BudgetState } from './budget.ts'
+import { type BudgetSummary, LruMap, type Millis, type Rate } from '@halley/model'
+import { Budget, type BudgetState } from './budget.ts'
 
 /** Capacity of each of the two maps: names without a debt, and names with one. */
 const NAMES = 10_000
@@ -20,7 +20,7 @@ interface Account {
 const TOUCHED_MS = 1_000
 
 export class Ledger {
-  readonly #limits: BudgetLimits
+  readonly #rate: Rate
   readonly #debtFree = new LruMap<string, Account>(NAMES)
   readonly #inDebt = new LruMap<string, Account>(NAMES)
   /** Names whose debt has changed since `takeChanges` returned it. */
@@ -28,13 +28,13 @@ export class Ledger {
 
   /** @param perMinute each name's allowance per minute, which is also its maximum burst */
   constructor(perMinute: number) {
-    this.#limits = { max: perMinute, perMs: perMinute / MINUTE_MS }
+    this.#rate = { size: perMinute, gain: perMinute / MINUTE_MS, everyMs: 1 }
   }
 
   /** Charges a name. Returns true if its budget has just run dry. */
   spend(name: string, amount: number, now: Millis): boolean {
     const known = this.#debtFree.peek(name)
-    const account = known ?? this.#inDebt.get(name) ?? accountOf(new Budget(this.#limits, now))
+    const account = known ?? this.#inDebt.get(name) ?? accountOf(new Budget(this.#rate, now))
     const isDry = account.budget.spend(amount, now)
     account.recent.add(amount, now)
     const mayChangeMaps = known === undefined || account.budget.hasDebt(now)
@@ -45,7 +45,7 @@ export class Ledger {
   /** Restores a debt that was stored before the node restarted. */
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
-    this.#store(name, accountOf(Budget.from(this.#limits, state)), now)
+    this.#store(name, accountOf(Budget.from(this.#rate, state)), now)
     // A debt that was paid off while the node was down has to be removed from the disk.
     if (this.#inDebt.get(name) === undefined) this.#changedDebts.add(name)
   }
@@ -94,7 +94,7 @@ export class Ledger {
     const penalty = account?.budget.penalty(now) ?? 1
     return {
       spent: account?.recent.lastMinute(now) ?? 0,
-      allowed: this.#limits.max / penalty,
+      allowed: this.#rate.size / penalty,
       penalty,
       waitMs: account?.budget.waitMs(now) ?? 0
     }

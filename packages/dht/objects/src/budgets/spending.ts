@@ -86,7 +86,7 @@ export class Spending {
     this.#ownerBytes = new Ledger(options.ownerBytes)
     const max = (options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
     const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
-    this.#share = new Budget({ max, perMs }, 0, 'forgiving')
+    this.#share = new Budget({ size: max, gain: perMs, everyMs: 1 }, 0, 'forgiving')
     this.#shareBucketSize = max
     const kinds = { objectCpu: this.#cpu, objectBytes: this.#bytes }
     const owners = { ownerCpu: this.#ownerCpu, ownerBytes: this.#ownerBytes }

@@ -14,6 +14,7 @@ import {
   type Content,
   covers,
   type Dot,
+  defined,
   type Edit,
   EMPTY_VECTOR,
   type EncodedValue,
@@ -86,7 +87,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   if (request.code === undefined)
     return commitPut(facts, [{ supersedes, content: contentOf(facts, plainValue(request)) }], clearedLocal)
   const outcome = succeeded(facts.outcomes[0])
-  if (outcome === undefined) return invoke(facts, codeOf(request), 'put', stateOf(request))
+  if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
@@ -105,7 +106,7 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
     return { do: 'fail', failure: NOT_SETTABLE }
   const loaded = code === undefined ? undefined : succeeded(facts.outcomes[0])
   if (code !== undefined && loaded === undefined)
-    return invoke(facts, codeOf(request), 'load', stateOf(request))
+    return invoke(facts, codeOf(request), 'load', defined({ state: request.value }))
 
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
@@ -257,10 +258,6 @@ export function handlersInvalid({ handlers }: Succeeded): Failure | undefined {
 
 export function codeOf({ code: source = '', signature }: PutRequest): Omit<Code, 'handlers'> {
   return { source, hash: sha256(source), ...(signature === undefined ? {} : { signature }) }
-}
-
-function stateOf({ value }: PutRequest): { state?: EncodedValue } {
-  return value === undefined ? {} : { state: value }
 }
 
 // A put without code has a value; this was checked on arrival.

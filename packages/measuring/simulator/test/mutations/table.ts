@@ -781,8 +781,8 @@ const BUDGETS: readonly Mutation[] = [
     what: 'fills the budgets of objects twice as fast',
     caughtBy: 'trusted-before-meeting-anybody.txt',
     file: 'dht/objects/src/budgets/ledger.ts',
-    find: 'perMs: perMinute / MINUTE_MS',
-    replace: 'perMs: (2 * perMinute) / MINUTE_MS'
+    find: 'gain: perMinute / MINUTE_MS',
+    replace: 'gain: (2 * perMinute) / MINUTE_MS'
   },
   {
     what: 'forgets the overdrafts of objects',
