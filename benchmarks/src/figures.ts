@@ -1,4 +1,5 @@
 // Statistics, and the formatting of numbers and tables in benchmark reports.
+export { mean, sum } from '../../packages/measuring/lab/src/results/statistics.ts'
 
 /** The value below which `share` of the samples lie; 0.5 is the median. NaN if there are no samples. */
 export function quantile(samples: ArrayLike<number>, share: number): number {
@@ -8,14 +9,6 @@ export function quantile(samples: ArrayLike<number>, share: number): number {
 
 export function median(samples: ArrayLike<number>): number {
   return quantile(samples, 0.5)
-}
-
-export function mean(samples: readonly number[]): number {
-  return sum(samples) / samples.length
-}
-
-export function sum(samples: readonly number[]): number {
-  return samples.reduce((total, sample) => total + sample, 0)
 }
 
 /** Rounds to three significant figures, because machines are too noisy for more. */

@@ -67,6 +67,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
+  // The lab's model of the overlay needs no node, and starts faster without one.
+  ['@halley/simulator/queue', 'packages/measuring/simulator/src/queue.ts'],
   ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts']

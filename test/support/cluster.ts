@@ -175,7 +175,7 @@ export class Cluster {
   }
 
   breakDisk(name: NodeId, broken = true): void {
-    this.#world.host(name).disk.fill(broken)
+    this.#world.host(name).disk.isFull = broken
   }
 
   placementChanged(list: string): void {

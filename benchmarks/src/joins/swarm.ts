@@ -1,8 +1,5 @@
 // A child process that hosts many nodes of one system, for the suite `joins`. The parent calls the functions of `swarm`.
 import { setTimeout as pause } from 'node:timers/promises'
-import { noise } from '@chainsafe/libp2p-noise'
-import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { sum } from '../figures.ts'
 import { serveParent } from '../network/child.ts'
@@ -103,15 +100,8 @@ const swarm = {
 
   /** The CPU time of both ends for a connection with one stream in bare libp2p, by which figures from two machines can be compared. */
   async bareConnection(times: number) {
-    const bare = () =>
-      createLibp2p({
-        addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
-        transports: [tcp()],
-        connectionEncrypters: [noise()],
-        streamMuxers: [yamux()],
-        connectionManager: { inboundConnectionThreshold: 1_000 }
-      })
-    const [dialler, listener] = [await bare(), await bare()]
+    const { bareOptions } = await import('../systems/kad-dht.ts')
+    const [dialler, listener] = [await createLibp2p(bareOptions()), await createLibp2p(bareOptions())]
     await listener.handle('/bench/1.0.0', (stream) => stream.close())
     const connect = async (): Promise<void> => {
       for (let left = times; left > 0; left--) {

@@ -2,11 +2,11 @@
 // real nodes (local/) follow the same script, so a file and a seed mean the same for both. The overlay model generates its own events,
 // because it has millions.
 import { createPrng, type Prng } from '@halley/model'
+import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { type Churn, createChurn, createDraw, type Draw, readTrace, type Session } from './overlay/churn.ts'
 import { createLatency, type Latency } from './overlay/latency.ts'
-import { Queue } from './overlay/queue.ts'
 
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (

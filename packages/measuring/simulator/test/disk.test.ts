@@ -75,10 +75,10 @@ for (const commits of ['batches', 'torn'] as const) {
 
 test('every store fails while the disk is full', () => {
   const { disk, told, store, pass } = setUp()
-  disk.fill(true)
+  disk.isFull = true
   store('a')
   pass(10)
-  disk.fill(false)
+  disk.isFull = false
   store('a')
   pass(10)
   assert.deepEqual(told, ['a false', 'a true'])

@@ -25,7 +25,6 @@ import {
   type ObjectLimits,
   optionFault,
   orderedKey,
-  parseDuration,
   parseQuorum,
   type Quorum,
   sandboxLimits,
@@ -304,9 +303,9 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     get time() {
       return simulation.clock(names[0]!)
     },
-    advance: async (duration) => time.wait(() => false, simulation.now + millisOf(duration)),
+    advance: async (duration) => time.wait(() => false, simulation.now + durationMs(duration)),
     until: async (condition, timeout = '1h') => {
-      const [begun, end] = [simulation.now, simulation.now + millisOf(timeout)]
+      const [begun, end] = [simulation.now, simulation.now + durationMs(timeout)]
       while (!(await condition())) {
         if (simulation.now >= end) throw new Error(`the condition did not hold within ${show(timeout)}`)
         // The condition may depend on the time itself, so a skip is no longer than the wait so far.
@@ -391,10 +390,6 @@ function objectLimits(given: Partial<ObjectLimits>): ReturnType<typeof limitsByA
 
 function show(duration: string | number): string {
   return typeof duration === 'string' ? duration : `${duration} ms`
-}
-
-function millisOf(duration: string | number): number {
-  return typeof duration === 'string' ? parseDuration(duration) : checkDuration(duration)
 }
 
 function known(option: string, name: string, names: readonly string[]): string {

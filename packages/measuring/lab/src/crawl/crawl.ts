@@ -3,6 +3,7 @@
 // identifies itself.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { sharedPrefixBits } from '@halley/membership'
 import { defined } from '@halley/model'
 import { countByBucket, type Runner } from '../rows.ts'
 
@@ -120,7 +121,7 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
       const own = walker.positionOf(contact.id)
       const table = countByBucket(
         visit.contacts,
-        ({ id }) => sharedBits(own, walker.positionOf(id)),
+        ({ id }) => sharedPrefixBits(own, walker.positionOf(id)),
         isUnreachable
       )
       // Only the node itself knows its traffic.
@@ -129,10 +130,4 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
       recorder.node({ node: number, id, ...unknown, ...table, addresses, ...defined({ agent: visit.agent }) })
     }
   }
-}
-
-/** How many leading bits two positions share. */
-export function sharedBits(a: Uint8Array, b: Uint8Array): number {
-  const at = a.findIndex((byte, index) => byte !== b[index])
-  return at < 0 ? 8 * a.length : 8 * at + Math.clz32((a[at] as number) ^ (b[at] as number)) - 24
 }

@@ -2,6 +2,7 @@
 // crawler to its routing table. The library's own kad-dht is not used here, because it dials every peer that it learns of.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
+import { sharedPrefixBits } from '@halley/membership'
 import type { Mutable } from '@halley/model'
 import { identify } from '@libp2p/identify'
 import type { Connection } from '@libp2p/interface'
@@ -13,7 +14,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { HalleyError } from 'halley'
 import { createLibp2p } from 'libp2p'
 import { keyOf, positionOf } from '../local/identities.ts'
-import { type Contact, sharedBits, type Visit, type Walker } from './crawl.ts'
+import type { Contact, Visit, Walker } from './crawl.ts'
 
 export interface KadDhtOptions {
   /** Multiaddrs with `/p2p/…` at the end. */
@@ -129,7 +130,7 @@ function keyIn(position: Uint8Array, bucket: number): Uint8Array {
   const key = Buffer.alloc(4)
   for (let tries = 0; ; tries++) {
     key.writeUInt32BE(tries)
-    if (sharedBits(positionOf(key), position) === bucket) return key
+    if (sharedPrefixBits(positionOf(key), position) === bucket) return key
   }
 }
 

@@ -5,6 +5,7 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { nearestTo } from '@halley/membership'
 import { DEFAULT_QUORUM, decodeContext, encodeContext } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner } from '../rows.ts'
@@ -348,14 +349,8 @@ class Run {
 
   /** The nodes responsible for a key, the nearest first. */
   #nearest(position: Buffer, count: number): Online[] {
-    const distance = (one: Online): Buffer =>
-      one.position.map((byte, at) => byte ^ (position[at] as number)) as Buffer
-    return [...this.#online.values()]
-      .filter(({ isOpen }) => isOpen || this.#settings.depth === 'nodes')
-      .map((one) => ({ one, distance: distance(one) }))
-      .sort((a, b) => Buffer.compare(a.distance, b.distance))
-      .slice(0, count)
-      .map(({ one }) => one)
+    const homes = this.#online.values().filter(({ isOpen }) => isOpen || this.#settings.depth === 'nodes')
+    return nearestTo(position, homes, (one) => one.position, count)
   }
 
   /** What each node has sent and received so far. */

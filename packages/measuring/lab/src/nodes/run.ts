@@ -12,6 +12,7 @@ import {
   encodeMessage,
   encodeValue,
   type GetResponse,
+  getOrInsert,
   hashBits,
   join,
   type Message,
@@ -22,7 +23,7 @@ import {
   type Quorum,
   sha256
 } from '@halley/model'
-import { addParticipant, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
+import { addParticipant, addressOf, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
@@ -30,7 +31,7 @@ import { BITS } from '../overlay/space.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner, rounded } from '../rows.ts'
 import { HANDOVER_MS, Script, type ScriptStep } from '../script.ts'
 import { contentOf, payloadOf, Users } from '../users.ts'
-import { addressOf, type Programs, startPrograms } from './programs.ts'
+import { type Programs, startPrograms } from './programs.ts'
 
 /** How long the network settles after the nodes have joined, and again after the objects are stored. */
 const SETTLE_MS = 60_000
@@ -318,7 +319,7 @@ class Run {
       if (isMeasured && this.#online.has(from)) this.#record(operation, response)
     }
     const caller = { answered: end, broken: () => end() }
-    const origin = { caller: { id: nameOf(from), address: addressOf(nameOf(from)) } }
+    const origin = { caller: { id: nameOf(from), address: addressOf(from) } }
     // All events that the request causes are attributed to it.
     agenda.cause = operation
     this.#world.ask(nameOf(from), 'user', this.#requestFor(kind, object), caller, origin)
@@ -366,8 +367,7 @@ class Run {
         return
       }
       case 'stored': {
-        const holders = this.#holders.get(event.key) ?? new Set()
-        this.#holders.set(event.key, holders)
+        const holders = getOrInsert(this.#holders, event.key, () => new Set())
         if (event.forgotten) holders.delete(event.node)
         else if (event.record !== undefined) holders.add(event.node)
         return
@@ -378,16 +378,12 @@ class Run {
   }
 
   #sizeOf(message: Message): number {
-    const known = this.#sizes.get(message) ?? encodeMessage(message).length
-    this.#sizes.set(message, known)
-    return known
+    return getOrInsert(this.#sizes, message, () => encodeMessage(message).length)
   }
 
   #workOf(node: NodeId): Work {
-    const number = numberOf(node)
-    const work = this.#work.get(number) ?? { served: 0, sentBytes: 0, receivedBytes: 0, instructions: 0 }
-    this.#work.set(number, work)
-    return work
+    const none = (): Work => ({ served: 0, sentBytes: 0, receivedBytes: 0, instructions: 0 })
+    return getOrInsert(this.#work, numberOf(node), none)
   }
 
   /** The user request on whose behalf this RPC is sent. */

@@ -1,6 +1,6 @@
 // Churn models for experiments: how long a node stays online (a session) and offline (an absence). The lengths are drawn from a
 // distribution or read from a trace.
-import type { Prng } from '@halley/model'
+import { getOrInsert, type Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { readTable } from './cells.ts'
 import { exponential, normal } from './latency.ts'
@@ -146,9 +146,7 @@ export function readTrace(path: string): Session[][] {
       throw new RangeError(
         `${path}:${number}: '${cells.join(' ')}' is not a session; allowed: a node, and the seconds at which it comes and leaves`
       )
-    const sessions = nodes.get(name) ?? []
-    nodes.set(name, sessions)
-    sessions.push({ from: 1_000 * from, to: 1_000 * to })
+    getOrInsert(nodes, name, () => []).push({ from: 1_000 * from, to: 1_000 * to })
   }
   if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
   return [...nodes.values()].map((sessions) => sessions.sort((a, b) => a.from - b.from))

@@ -201,10 +201,7 @@ function onCircle(key: number): number {
   return ((key % SPACE) + SPACE) % SPACE
 }
 
-export function copyInto<List extends Int32Array | Float64Array>(
-  larger: List,
-  list: ArrayLike<number>
-): List {
+function copyInto<List extends Int32Array | Float64Array>(larger: List, list: ArrayLike<number>): List {
   larger.set(list)
   return larger
 }

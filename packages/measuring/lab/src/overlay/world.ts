@@ -1,6 +1,7 @@
 // What all parts of the overlay simulation share: the clock and its events, the random numbers, the latencies, the objects, and the
 // machines on which the protocol's nodes run. simulation.ts lists the parts.
 import { createPrng, type Prng } from '@halley/model'
+import { Queue } from '@halley/simulator/queue'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'
 import type { Recorder } from '../rows.ts'
@@ -9,7 +10,6 @@ import { Host } from './host.ts'
 import { brief, checked, SortedIds } from './ids.ts'
 import { createLatency, type Latency } from './latency.ts'
 import { Objects } from './objects.ts'
-import { Queue } from './queue.ts'
 import { Directory, type Geometry, geometryOf } from './space.ts'
 
 export interface Event {

@@ -1,6 +1,6 @@
 // A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a simulated run. They are the nodes nearest to
 // the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
-import type { Key, NodeId } from '@halley/model'
+import { getOrInsert, type Key, type NodeId } from '@halley/model'
 import { Ring } from '@halley/request-path'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
@@ -26,12 +26,10 @@ const rings = new WeakMap<Story, Ring>()
 
 /** The ring as the first live node knows it. The check `ring` makes sure that all live nodes know the same one. */
 function ringOf(story: Story, plan: Plan): Ring {
-  let ring = rings.get(story)
-  if (ring === undefined) {
+  return getOrInsert(rings, story, () => {
     const [first = ''] = story.live
-    ring = new Ring(first, plan.world.node.partitions)
+    const ring = new Ring(first, plan.world.node.partitions)
     ring.make((story.members.get(first) ?? []).filter(({ status }) => status === 'joined'))
-    rings.set(story, ring)
-  }
-  return ring
+    return ring
+  })
 }

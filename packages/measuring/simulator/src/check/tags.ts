@@ -6,6 +6,7 @@ import {
   type Dot,
   decodeValue,
   type EncodedValue,
+  getOrInsert,
   type Key,
   type Millis,
   type NodeId,
@@ -22,12 +23,9 @@ const known = new WeakMap<EncodedValue, readonly string[]>()
 
 /** The tags in a state or a reply. */
 export function tagsIn(encoded: EncodedValue): readonly string[] {
-  let tags = known.get(encoded)
-  if (tags === undefined) {
-    tags = encoded.length === 0 ? [] : tagsOf(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))
-    known.set(encoded, tags)
-  }
-  return tags
+  return getOrInsert(known, encoded, () =>
+    encoded.length === 0 ? [] : tagsOf(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))
+  )
 }
 
 /** The tag that a put writes. */

@@ -144,11 +144,11 @@ export class Faults {
     const disk = this.#at(step.node)?.disk
     if (disk === undefined) return
     if (step.do === 'slow-disk') {
-      disk.slow(step.addMs)
-      this.#later(step.forMs, () => disk.slow(0))
+      disk.addMs = step.addMs
+      this.#later(step.forMs, () => (disk.addMs = 0))
     } else if (step.do === 'full-disk') {
-      disk.fill(true)
-      this.#later(step.forMs, () => disk.fill(false))
+      disk.isFull = true
+      this.#later(step.forMs, () => (disk.isFull = false))
     } else if (this.#at(step.node)?.isUp) {
       disk.isBroken = true
       this.#later(step.forMs, () => {

@@ -80,6 +80,10 @@ export class Disk {
   epoch = 0
   /** If set, every store fails until the node has crashed. */
   isBroken = false
+  /** While the disk is full, every store fails. */
+  isFull = false
+  /** By how much a fault delays every store. */
+  addMs: Millis = 0
   #copies = new Map<Key, Copy>()
   #debts = new Map<string, Debt>()
   #hints = new Map<NodeId, Set<Key>>()
@@ -92,8 +96,6 @@ export class Disk {
   #waiting: Pending[] = []
   /** Stores that failed on a broken disk. They may still be there after the next start. */
   readonly #unsure: Pending[] = []
-  #addMs: Millis = 0
-  #full = false
 
   constructor(node: NodeId, options: DiskOptions, agenda: Agenda, trace: Trace, prng: Prng) {
     this.#node = node
@@ -136,16 +138,6 @@ export class Disk {
     this.#unsure.length = 0
     this.isBroken = false
     return lost
-  }
-
-  /** From now on, every store takes `addMs` longer. */
-  slow(addMs: Millis): void {
-    this.#addMs = addMs
-  }
-
-  /** While the disk is full, every store fails. */
-  fill(full: boolean): void {
-    this.#full = full
   }
 
   /** Damages the copy. It cannot be read until it is written again. */
@@ -195,8 +187,8 @@ export class Disk {
   heal(): void {
     const [storing, loading] = [steady(this.#options.storing), steady(this.#options.loading)]
     this.#options = { ...this.#options, storing, loading, storeFails: 0, loadFails: 0 }
-    this.#addMs = 0
-    this.#full = false
+    this.addMs = 0
+    this.isFull = false
   }
 
   copy(key: Key): Copy {
@@ -230,7 +222,7 @@ export class Disk {
 
   /** Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for it. */
   owe(debts: readonly Debt[]): void {
-    if (this.#full || this.isBroken) return
+    if (this.isFull || this.isBroken) return
     for (const debt of debts) {
       const name = `${debt.kind} ${debt.name}`
       if (debt.state === undefined) this.#debts.delete(name)
@@ -250,9 +242,9 @@ export class Disk {
   #sync(stores: readonly Pending[]): void {
     const { storing, storeFails } = this.#options
     const fails = this.#prng.chance(storeFails)
-    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.#addMs, () => {
+    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.addMs, () => {
       this.#syncs.delete(stores)
-      const durable = !fails && !this.#full && !this.isBroken
+      const durable = !fails && !this.isFull && !this.isBroken
       // A kernel reports a failed sync once, and does not say which of its stores reached the disk.
       if (this.isBroken && this.#unsure.length === 0) this.#unsure.push(...stores)
       for (const pending of stores) {

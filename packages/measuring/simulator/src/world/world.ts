@@ -533,7 +533,7 @@ const CLOSING_MS = 300
 const RETIRING_MS = 2_000
 
 /** 10.0.0.1 for the first machine, and so on. */
-function addressOf(index: number): string {
+export function addressOf(index: number): string {
   return `10.${(index + 1) >> 16}.${((index + 1) >> 8) & 255}.${(index + 1) & 255}`
 }
 

@@ -1,6 +1,5 @@
-// The event queue of an experiment, ordered by time. Ties are broken by insertion order, so that runs are deterministic. It is a 4-ary heap
-// in typed arrays, because a run of the overlay simulation has tens of millions of events.
-import { copyInto } from './ids.ts'
+// The queue of a simulation's events, ordered by time. Ties are broken by insertion order, so that runs are deterministic. It is a 4-ary
+// heap in typed arrays, because a run of the lab's overlay model has tens of millions of events.
 
 export class Queue<Event> {
   #times = new Float64Array(1024)
@@ -16,6 +15,11 @@ export class Queue<Event> {
 
   get size(): number {
     return this.#size
+  }
+
+  /** The time of the earliest event, or undefined if there is none. */
+  get firstAt(): number | undefined {
+    return this.#size === 0 ? undefined : this.#times[0]
   }
 
   add(time: number, event: Event): void {
@@ -80,9 +84,12 @@ export class Queue<Event> {
   }
 
   #grow(): void {
-    const room = 2 * this.#times.length
-    this.#times = copyInto(new Float64Array(room), this.#times)
-    this.#orders = copyInto(new Float64Array(room), this.#orders)
-    this.#slots = copyInto(new Int32Array(room), this.#slots)
+    const [times, orders, slots] = [this.#times, this.#orders, this.#slots]
+    this.#times = new Float64Array(2 * times.length)
+    this.#orders = new Float64Array(2 * orders.length)
+    this.#slots = new Int32Array(2 * slots.length)
+    this.#times.set(times)
+    this.#orders.set(orders)
+    this.#slots.set(slots)
   }
 }
