@@ -62,8 +62,8 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
     },
     // Warnings are dropped, because `network.story()` shows the requests that failed.
     warn: () => {},
-    // This signal never fires. Closing the network stops its time, and with it all background work.
-    stopping: new AbortController().signal,
+    // This signal never fires. Closing the network stops its time, and with it all background work. The cast lets the declaration file name its type.
+    stopping: new AbortController().signal as AbortSignal,
     steady: () => simulation.now,
     wall,
     sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms)
