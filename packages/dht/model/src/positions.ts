@@ -58,6 +58,17 @@ export function unpackBits64(bytes: Uint8Array): Bits64[] {
   }))
 }
 
+/** A home of the overlay, as another node knows it. */
+export interface Neighbour {
+  readonly id: NodeId
+  /** 32 bytes, which nobody may change. */
+  readonly position: Uint8Array
+  /** The name of the machine, which nodes that fail together share. Absent: the node has a machine to itself. */
+  readonly machine?: string
+  /** When the two nodes met, this one held no copy, or said `isLate` (membership/src/overlay/standing.ts). */
+  readonly metAs?: 'empty' | 'late' | undefined
+}
+
 // ── regions ──
 
 /**
