@@ -3,7 +3,7 @@
 //
 // Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement Proposal).
 import { isIP, isIPv6 } from 'node:net'
-import type { Holder } from '@halley/network'
+import type { Holder } from '@halley/membership'
 import { invalidAddress } from './errors.ts'
 
 /** Size of a compact peer, by family. */

@@ -3,7 +3,7 @@
 //
 // This module knows nothing of sockets: it takes a query and its sender's address, and returns the answer. If the swarm (the peers of one
 // torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
-import { Shares } from '@halley/network'
+import { Shares } from '@halley/membership'
 import { holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'

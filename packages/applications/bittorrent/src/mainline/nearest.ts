@@ -3,6 +3,7 @@
 //
 // With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they would soon announce themselves to each
 // other instead of the gateways, and offer each other random peers.
+import { getOrInsert } from '@halley/model'
 import { COMPACT_BYTES, type Family, isLocal, writeCompact } from '../addresses.ts'
 import type { Bencoded } from '../bencode.ts'
 import type { Query } from './krpc.ts'
@@ -66,12 +67,8 @@ export class Nearest {
     }
     const kind = `${family}${Number(client.isLocal)}${Number(client.isTransmission)}`
     const name = kind + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
-    let written = this.#cache.get(name)
-    if (written === undefined) {
-      written = compactNodes(this.#select(table, target, family, client), family)
-      this.#cache.set(name, written)
-    }
-    return written
+    const write = (): Buffer => compactNodes(this.#select(table, target, family, client), family)
+    return getOrInsert(this.#cache, name, write)
   }
 
   #select(table: RoutingTable, target: Uint8Array, family: Family, client: Client): Contact[] {

@@ -1,12 +1,13 @@
 // An iterative Kademlia lookup in the Mainline DHT, with which the node joins and refreshes its routing table. It asks the nearest known
 // nodes for nearer ones, three at a time, until the eight nearest have answered. The number of queries is limited, whatever the nodes
 // answer.
+import { compareDistance } from '@halley/membership'
 import { type Endpoint, type Family, isUnicast, readCompact } from '../addresses.ts'
 import { isBytes, type Response } from './krpc.ts'
 import { BUCKET_NODES, SEARCH_CONCURRENCY, SEARCH_NODES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
 import { NODE_BYTES } from './reply.ts'
-import { type Contact, compareDistance } from './table.ts'
+import type { Contact } from './table.ts'
 
 interface Candidate extends Contact {
   asked: boolean
@@ -36,7 +37,7 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
     if (seen.has(name) || seen.size >= SEEN) return
     seen.add(name)
     candidates.push({ ...contact, asked: false })
-    candidates.sort((a, b) => compareDistance(a.id, b.id, target))
+    candidates.sort((a, b) => compareDistance(target, a.id, b.id))
   }
 
   const send = (to: Endpoint, candidate: Candidate | undefined) => {

@@ -5,6 +5,7 @@
 //   1. A node enters the table only by answering a query of ours. A query with a forged address is not enough.
 //   2. The id of a node must belong to its address (BEP 42).
 //   3. A public address has at most one node in the table.
+import { compareDistance, sharedPrefixBits } from '@halley/membership'
 import { type Endpoint, isLocal } from '../addresses.ts'
 import { BUCKET_NODES, MAX_FAILURES, QUIET_MS } from './limits.ts'
 import { ID_BYTES, isIdOf } from './node-id.ts'
@@ -143,14 +144,14 @@ export class RoutingTable {
   }
 
   #indexOf(id: Uint8Array): number {
-    return Math.min(sharedBits(this.self, id), this.#buckets.length - 1)
+    return Math.min(sharedPrefixBits(this.self, id), this.#buckets.length - 1)
   }
 
   #split(now: number): void {
     const index = this.#buckets.length - 1
     const last = this.#buckets[index]!
-    const nearer = last.entries.filter(({ id }) => sharedBits(this.self, id) > index)
-    const farther = last.entries.filter(({ id }) => sharedBits(this.self, id) === index)
+    const nearer = last.entries.filter(({ id }) => sharedPrefixBits(this.self, id) > index)
+    const farther = last.entries.filter(({ id }) => sharedPrefixBits(this.self, id) === index)
     this.#buckets[index] = { entries: farther, changedAt: last.changedAt }
     this.#buckets.push({ entries: nearer, changedAt: now })
   }
@@ -175,25 +176,8 @@ export function hexOf(id: Uint8Array): string {
   return Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString('hex')
 }
 
-export function sharedBits(a: Uint8Array, b: Uint8Array): number {
-  for (let at = 0; at < ID_BYTES; at++) {
-    const differing = a[at]! ^ b[at]!
-    if (differing !== 0) return at * 8 + Math.clz32(differing) - 24
-  }
-  return ID_BYTES * 8
-}
-
-/** Negative if `a` is nearer to the target than `b`. */
-export function compareDistance(a: Uint8Array, b: Uint8Array, target: Uint8Array): number {
-  for (let at = 0; at < ID_BYTES; at++) {
-    const difference = (a[at]! ^ target[at]!) - (b[at]! ^ target[at]!)
-    if (difference !== 0) return difference
-  }
-  return 0
-}
-
 export function sortByDistance(entries: readonly Contact[], target: Uint8Array): Contact[] {
-  return [...entries].sort((a, b) => compareDistance(a.id, b.id, target))
+  return [...entries].sort((a, b) => compareDistance(target, a.id, b.id))
 }
 
 /** An id that shares exactly the first `bits` bits with `self`. The bits after the first different one are those of `rest`. */

@@ -3,7 +3,7 @@
 // signature says who may write it.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { steadyMs, wallMs } from '@halley/clock'
-import { Shares } from '@halley/network'
+import { Shares } from '@halley/membership'
 import { HalleyError } from 'halley'
 import { holderOf, showEndpoint } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'

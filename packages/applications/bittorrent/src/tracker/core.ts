@@ -1,8 +1,9 @@
 // The logic that the HTTP, UDP and WebSocket trackers share; they only parse requests and format answers. A client announces itself to join
 // a swarm (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits and the policy,
 // passes both to the store of swarms, and decides what to answer.
+
+import { Shares } from '@halley/membership'
 import { LruMap } from '@halley/model'
-import { Shares } from '@halley/network'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, refused } from '../errors.ts'

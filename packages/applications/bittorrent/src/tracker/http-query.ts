@@ -1,6 +1,7 @@
 // Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48). URLSearchParams cannot do it, because
 // info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
 // unclear.
+import { getOrInsert } from '@halley/model'
 import { refused } from '../errors.ts'
 import { EVENTS, HASH_BYTES } from '../swarms.ts'
 import type { AnnounceRequest } from './core.ts'
@@ -57,10 +58,7 @@ function parametersOf(query: string): Map<string, string[]> {
     const split = part.indexOf('=')
     if (split < 0) continue
     const name = decoded(part.slice(0, split))
-    const values = parameters.get(name)
-    const value = decoded(part.slice(split + 1))
-    if (values === undefined) parameters.set(name, [value])
-    else values.push(value)
+    getOrInsert(parameters, name, () => []).push(decoded(part.slice(split + 1)))
   }
   return parameters
 }

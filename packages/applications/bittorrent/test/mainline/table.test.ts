@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { compareDistance, sharedPrefixBits } from '@halley/membership'
 import { BUCKET_NODES, QUIET_MS } from '../../src/mainline/limits.ts'
-import { compareDistance, RoutingTable, sharedBits } from '../../src/mainline/table.ts'
+import { RoutingTable } from '../../src/mainline/table.ts'
 
 /** An id that begins with these bits and ends with a number. */
 function idOf(bits: string, number = 0): Buffer {
@@ -37,7 +38,7 @@ test('returns the nearest nodes in order', () => {
   assert.equal(all.length, table.size)
   for (const bits of ['', '1', '0110', '10101010', '10101011', '11111111']) {
     const target = idOf(bits, 7)
-    const expected = [...all].sort((a, b) => compareDistance(a.id, b.id, target)).slice(0, 8)
+    const expected = [...all].sort((a, b) => compareDistance(target, a.id, b.id)).slice(0, 8)
     assert.deepEqual(
       table.nearest(target).map(({ id }) => id.toString('hex')),
       expected.map(({ id }) => id.toString('hex'))
@@ -99,7 +100,7 @@ test('buckets without changes are refreshed, each with a random id in it', () =>
   )
   const targets = table.refreshed(QUIET_MS, () => Buffer.alloc(20, 0xff))
   assert.deepEqual(
-    targets.map((target) => sharedBits(self, target)),
+    targets.map((target) => sharedPrefixBits(self, target)),
     [0, 1, 2]
   )
   assert.deepEqual(
