@@ -1,9 +1,9 @@
 // The options of membership, with their defaults. Each option is described where it is used, in the interfaces below.
 
 import type { StandingOptions } from './overlay/standing.ts'
-import { LIVENESS_DEFAULTS, type LivenessOptions } from './peers/liveness.ts'
-import { COORDINATES_DEFAULTS, type CoordinatesOptions } from './peers/round-trips.ts'
-import { GOSSIP_DEFAULTS, type GossipOptions } from './ring/gossip.ts'
+import type { LivenessOptions } from './peers/liveness.ts'
+import type { CoordinatesOptions } from './peers/round-trips.ts'
+import type { GossipOptions } from './ring/gossip.ts'
 
 export interface MembershipOptions
   extends LivenessOptions,
@@ -15,9 +15,14 @@ export interface MembershipOptions
 }
 
 export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
-  ...LIVENESS_DEFAULTS,
-  ...COORDINATES_DEFAULTS,
-  ...GOSSIP_DEFAULTS,
+  probeAfterMs: 250,
+  probeAtMostMs: 30_000,
+  forgetAfterMs: 3_600_000,
+  downAtMost: 4_096,
+  coordinatesEveryMs: 5_000,
+  gossipEveryMs: 1_000,
+  gossipOutsidePercent: 10,
+  gossipDownPercent: 10,
   // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real networks, most other nodes stay much longer.
   probationMs: 600_000,
   // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { LIVENESS_DEFAULTS, Liveness, type LivenessOptions } from '../src/peers/liveness.ts'
+import { MEMBERSHIP_DEFAULTS } from '../src/options.ts'
+import { Liveness, type LivenessOptions } from '../src/peers/liveness.ts'
 
 const OPTIONS = { probeAfterMs: 100, probeAtMostMs: 800, forgetAfterMs: 5_000, downAtMost: 3 }
 
@@ -151,7 +152,7 @@ describe('liveness: bounds', () => {
   })
 
   it('the defaults fit together', () => {
-    const { probeAfterMs, probeAtMostMs, forgetAfterMs, downAtMost } = LIVENESS_DEFAULTS
+    const { probeAfterMs, probeAtMostMs, forgetAfterMs, downAtMost } = MEMBERSHIP_DEFAULTS
     assert.ok(0 < probeAfterMs && probeAfterMs <= probeAtMostMs && probeAtMostMs < forgetAfterMs)
     assert.ok(downAtMost > 0)
   })

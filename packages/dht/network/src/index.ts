@@ -19,14 +19,4 @@ export type {
 } from './libp2p/types.ts'
 export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
 export { nearest } from './overlay/nearest.ts'
-export type {
-  ClusterClash,
-  ClusterView,
-  Network,
-  NetworkEvents,
-  NodeId,
-  PeerView,
-  ReachView
-} from './port.ts'
-// Divides a limited number of slots fairly among holders, which are peers and IP addresses.
-export { type Holder, Shares } from './shares.ts'
+export type { ClusterView, Network, NetworkEvents, NodeId, PeerView, ReachView } from './port.ts'

@@ -9,7 +9,7 @@
 
 import { steadyMs } from '@halley/clock'
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
-import { defined } from '@halley/model'
+import { defined, type Neighbour } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
@@ -24,7 +24,6 @@ import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
 import { Lanes } from './links/lanes.ts'
-import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
 import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
@@ -50,7 +49,7 @@ import {
 } from './protocol.ts'
 import { Bridges } from './reach/bridges.ts'
 import { DialBack } from './reach/dial-back.ts'
-import { DirectUpgrades } from './reach/direct-upgrades.ts'
+import { directUpgrader } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
 import { ipOf } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
@@ -274,29 +273,28 @@ class Libp2pNetwork implements Network {
       mayPart: (peer) =>
         cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.isClosed
     })
-    const linkEvents: LinkEvents = {
-      onFrame: (from, frame) => {
-        this.#silence.received(from)
-        this.#idle.use(from)
-        if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
-      },
-      onUndeliverable: (peer, frames, reason) => events.onUndeliverable(peer, frames, reason),
-      onProgress: (peer) => {
-        // On a slow link, a ping waits behind the pieces of a large frame.
-        this.#silence.heard(peer)
-        this.#idle.use(peer)
-        events.onProgress?.(peer)
-      }
-    }
-    this.#links = new Lanes(
-      host,
+    this.#links = new Lanes({
+      libp2p: host,
       tuning,
-      linkEvents,
-      (peer) => this.#presence.dialFailed(peer),
-      (connection) => this.#gate.passed(connection)
-    )
+      events: {
+        onFrame: (from, frame) => {
+          this.#silence.received(from)
+          this.#idle.use(from)
+          if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
+        },
+        onUndeliverable: (peer, frames, reason) => events.onUndeliverable(peer, frames, reason),
+        onProgress: (peer) => {
+          // On a slow link, a ping waits behind the pieces of a large frame.
+          this.#silence.heard(peer)
+          this.#idle.use(peer)
+          events.onProgress?.(peer)
+        }
+      },
+      onDialFailed: (peer) => this.#presence.dialFailed(peer),
+      admitted: (connection) => this.#gate.passed(connection)
+    })
     this.#punch = new Punch(host, () => reachability.observers)
-    const directUpgrades = new DirectUpgrades(host, this.#links, this.#punch)
+    const upgradeToDirect = directUpgrader(host, this.#links, this.#punch)
     this.#presence = new Presence(host, this.#gate, this.#roster, routingTableOf(dht), tuning, {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
@@ -304,7 +302,7 @@ class Libp2pNetwork implements Network {
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
-        directUpgrades.onAdmitted(connection, identified)
+        upgradeToDirect(connection, identified)
         this.#moves.onAdmitted(connection)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),
@@ -511,7 +509,7 @@ class Libp2pNetwork implements Network {
     return { ...this.#reachability.view, relaying: this.#relay.view, ...optional }
   }
 
-  neighbours(): ReturnType<Network['neighbours']> {
+  neighbours(): Neighbour[] {
     return [...this.#roster.homes()].map(({ id, position }) => {
       const { machine = machineOf(this.#reachability.directAddresses()), metAs } = this.#roster.get(id) ?? {}
       return { id, position, machine, metAs }

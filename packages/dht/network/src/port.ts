@@ -8,7 +8,7 @@
 //     const [nearest] = await network.closest('greeting', 3)
 //     network.send(nearest, frame)          // returns at once; the answer arrives in events.onFrame
 import type { ClosestOptions } from '@halley/membership'
-import type { QuorumSettings } from '@halley/model'
+import type { Neighbour, QuorumSettings } from '@halley/model'
 import type { MismatchKind, MismatchText } from './cluster/greeting.ts'
 import type { NetworkError } from './errors.ts'
 
@@ -47,11 +47,8 @@ export interface Network {
   /** The Halley nodes that this node knows, without itself. */
   peers(): PeerView[]
 
-  /**
-   * The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. `machine` is the
-   * same for nodes at one address, and absent for a network in memory. `metAs` is what the node said of itself when this one met it.
-   */
-  neighbours(): { id: NodeId; position: Uint8Array; machine?: string; metAs?: 'empty' | 'late' | undefined }[]
+  /** The nodes from which `closest` chooses, this one included. */
+  neighbours(): Neighbour[]
 
   /**
    * How many neighbours this node has heard of in its join, but not reached. It is a full bucket if the node could not ask, and infinite while no bootstrap

@@ -75,13 +75,13 @@ const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
 function lanesOver(connection: PaperConnection): { lanes: Lanes; recorder: Recorder } {
   const libp2p = { peerId: 'self', getConnections: () => [connection], dial: async () => connection }
   const recorder = new Recorder()
-  const lanes = new Lanes(
-    libp2p as unknown as Libp2p,
-    tuned({ maxFrameBytes: 1 << 21 }),
-    recorder,
-    () => {},
-    async () => {}
-  )
+  const lanes = new Lanes({
+    libp2p: libp2p as unknown as Libp2p,
+    tuning: tuned({ maxFrameBytes: 1 << 21 }),
+    events: recorder,
+    onDialFailed: () => {},
+    admitted: async () => {}
+  })
   return { lanes, recorder }
 }
 

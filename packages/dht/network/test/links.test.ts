@@ -58,7 +58,7 @@ const asStream = (stream: PaperStream) => stream as unknown as Stream
 const tick = () => new Promise((resolve) => setImmediate(resolve))
 
 /** Links of a node to one peer; every opened stream waits in `opening` for the test to hand it over. */
-async function paperLinks(weWin: boolean, lane?: ConstructorParameters<typeof Links>[5]) {
+async function paperLinks(weWin: boolean, lane?: string) {
   const [low, high] = [await createIdentity(), await createIdentity()].map(({ id }) => id).sort() as [
     string,
     string
@@ -72,11 +72,13 @@ async function paperLinks(weWin: boolean, lane?: ConstructorParameters<typeof Li
   const libp2p = { peerId: self, getConnections: () => [connection], dial: async () => connection }
   const recorder = new Recorder()
   const links = new Links(
-    libp2p as unknown as Libp2p,
-    tuned({}),
-    recorder,
-    () => {},
-    async () => {},
+    {
+      libp2p: libp2p as unknown as Libp2p,
+      tuning: tuned({}),
+      events: recorder,
+      onDialFailed: () => {},
+      admitted: async () => {}
+    },
     lane
   )
   return {

@@ -15,6 +15,7 @@ import {
   type Key,
   type Message,
   type Millis,
+  type Neighbour,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
@@ -31,7 +32,7 @@ import { Contacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import { countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
-import { HomeRanges, type Neighbour } from './repair/home-ranges.ts'
+import { HomeRanges } from './repair/home-ranges.ts'
 import { Leftovers } from './repair/leftovers.ts'
 import { Absence, Quarantine } from './repair/long-absence.ts'
 import { Outages } from './repair/outages.ts'

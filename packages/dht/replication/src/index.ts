@@ -2,24 +2,13 @@
 export type { BackgroundInput, ComparisonState } from './background.ts'
 export { Hedging, ResponseTimes } from './coordinate/response-times.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'
-export type {
-  AllRepair,
-  Collected,
-  Collection,
-  KeyRepair,
-  ListedKey,
-  Listing,
-  Page,
-  ReplicationEffect,
-  UptimeRecord
-} from './effects.ts'
+export type { Collected, Collection, ReplicationEffect } from './effects.ts'
 export type { HintsState } from './hints/handoff.ts'
 export type { ExtraCopies, LeaseAnswer } from './leases/extra-copies.ts'
 export { REPLICATION_DEFAULTS, type ReplicationOptions } from './options.ts'
 export type { Verdict } from './owned/verifier.ts'
 export { isAmongFirst, type PreferenceList, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
 export type { CopyCount } from './repair/copy-count.ts'
-export type { Neighbour } from './repair/home-ranges.ts'
 export { LEFT_NOTICE } from './repair/outages.ts'
 export type { Copy, Damage, Store } from './replica/copy.ts'
 export type { StorageState } from './replica/stored-bytes.ts'

@@ -1,9 +1,9 @@
 // Of which keys a node counts itself a home. The ranges are compared with brute force, for random nodes and keys.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Bits64, EVERYWHERE, inRegion, type Range, regionOf } from '@halley/model'
+import { type Bits64, EVERYWHERE, inRegion, type Neighbour, type Range, regionOf } from '@halley/model'
 import fc from 'fast-check'
-import { gapsBetween, HomeRanges, type Neighbour, XorRanges } from '../src/repair/home-ranges.ts'
+import { gapsBetween, HomeRanges, XorRanges } from '../src/repair/home-ranges.ts'
 
 const OPTIONS = { standInAfterMs: 10_000 }
 

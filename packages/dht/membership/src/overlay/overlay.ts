@@ -12,7 +12,7 @@
 // A node joins by one lookup of its own position, which makes it known to its k nearest neighbours. It then finds two contacts in each
 // farther bucket, through which it can route to any key. Nodes that join at the same moment may miss each other, so it checks its own
 // position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
-import { LruMap, type Millis, type NodeId } from '@halley/model'
+import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
 import { roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
 import { type Acquaintance, LATE_AFTER, Lookup, WARY_MS, Wariness } from './lookup.ts'
 import { DROP_AFTER, type Freshness, Regions, targetInBucket } from './regions.ts'
@@ -124,7 +124,7 @@ export class Overlay {
   #running = 0
   #isDequeuing = false
   /** How many requests to each node are in flight. */
-  readonly #asking = new Map<NodeId, number>()
+  readonly #asking = new CountMap<NodeId>()
   readonly #outsiders = new LruMap<NodeId, { readonly at: Millis; readonly is: 'other' | 'silent' }>(
     OUTSIDERS
   )
@@ -188,7 +188,7 @@ export class Overlay {
 
   /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
   onNewNode(id: NodeId): void {
-    if (!this.#asking.has(id)) this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
+    if (this.#asking.of(id) === 0) this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
   }
 
   /** The roster has dropped a node to make room. */
@@ -367,16 +367,14 @@ export class Overlay {
     timeoutMs: Millis,
     namers: () => readonly NodeId[],
     done: (named: readonly NodeId[] | undefined) => void,
-    retries = this.#outsiderOf(id) === 'silent' || this.#asking.has(id) ? [] : REACH_AGAIN_MS
+    retries = this.#outsiderOf(id) === 'silent' || this.#asking.of(id) > 0 ? [] : REACH_AGAIN_MS
   ): void {
     const { roster, ask, after, now } = this.#init
-    const isStranger = !roster.has(id) && !this.#asking.has(id) && this.#outsiders.peek(id) === undefined
-    this.#asking.set(id, (this.#asking.get(id) ?? 0) + 1)
+    const isStranger = !roster.has(id) && this.#asking.of(id) === 0 && this.#outsiders.peek(id) === undefined
+    this.#asking.add(id, 1)
     const answered = (named: readonly NodeId[] | undefined): void => {
       this.#isAnswered ||= named !== undefined
-      const others = this.#asking.get(id)! - 1
-      if (others > 0) this.#asking.set(id, others)
-      else this.#asking.delete(id)
+      this.#asking.add(id, -1)
       if (isStranger) for (const namer of namers()) this.#charge(namer, named !== undefined)
       const peer = roster.get(id)
       if (peer === undefined)

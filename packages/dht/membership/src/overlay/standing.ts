@@ -20,6 +20,7 @@ import {
   HANDOVER_AT_MOST_MS,
   LruMap,
   type Millis,
+  type Neighbour,
   type NodeId,
   type PeerRules,
   type Quorum,
@@ -57,14 +58,6 @@ export interface StandingInit {
   readonly readsEarly: (node: NodeId) => boolean
   readonly now: () => Millis
   readonly emit: (effect: StandingEffect) => void
-}
-
-interface Neighbour {
-  readonly id: NodeId
-  readonly position: Uint8Array
-  readonly machine?: string
-  /** When this node met it, it held no copy, or said `isLate`. */
-  readonly metAs?: 'empty' | 'late' | undefined
 }
 
 /** A network is established once N homes have been there for this fraction of `probationMs`. Nodes that start together need no probation. */

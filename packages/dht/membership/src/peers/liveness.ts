@@ -27,13 +27,6 @@ export interface LivenessOptions {
   readonly downAtMost: number
 }
 
-export const LIVENESS_DEFAULTS: LivenessOptions = {
-  probeAfterMs: 250,
-  probeAtMostMs: 30_000,
-  forgetAfterMs: 3_600_000,
-  downAtMost: 4_096
-}
-
 export type LivenessEffect =
   | { readonly type: 'down'; readonly peer: NodeId }
   | { readonly type: 'up'; readonly peer: NodeId }

@@ -29,8 +29,6 @@ export interface CoordinatesOptions {
   readonly coordinatesEveryMs: number
 }
 
-export const COORDINATES_DEFAULTS: CoordinatesOptions = { coordinatesEveryMs: 5_000 }
-
 export interface RoundTripsInit {
   readonly options: CoordinatesOptions
   readonly prng: Prng

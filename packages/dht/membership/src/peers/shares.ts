@@ -5,6 +5,7 @@
 // quotas would have to be small, and would turn away the many honest nodes behind one router or on one machine.
 //
 // Peer ids are free to create, so the address is what stops an attacker. The peer's share protects others at the same address.
+import { CountMap } from '@halley/model'
 
 const MULTIPLES = { peer: 2, address: 4 } as const
 
@@ -16,7 +17,7 @@ export const NO_SOURCE: Holder = 'address unknown'
 
 export class Shares {
   readonly #capacity: number
-  readonly #held = new Map<Holder, number>()
+  readonly #held = new CountMap<Holder>()
   #taken = 0
 
   constructor(capacity: number) {
@@ -30,7 +31,7 @@ export class Shares {
   hasRoomFor(holders: readonly Holder[]): boolean {
     const free = this.#capacity - this.#taken
     const multipleOf = (holder: Holder): number => MULTIPLES[holder.startsWith('peer') ? 'peer' : 'address']
-    return free > 0 && holders.every((holder) => (this.#held.get(holder) ?? 0) < multipleOf(holder) * free)
+    return free > 0 && holders.every((holder) => this.#held.of(holder) < multipleOf(holder) * free)
   }
 
   /** Charges a slot to each of the holders, room or not. Returns a function that frees it, which is idempotent. */
@@ -50,10 +51,6 @@ export class Shares {
 
   #count(holders: readonly Holder[], change: 1 | -1): void {
     this.#taken += change
-    for (const holder of new Set(holders)) {
-      const held = (this.#held.get(holder) ?? 0) + change
-      if (held === 0) this.#held.delete(holder)
-      else this.#held.set(holder, held)
-    }
+    for (const holder of new Set(holders)) this.#held.add(holder, change)
   }
 }

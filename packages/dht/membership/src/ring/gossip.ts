@@ -31,12 +31,6 @@ export interface GossipOptions {
   readonly gossipDownPercent: number
 }
 
-export const GOSSIP_DEFAULTS: GossipOptions = {
-  gossipEveryMs: 1_000,
-  gossipOutsidePercent: 10,
-  gossipDownPercent: 10
-}
-
 export interface GossipInit {
   readonly self: NodeId
   readonly options: GossipOptions
@@ -53,11 +47,9 @@ export interface GossipInit {
   readonly agreed: (node: NodeId) => void
 }
 
-const TYPES: ReadonlySet<string> = new Set<Message['type']>(['gossip', 'gossiped', 'members'])
-
 /** Whether the message belongs to gossip. */
 export function isGossip({ type }: Message): boolean {
-  return TYPES.has(type)
+  return type === 'gossip' || type === 'gossiped' || type === 'members'
 }
 
 /** The maximum number of connected nodes that are remembered as possible outsiders. */

@@ -18,11 +18,7 @@ export function ringStatusOf(membership: Membership | undefined, self: NodeId): 
 }
 
 /** What a node announces about itself. */
-export interface Profile {
-  readonly weight: number
-  readonly zone?: string
-  readonly addresses: readonly string[]
-}
+export type Profile = Pick<Member, 'weight' | 'zone' | 'addresses'>
 
 /** The node's own record after a start: the known one if it is still right, otherwise a newer one. */
 export function ownRecord(

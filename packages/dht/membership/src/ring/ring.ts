@@ -10,6 +10,7 @@
 // first N nodes of the list, which store it) lie in N different zones, or in all zones if there are fewer.
 import {
   type Key,
+  type Member,
   type NodeId,
   type Range,
   type Ranges,
@@ -19,11 +20,7 @@ import {
 } from '@halley/model'
 import { Tokens } from './tokens.ts'
 
-export interface RingMember {
-  readonly id: NodeId
-  readonly weight: number
-  readonly zone?: string
-}
+export type RingMember = Pick<Member, 'id' | 'weight' | 'zone'>
 
 /** A member's share of the ring. */
 export interface Share {

@@ -3,6 +3,7 @@
 //
 // Key cache. Node turns the bytes of a key into a key object before it encrypts, and that takes longer than the encryption. A
 // connection uses the same keys for as long as it lasts, so each key object is made once.
+
 import {
   createCipheriv,
   createDecipheriv,
@@ -17,6 +18,7 @@ import {
 } from 'node:crypto'
 import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
+import { getOrInsert } from '@halley/model'
 import type { PrivateKey } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 
@@ -119,9 +121,5 @@ function withoutBuffer({ buffer, byteOffset, byteLength }: Buffer): Uint8Array {
 const keys = new WeakMap<Uint8Array, KeyObject>()
 
 function keyObject(bytes: Uint8Array): KeyObject {
-  const known = keys.get(bytes)
-  if (known !== undefined) return known
-  const key = createSecretKey(bytes)
-  keys.set(bytes, key)
-  return key
+  return getOrInsert(keys, bytes, () => createSecretKey(bytes))
 }

@@ -19,22 +19,17 @@ export type Frame = Uint8Array | Uint8ArrayList
 
 /** Many frames as one write, in order. */
 export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayList {
-  if (frames.every(isSmall)) return joined(frames, 0, frames.length)
+  if (frames.every(isSmall)) return joined(frames)
   const batch = new Uint8ArrayList()
-  let from = 0
-  while (from < frames.length) {
-    const first = frames[from]!
-    if (!isSmall(first)) {
-      batch.append(header(first.length))
-      batch.append(first)
-      from++
-      continue
+  const small: Frame[] = []
+  for (const frame of frames) {
+    if (isSmall(frame)) small.push(frame)
+    else {
+      if (small.length > 0) batch.append(joined(small.splice(0)))
+      batch.append(header(frame.length), frame)
     }
-    let to = from
-    while (to < frames.length && isSmall(frames[to]!)) to++
-    batch.append(joined(frames, from, to))
-    from = to
   }
+  if (small.length > 0) batch.append(joined(small))
   return batch
 }
 
@@ -145,32 +140,22 @@ export class FrameDecoder {
 }
 
 function header(length: number): Uint8Array {
-  const bytes = new Uint8Array(HEADER_BYTES)
-  writeLength(bytes, 0, length)
-  return bytes
+  return Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length)
 }
 
 function isSmall({ length }: Frame): boolean {
   return length <= COPY_BELOW
 }
 
-function joined(frames: readonly Frame[], from: number, to: number): Uint8Array {
+function joined(frames: readonly Frame[]): Uint8Array {
   let size = 0
-  for (let index = from; index < to; index++) size += HEADER_BYTES + frames[index]!.length
+  for (const { length } of frames) size += HEADER_BYTES + length
   const bytes = Buffer.allocUnsafe(size)
   let offset = 0
-  for (let index = from; index < to; index++) {
-    const frame = frames[index]!
-    writeLength(bytes, offset, frame.length)
-    bytes.set(frame instanceof Uint8Array ? frame : frame.subarray(), offset + HEADER_BYTES)
-    offset += HEADER_BYTES + frame.length
+  for (const frame of frames) {
+    offset = bytes.writeUint32BE(frame.length, offset)
+    bytes.set(frame instanceof Uint8Array ? frame : frame.subarray(), offset)
+    offset += frame.length
   }
   return bytes
-}
-
-function writeLength(bytes: Uint8Array, at: number, length: number): void {
-  bytes[at] = length >>> 24
-  bytes[at + 1] = length >>> 16
-  bytes[at + 2] = length >>> 8
-  bytes[at + 3] = length
 }

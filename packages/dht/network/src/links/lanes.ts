@@ -7,17 +7,15 @@ import type { NodeId } from '../port.ts'
 import { LARGE_PROTOCOL } from '../protocol.ts'
 import type { Frame } from './frames.ts'
 import { PIECE_BYTES } from './link.ts'
-import { Links } from './links.ts'
+import { Links, type LinksInit } from './links.ts'
 
 export class Lanes {
   readonly #small: Links
   readonly #large: Links
 
-  /** The parameters are those of Links. */
-  constructor(...init: ConstructorParameters<typeof Links>) {
-    const [libp2p, tuning, events, onDialFailed, passed] = init
-    this.#small = new Links(libp2p, tuning, events, onDialFailed, passed)
-    this.#large = new Links(libp2p, tuning, events, onDialFailed, passed, LARGE_PROTOCOL)
+  constructor(init: LinksInit) {
+    this.#small = new Links(init)
+    this.#large = new Links(init, LARGE_PROTOCOL)
   }
 
   /** @param rest the end of a large frame, in memory that other frames share. Returns false if too many bytes wait for the peer. */

@@ -32,7 +32,14 @@ const LAST_FRAMES_MS = 300
 /** The errors by which libp2p says that a connection is being closed. */
 const CLOSING = new Set(['ConnectionClosedError', 'MuxerClosedError'])
 
-export type LinkEvents = Pick<NetworkEvents, 'onFrame' | 'onUndeliverable' | 'onProgress'>
+export interface LinksInit {
+  readonly libp2p: Libp2p
+  readonly tuning: NetworkTuning
+  readonly events: Pick<NetworkEvents, 'onFrame' | 'onUndeliverable' | 'onProgress'>
+  readonly onDialFailed: (peer: NodeId) => void
+  /** Resolves when the peer of a connection is admitted, and rejects if it is refused. */
+  readonly admitted: (connection: Connection) => Promise<void>
+}
 
 interface Backoff {
   untilMs: number
@@ -44,10 +51,7 @@ export class Links implements LinkParent {
   readonly self: NodeId
   readonly isLowPriority: boolean
   readonly tuning: NetworkTuning
-  readonly #libp2p: Libp2p
-  readonly #events: LinkEvents
-  readonly #onDialFailed: (peer: NodeId) => void
-  readonly #admitted: (connection: Connection) => Promise<void>
+  readonly #init: LinksInit
   readonly #protocol: string
   readonly #links = new Map<NodeId, Link>()
   readonly #backoffs = new Map<NodeId, Backoff>()
@@ -57,26 +61,13 @@ export class Links implements LinkParent {
   readonly #dialling = new Map<NodeId, () => void>()
   #stopped = false
 
-  /**
-   * @param passed resolves when the peer of a connection is admitted, and rejects if it is refused
-   * @param protocol that of the streams. The links of large frames have their own, and a low priority (lanes.ts).
-   */
-  constructor(
-    libp2p: Libp2p,
-    tuning: NetworkTuning,
-    events: LinkEvents,
-    onDialFailed: (peer: NodeId) => void,
-    passed: (connection: Connection) => Promise<void>,
-    protocol: string = HALLEY_PROTOCOL
-  ) {
+  /** @param protocol that of the streams. The links of large frames have their own, and a low priority (lanes.ts). */
+  constructor(init: LinksInit, protocol: string = HALLEY_PROTOCOL) {
+    this.self = init.libp2p.peerId.toString()
     this.isLowPriority = protocol !== HALLEY_PROTOCOL
+    this.tuning = init.tuning
+    this.#init = init
     this.#protocol = protocol
-    this.self = libp2p.peerId.toString()
-    this.tuning = tuning
-    this.#libp2p = libp2p
-    this.#events = events
-    this.#onDialFailed = onDialFailed
-    this.#admitted = passed
   }
 
   /** Returns false if too many bytes wait for the peer. That is not reported. */
@@ -121,7 +112,7 @@ export class Links implements LinkParent {
         const reason = openingError(link.peer, error)
         this.#backOff(link.peer, reason)
         link.giveUp(reason)
-        if (reason.code === 'UNREACHABLE') this.#onDialFailed(link.peer)
+        if (reason.code === 'UNREACHABLE') this.#init.onDialFailed(link.peer)
       })
       .finally(() => {
         this.#opening.delete(link.peer)
@@ -132,7 +123,7 @@ export class Links implements LinkParent {
   onFrame(from: NodeId, frame: Uint8Array): void {
     if (this.#stopped) return
     try {
-      this.#events.onFrame(from, frame)
+      this.#init.events.onFrame(from, frame)
     } catch (error) {
       // A frame that this node sent to itself has no connection to close, so rethrow rather than hide the bug.
       if (from === this.self) throw error
@@ -141,11 +132,11 @@ export class Links implements LinkParent {
   }
 
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void {
-    if (!this.#stopped) this.#events.onUndeliverable(peer, frames, reason)
+    if (!this.#stopped) this.#init.events.onUndeliverable(peer, frames, reason)
   }
 
   onProgress(peer: NodeId): void {
-    if (!this.#stopped) this.#events.onProgress?.(peer)
+    if (!this.#stopped) this.#init.events.onProgress?.(peer)
   }
 
   onIdle(link: Link): void {
@@ -164,15 +155,16 @@ export class Links implements LinkParent {
   }
 
   async #open(link: Link): Promise<void> {
-    const signal = AbortSignal.timeout(this.tuning.dialTimeoutMs)
+    const { libp2p, tuning, admitted } = this.#init
+    const signal = AbortSignal.timeout(tuning.dialTimeoutMs)
     const peer = peerIdFromString(link.peer)
     // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
-    if (this.#libp2p.getConnections().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
+    if (libp2p.getConnections().length === 0 && !(await libp2p.peerStore.has(peer))) {
       throw new Error('no address is known, and there is nobody to ask')
     }
     let connection = await this.#connect(peer, signal)
     // Admission comes first. A stream opened before it would be held up here, while the peer already writes to it. Frames could then overtake each other.
-    await this.#admitted(connection)
+    await admitted(connection)
     // The peer may have opened a stream while this node dialled.
     if (link.hasStream) return
     let stream: Stream
@@ -181,8 +173,8 @@ export class Links implements LinkParent {
     } catch (error) {
       // For a moment libp2p still offers a connection that is being closed. The peer itself may have restarted already.
       if (!CLOSING.has((error as Error).name)) throw error
-      connection = await this.#libp2p.dial(peer, { signal, force: true })
-      await this.#admitted(connection)
+      connection = await libp2p.dial(peer, { signal, force: true })
+      await admitted(connection)
       stream = await connection.newStream(this.#protocol, { signal })
     }
     if (this.#stopped) stream.abort(new Error('stopped'))
@@ -192,7 +184,7 @@ export class Links implements LinkParent {
 
   /** The peer may connect first. After a partition, this node's own dial waits for TCP to try again. */
   async #connect(peer: PeerId, signal: AbortSignal): Promise<Connection> {
-    const dial = (): Promise<Connection> => dialPeer(this.#libp2p, peer, { signal })
+    const dial = (): Promise<Connection> => dialPeer(this.#init.libp2p, peer, { signal })
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#dialling.set(peer.toString(), resolve)
     try {

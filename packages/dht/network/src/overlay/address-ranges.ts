@@ -6,6 +6,7 @@
 // be found. A node without a place is only left out of lookups: it can still store objects like any other.
 
 import { sharedPrefixBits } from '@halley/membership'
+import { CountMap } from '@halley/model'
 import { isPrivateIp } from '@libp2p/utils'
 import type { NodeId } from '../port.ts'
 import { ipOf } from '../reach/own-networks.ts'
@@ -20,7 +21,7 @@ export class RangeBound {
   readonly #ownAddresses: () => readonly string[]
   /** The range and distance of each node that takes a place. */
   readonly #groups = new Map<NodeId, string>()
-  readonly #taken = new Map<string, number>()
+  readonly #taken = new CountMap<string>()
 
   constructor(self: NodeId, ownAddresses: () => readonly string[]) {
     this.#self = self
@@ -35,10 +36,9 @@ export class RangeBound {
     const range = this.rangeOf(address)
     if (range === undefined || this.#groups.has(id)) return true
     const group = `${range} ${sharedPrefixBits(nodePosition(this.#self), nodePosition(id))}`
-    const taken = this.#taken.get(group) ?? 0
-    if (taken >= PLACES) return false
+    if (this.#taken.of(group) >= PLACES) return false
     this.#groups.set(id, group)
-    this.#taken.set(group, taken + 1)
+    this.#taken.add(group, 1)
     return true
   }
 
@@ -54,9 +54,7 @@ export class RangeBound {
     const group = this.#groups.get(id)
     if (group === undefined) return
     this.#groups.delete(id)
-    const taken = (this.#taken.get(group) as number) - 1
-    if (taken === 0) this.#taken.delete(group)
-    else this.#taken.set(group, taken)
+    this.#taken.add(group, -1)
   }
 }
 

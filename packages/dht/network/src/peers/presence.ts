@@ -14,7 +14,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { Roster } from '@halley/membership'
-import { showDuration } from '@halley/model'
+import { getOrInsert, showDuration } from '@halley/model'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -446,9 +446,7 @@ export class Presence {
     const id = connection.remotePeer.toString()
     if (this.#identified.has(id)) return
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const waiting = this.#awaitingIdentify.get(id) ?? new Set()
-    this.#awaitingIdentify.set(id, waiting)
-    waiting.add(resolve)
+    const waiting = getOrInsert(this.#awaitingIdentify, id, () => new Set()).add(resolve)
     const gone = () => reject(new Error('the connection closed before the peer told its protocols'))
     const late = () => reject(options.signal?.reason)
     connection.addEventListener('close', gone)

@@ -20,63 +20,49 @@ const DIAL_MS = 5_000
 const TRIES = 3
 const RETRY_MS = 60_000
 
-export class DirectUpgrades {
-  readonly #host: Host
-  readonly #links: Lanes
-  readonly #punch: Punch
+/** Returns the function to call when a peer of the same cluster is connected. */
+export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
+  // Only the node with the smaller id opens the direct connection and moves the traffic, so that the two do not race.
+  const isLeader = ({ remotePeer }: Connection): boolean => host.peerId.toString() < remotePeer.toString()
+  const hasDirect = ({ remotePeer }: Connection): boolean =>
+    host.getConnections(remotePeer).some(isOpenAndDirect)
 
-  constructor(host: Host, links: Lanes, punch: Punch) {
-    this.#host = host
-    this.#links = links
-    this.#punch = punch
-  }
-
-  /** A peer of the same cluster is connected. */
-  onAdmitted(connection: Connection, { listenAddrs }: IdentifyInfo): void {
-    const open = this.#host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
-    const relayed = open.filter(({ direct }) => !direct)
-    if (relayed.length === 0) return
-    if (relayed.length === open.length) void this.#tryDirect(connection, listenAddrs)
-    else if (this.#isLeader(connection)) for (const one of relayed) this.#replace(one)
-  }
-
-  /** Only the node with the smaller id opens the direct connection and moves the traffic, so that the two do not race. */
-  #isLeader({ remotePeer }: Connection): boolean {
-    return this.#host.peerId.toString() < remotePeer.toString()
-  }
-
-  async #tryDirect(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
+  async function tryDirect(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
-      if (await this.#dial(addresses)) return
-      if (this.#isLeader(relayed) && (await this.#punch.through(relayed))) return
+      if (await dial(host, addresses)) return
+      if (isLeader(relayed) && (await punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
-      if (relayed.status !== 'open' || this.#hasDirect(relayed)) return
+      if (relayed.status !== 'open' || hasDirect(relayed)) return
     }
   }
 
-  async #dial(addresses: Multiaddr[]): Promise<boolean> {
-    if (addresses.length === 0) return false
-    try {
-      await this.#host.dial(addresses, { signal: AbortSignal.timeout(DIAL_MS) })
-      return true
-    } catch {
-      // The relayed connection stays in use.
-      return false
-    }
-  }
-
-  #hasDirect({ remotePeer }: Connection): boolean {
-    return this.#host.getConnections(remotePeer).some(isOpenAndDirect)
-  }
-
-  #replace(relayed: Connection): void {
-    if (relayed.status !== 'open' || !this.#hasDirect(relayed)) return
-    this.#links.leave(relayed)
+  function replace(relayed: Connection): void {
+    if (relayed.status !== 'open' || !hasDirect(relayed)) return
+    links.leave(relayed)
     setTimeout(() => {
-      if (relayed.streams.some(carriesData)) this.#replace(relayed)
+      if (relayed.streams.some(carriesData)) replace(relayed)
       else relayed.close().catch((error: Error) => hangUp(relayed, error.message))
     }, CLOSE_MS).unref()
+  }
+
+  return (connection: Connection, { listenAddrs }: IdentifyInfo): void => {
+    const open = host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
+    const relayed = open.filter(({ direct }) => !direct)
+    if (relayed.length === 0) return
+    if (relayed.length === open.length) void tryDirect(connection, listenAddrs)
+    else if (isLeader(connection)) for (const one of relayed) replace(one)
+  }
+}
+
+async function dial(host: Host, addresses: Multiaddr[]): Promise<boolean> {
+  if (addresses.length === 0) return false
+  try {
+    await host.dial(addresses, { signal: AbortSignal.timeout(DIAL_MS) })
+    return true
+  } catch {
+    // The relayed connection stays in use.
+    return false
   }
 }
 

@@ -14,6 +14,7 @@ import {
   inRegion,
   type Key,
   type Millis,
+  type Neighbour,
   type NodeId,
   positionOf,
   type Range,
@@ -26,17 +27,6 @@ import {
   SURVEYED_NODES
 } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
-
-/** A node of the overlay, and its position. */
-export interface Neighbour {
-  readonly id: NodeId
-  /** 32 bytes, of which the first four are used. */
-  readonly position: Uint8Array
-  /** The name of the machine, which nodes that fail together share. Absent: the node has a machine to itself. */
-  readonly machine?: string
-  /** See membership/overlay/standing.ts. */
-  readonly metAs?: 'empty' | 'late' | undefined
-}
 
 type HomeRangesOptions = Pick<ReplicationOptions, 'standInAfterMs'>
 

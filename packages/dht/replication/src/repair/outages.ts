@@ -33,6 +33,7 @@ import {
   type Message,
   type Millis,
   mayExport,
+  type Neighbour,
   type NodeId,
   type PeerRules,
   positionOf,
@@ -41,7 +42,7 @@ import {
 } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 import type { Standings } from '../preference-lists.ts'
-import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
+import { firstWord, nearestTo } from './home-ranges.ts'
 import {
   covers,
   DOUBTS_OF_A_NODE,

@@ -4,10 +4,10 @@
 // A node that was away could hand nothing over. So if it went within the grace time, it is judged by the situation when it went.
 //
 // After a restart, a former neighbour that is soon met again counts as having stayed up, since the time that this node had stored for it.
-import { type Key, LruMap, type Millis, type NodeId, positionOf } from '@halley/model'
+import { type Key, LruMap, type Millis, type Neighbour, type NodeId, positionOf } from '@halley/model'
 import type { UptimeRecord } from '../effects.ts'
 import type { Parts } from '../parts.ts'
-import { firstWord, type Neighbour } from '../repair/home-ranges.ts'
+import { firstWord } from '../repair/home-ranges.ts'
 
 export interface TenuresInit extends Pick<Parts, 'self' | 'now' | 'wall'> {
   readonly options: { readonly graceMs: Millis }
