@@ -353,4 +353,5 @@ export type DeadLetter = TypeOf<typeof DEAD_LETTER>
 export type SendsPage = TypeOf<typeof SENDS_PAGE>
 export type DeadLettersPage = TypeOf<typeof DEAD_LETTERS_PAGE>
 export type Recorded = TypeOf<typeof RECORDED>
-export type Backlog = TypeOf<typeof BACKLOG>
+/** An interface, so that the library's reference shows it by its name. */
+export interface Backlog extends TypeOf<typeof BACKLOG> {}
