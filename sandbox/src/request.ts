@@ -1,5 +1,8 @@
 // Converts an invocation (contract.ts) into the encoded request that an interpreter runs (machine/outcome.ts): checks and encodes the
 // values, hashes the code, and turns the seed into a number.
+//
+// The values travel in a frame: one buffer of messages, each an encoded array (machine/frame.ts). A resumption continues a suspended handler with the
+// results of its host calls. `without` and `wrapping` are explained at `Part` in values/encode.ts.
 
 import { createHash } from 'node:crypto'
 import { interned, type Mutable } from '@halley/model'
@@ -70,6 +73,7 @@ const HALVES = new DataView(new ArrayBuffer(8))
 /**
  * The request is mutable, because batch.ts sets `isStored` and `boxesKeys` afterwards.
  *
+ * @param chain the id under which the handler is stored if it is suspended
  * @param attemptBytes if it runs in the caller's thread: the most that each part may take. Coordinates are then encoded only if the
  * handler asks for them
  * @param stateMessage `[state]`, if the state is encoded already

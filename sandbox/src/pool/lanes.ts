@@ -7,6 +7,9 @@
 //
 // Starting again is safe, because a run is a pure function of its request, and its counts do not depend on its limits. Strangers' code
 // uses only the short lane: its own limits keep it short.
+//
+// `fairness` is a job's key in the queue, by which this file recognizes an object. A handler that waits for its host is suspended under the number
+// `chain`, and a job with a `workerId` resumes it there. `following` are the replies of further events of the object that ran in the same job.
 import { getOrInsert, sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'

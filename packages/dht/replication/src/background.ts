@@ -7,6 +7,14 @@
 //
 // A home is one of the N nodes that should hold a key. The trees are hash trees over the stored copies. A home vouches for a copy by
 // confirming that it has all its versions. Everything except the timers yields to client requests (throttle.ts).
+//
+//   absence, quarantine   detect that this node was away for longer than the grace time, and then check each copy with its homes before use
+//   contacts              when this node was out of touch with each other home, which may then have missed a write instead of deleting it
+//   outages               remembers homes that went down together, so that their keys are not reported as "not found"
+//   roles, senders        what a peer may list and read here, and whose records are merged without the object's handlers
+//   tenures               on an open network: whether a node has lately been a home of a key, which `senders` asks
+//   vigil                 on an open network: pings the neighbours that may leave, so that their copies are restored within seconds
+//   recordCheck           reads each stored copy periodically, to find disk corruption
 import {
   createPrng,
   type Deadline,
@@ -203,6 +211,8 @@ export class Background {
     const vouching = new Vouching({
       ...parts,
       mayHaveMissed,
+      // An old copy may belong to an object whose tombstone is purged, so the homes are asked before they get it. That is needless if a
+      // tombstone would still exist, and proves nothing if no other node ever had the version.
       isOld: (record) =>
         this.#isOld(record) && !this.#absence.wasHomeOfAllLately(init.wall()) && !this.#mayBeOnlyCopy(record)
     })

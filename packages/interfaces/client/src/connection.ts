@@ -116,6 +116,7 @@ export class Connection implements Transport {
   #at: number
   /** Consecutive failed connections. */
   #failures = 0
+  /** No connection is opened before this time. Like `nextMs`, `sentMs` and `endMs` of a request, it is a reading of the monotonic clock. */
   #connectMs = 0
   #lastError: HalleyError | undefined
   #timer: ReturnType<typeof setInterval> | undefined
@@ -206,6 +207,7 @@ export class Connection implements Transport {
   }
 
   #send(link: Link<Request>, request: Request): void {
+    // A node of an earlier release refuses the id's header (see `#failed`).
     if (!link.takesIds) request.idempotencyKey = undefined
     const { id, http, text, idempotencyKey, mayHaveRun } = request
     if (mayHaveRun && !isSafeToRetry(request)) return request.done(unknownOutcome(http))
@@ -252,6 +254,7 @@ export class Connection implements Transport {
     const isTransient = !isOverloaded && retryOf(error) === 'now' && !(hasId && isRemembered(error))
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isOverloaded || (isTransient && isSafeToRetry(request))) {
+      // An overloaded node has done nothing. After any other error, an attempt without an id always counts as one that may have run.
       if (!isOverloaded && (isUndecided || !hasId)) request.mayHaveRun = true
       if (effectOf(error) === 'value' && ['PUT', 'DELETE'].includes(request.http.method))
         request.mayAppear = true

@@ -183,6 +183,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
+  // `Time` advances the simulation while the test awaits something, and stops it while this function runs handlers in the real sandbox.
+  // `behind` are further events of the same object, which run in the same job.
   const time = new Time(async (id, invocation, behind) => {
     const [outcome, ...later] = await evaluateJob(handlersOf(id).sandbox, invocation, behind, {
       id,

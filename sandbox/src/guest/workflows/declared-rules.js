@@ -13,6 +13,13 @@
 //   series   requests with one Idempotency-Key, which a cancellation treats as one call in flight (steps.js)
 //   stray    a step that was begun as a cleanup ended, and so does not count as cleanup
 //   ending   how the function has ended. The run ends later, with `finish` (execution.js)
+//
+// The flags of `execution` that decide how a cancelled run ends:
+//
+//   isCancellationThrown  phase 2 has begun
+//   isTold                a step has thrown RUN_CANCELLED
+//   isCutShort            the cancellation has kept the code from doing something, so even a returned result does not complete the run
+//   hiddenFailure         a failure after the cancellation that the function's own end does not show. The run ends with it
 /** @import { End } from './execution.js' */
 /** @import { Cancel } from './formats.js' */
 /** @import { Turns } from './inputs.js' */

@@ -1,5 +1,10 @@
 // The pages of one site as this proxy knows them: those in its memory, those that all proxies share (shelves.ts), and which of them were
 // purged or changed. The network is only ever a shortcut. If it fails or is slow, a page counts as unknown, and the site is asked.
+//
+// All proxies watch two objects of the site, which make copies invalid:
+//
+//   purges    numbered 1 to `count`. A copy is void if its own `purges` is below `all`, or below the number of a purged path that covers it
+//   changes   short hashes of the pages that clients have lately changed, with a POST for example. Each proxy drops those from its memory
 import { hash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
@@ -62,6 +67,7 @@ export class Pages {
   /** Counts the changes that this proxy has heard of. For counts up to `#unsureUntil` it no longer knows the page, so any page may have changed. */
   #changes = 0
   #unsureUntil = 0
+  /** The value of `#changes` at each page's last change, by its short hash. */
   readonly #changedAt = new LRUCache<string, number>({
     max: CHANGES,
     dispose: (at, _, why) => why === 'evict' && this.#doubt(at)

@@ -6,7 +6,7 @@
 //   purgeable   copies of objects that were deleted, or expired, longer ago than the grace time (replica/grace.ts)
 //
 // Each copy is checked separately, in this order:
-//   1. Does a hint or a lease protect it? Then it stays.
+//   1. Does a hint protect it, or a lease on an extra copy that the object has chosen (leases/leases.ts)? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
 //   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?
 //   4. Are the homes likely to stay (`hasProved`)? If not, the copy is kept in case they go, unless they have superseded it: then it could
@@ -14,10 +14,10 @@
 //   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 //
-// An outsider keeps an additional copy if all homes share a machine (home-ranges.ts). Such copies are checked as seldom as purgeable ones, and stay unless
-// they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
+// If all homes share a machine, the nearest node elsewhere, the outsider, keeps an additional copy (home-ranges.ts). Such copies are checked as seldom as
+// purgeable ones, and stay unless they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
 //
-// A node that leaves the overlay cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
+// A node that leaves the overlay (`isVisitor`) cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
 import {
   COMPARED_REGIONS,
   type Deadline,
@@ -61,6 +61,7 @@ export class Leftovers {
   #ranges: Ranges | undefined
   /** No sweep is due until the ranges are known. */
   #sweepAt: Millis = Number.POSITIVE_INFINITY
+  /** When to look for purgeable copies. `#sweepAt` is for leftovers. */
   #reclaimAt: Millis = Number.POSITIVE_INFINITY
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []

@@ -1,5 +1,10 @@
 // Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator
-// asks.
+// asks. Each check takes a `Snapshot` of the node, and passes it to parts that keep the state between checks:
+//
+//   #monitor   logs what has changed since the last snapshot, and keeps a warning for each lasting condition
+//   #groups    decides when to poll the status of all Raft groups, and keeps the result
+//
+// `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import { type Counters, HalleyError } from '@halley/local-client'

@@ -1,6 +1,10 @@
 // Checks that an experiment uses only settings that its runner supports. The lab has three runners (../runners.ts). The overlay model can
 // vary almost anything. Whole simulated nodes and real nodes run production code, in which most settings are fixed. An unsupported setting
 // is refused, not ignored.
+//
+//   depth      on: sim                            on: local
+//   overlay    the model of routing alone         real kad-dht nodes (REAL_KAD_DHT)
+//   nodes      whole simulated nodes (HALLEY)     real Halley nodes (REAL_HALLEY)
 import { FIELDS, fieldsByPath, MAX_STATE_BYTES, type Settings } from './settings.ts'
 
 /** Where runs take place: in virtual time, or by real nodes on this machine. */

@@ -1,5 +1,6 @@
 // Generates ("draws") the plan of a simulated run with ordered objects from a seed: nodes, keys, clients and faults. These runs have their
 // own seeds. They are short, with few Raft groups, and with limits so small that snapshots and membership changes happen within seconds.
+// ../plan/plan.ts explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run nothing goes wrong.
 
 import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'

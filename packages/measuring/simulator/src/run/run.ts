@@ -9,6 +9,9 @@
 // - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
+//
+// Three kinds of plan have phases and checks of their own: those with ordered objects (../ordered), with owned keys and lying nodes (../dishonest), and
+// with nodes that have unusual flags, a poor machine or a poor link (../odd). A seed's first letter chooses the kind.
 
 import { createPrng, isOrdered, isOwned, type Millis, type NodeId } from '@halley/model'
 import type { Way } from '@halley/request-path'

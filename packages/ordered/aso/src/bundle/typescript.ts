@@ -80,7 +80,7 @@ async function definesFields({ path, options }: Tsconfig): Promise<boolean> {
 
 const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel: 'silent' }
 
-/** Whether this member makes its class depend on how fields are defined: a setter, a redeclared field, or a parameter that becomes a field. */
+/** Whether it may matter how fields are defined: for a field without a value, a parameter that becomes a field, or a superclass, which may have setters. */
 function dependsOnDefinition(node: Node): boolean {
   if (node.type === 'ClassProperty') return !node.value && !node.declare
   return node.type === 'TSParameterProperty' || ('superClass' in node && Boolean(node.superClass))

@@ -3,6 +3,9 @@
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can arrive after the
 // instance. The importing node marks the class in the catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
+//
+// The catalog has the record of each class (record.ts). A seed is a hand-written entry, which `Seeds` turns into an instance. A class is guarded if the
+// nodes that store it check its owner too (guard.ts). They refuse an import with NO_IMPORTER until the owner has named the importing node.
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
 import { CodedError, getOrInsert, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'

@@ -3,6 +3,11 @@
 //
 // The groups' answer is used only if all of them have built the index, and if the instances have the fields that the querying code expects
 // (shapes.ts). Otherwise the node takes the entries from upgraded copies (index-copies.ts).
+//
+//   variant      one definition of an index. After a deploy has changed it, the earlier one serves until all groups have built the new one
+//   trial        a deploy's test of its upgrade on copies of some instances, which shows the indexed fields that change (index-trial.ts)
+//   presumed     only the trial says that the stored entries fit, so those that a query returns are checked (`entriesOf`)
+//   correction   entries that this node has computed from upgraded copies. With `isWhole`, they replace the stored index entirely
 import { randomBytes } from 'node:crypto'
 import {
   declaredTypes,
@@ -37,6 +42,7 @@ interface Asked {
   readonly index: string
   readonly only: IndexDefinition | undefined
   readonly version: VersionView | undefined
+  /** Computes the index where the stored entries are only presumed to fit. */
   readonly distrustsTrial?: boolean | undefined
 }
 

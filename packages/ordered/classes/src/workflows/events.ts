@@ -53,6 +53,7 @@ function after(outcomes: Evaluated, next: (outcomes: Outcomes) => Evaluated) {
   return outcomes instanceof Promise ? outcomes.then(next) : next(outcomes)
 }
 
+/** Lets the run's timers be due sooner than `timerLeastMs`, the usual minimum. Its journal bounds its ticks instead. */
 function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
   if (!('timers' in outcome) || outcome.timers === undefined) return outcome
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }

@@ -3,6 +3,8 @@
 //
 // The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at
 // the end of the pass, and is tried again a little later without holding up the others.
+//
+// The group's state has a key `w TIME KEY` for each object that has to be woken (format.ts), so a pass scans these keys in order of time.
 import { type Key, keyText, type Millis, orderedKey, under } from '@halley/model'
 import { keyNumber, NUMBER_KEY_BYTES } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -35,6 +37,7 @@ export class Timers {
     return this.#running.size <= CONCURRENCY / 2 ? 0 : Number.POSITIVE_INFINITY
   }
 
+  /** Makes the next pass begin at this time at the latest. */
   expect(time: Millis): void {
     this.#nextAt = Math.min(this.#nextAt, time)
   }

@@ -87,7 +87,7 @@ export class NodeTransport {
     this.#emit = emit
   }
 
-  /** Takes messages to the leader of their receiver's group. */
+  /** Takes messages to the leader of their receiver's group. An unexpected reply gives no `answers`, which the outbox counts as a failed attempt. */
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void {
     this.#router.ask({ kind: 'deliver', ...delivery }, delivery.key, (outcome) => {
       if ('code' in outcome || outcome.kind === 'delivered') done(outcome)

@@ -5,6 +5,9 @@
 // The hold (hold.ts) stops the calls of the classes, and the pause (../export/cut.ts) their timers and sends.
 // If objects were written while the user was being asked, the user is asked again, with the second plan.
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
+//
+// A save is the export that a deploy, a removal, an import or a restore makes of what it will change (saves.ts). Its partners are the classes
+// that it includes because of their messages. A plan's `books` say what becomes of waiting messages, and its `risk` why some may be lost or repeated.
 
 import {
   CliError,

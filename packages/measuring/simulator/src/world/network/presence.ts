@@ -39,6 +39,7 @@ export interface PresenceInit {
   readonly hosts: ReadonlyMap<NodeId, Host>
   readonly links: Links
   readonly overlay: Overlay
+  /** Each node counts its connected peers' N, R and W as votes, to find out whether its own settings are outvoted. */
   readonly votes: Votes
   readonly agenda: Agenda
   readonly trace: Trace
