@@ -258,6 +258,7 @@ class Libp2pNetwork implements Network {
     this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
     inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
+    // Closes the connections to a peer that is sent frames, and answers nothing.
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
@@ -416,6 +417,7 @@ class Libp2pNetwork implements Network {
     const lost = [...met].filter(([peer]) => peer !== this.self)
     this.#hasMetOthers = lost.length > 0
     const isFirst = bootstrap.length === 0 && lost.length === 0
+    // A node that has nobody to join generates the cluster's id at once. Any other waits for the id of its peers.
     this.#gate.expectId(isFirst && !mdns ? undefined : () => this.#presence.hasTriedBootstrap)
     if (isFirst) return
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -516,6 +518,7 @@ class Libp2pNetwork implements Network {
     })
   }
 
+  /** How many neighbours the join has heard of, but not reached: a full bucket if it could not ask, and infinite while no bootstrap node has answered. */
   get unmet(): number {
     // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
     const awaitsNetwork =

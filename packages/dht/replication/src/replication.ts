@@ -118,6 +118,7 @@ export class Replication {
     // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once. Watched versions expire by it too.
     const agreedTime = (): Millis => wall() + clockAhead()
     const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
+    // The hash trees over this node's durable copies, which anti-entropy compares.
     const trees = new Trees(new StoredBytes(options, counts))
 
     const replica: Replica = new Replica({
@@ -176,6 +177,7 @@ export class Replication {
       wall: agreedTime,
       isDown: (node) => this.#down.has(node)
     })
+    // The parts for clients' requests. Their RPCs have the short timeout of a request, whereas `parts.remote` has that of background work.
     const requestParts = {
       ...parts,
       handoff: this.#background.handoff,
@@ -189,6 +191,7 @@ export class Replication {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
+      // From the background, a read learns whether a key may exist at missing nodes, and which nodes may no longer change it (coordinate/reads.ts).
       doubtsAbsence: (key) => this.#background.outages.doubts(key),
       isLate: (node, key, known) => this.#background.senders.isLate(node, key, known),
       around: (key) => this.#background.homeRanges.around(key),

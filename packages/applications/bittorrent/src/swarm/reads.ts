@@ -1,6 +1,7 @@
 // Refreshes the cache of swarms (keeper.ts) by reading the Halley objects that hold their peers. A view is the cached answer of one object.
 // Each object is read by one get at a time, however many clients wait for it, and the total number of gets is limited. A get is charged to
 // the address `ip` of the client that causes it, so that one address cannot use them all.
+// A swarm begins as one object, its root. A full object names branches, which take later peers and may split in turn (swarm.ts).
 import { Shares } from '@halley/membership'
 import type { HalleyNode } from 'halley'
 import { holderOf } from '../addresses.ts'

@@ -1,6 +1,8 @@
 // The logic that the HTTP, UDP and WebSocket trackers share; they only parse requests and format answers. A client announces itself to join
 // a swarm (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits and the policy,
 // passes both to the store of swarms, and decides what to answer.
+//
+// The ledger (../ledger/ledger.ts) replicates the trackers' tables. Changes that `Ledger.commit` gathers within a few milliseconds share one write, a round.
 
 import { Shares } from '@halley/membership'
 import { LruMap } from '@halley/model'

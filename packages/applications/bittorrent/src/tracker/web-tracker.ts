@@ -8,6 +8,9 @@
 //
 // A place is one browser in one swarm: an info-hash with a peer id. Each place belongs to one connection. Browsers learn each other's peer
 // ids, so another connection gets a place only if its holder does not answer a ping, as after a change of network.
+//
+// The `table` has the swarms of all gateways, and the `ledger` replicates it. `Ledger.commit` runs a change once the table is up to date, and resolves
+// when that is durable.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'

@@ -1,5 +1,8 @@
 // The caller's side of UDP in the application `rendezvous`. It opens a port, forwards what unmodified programs send there to the listeners of a
 // name, and returns the answers. Datagrams take a direct link if there is one (links.ts), and otherwise pass through the name's object.
+//
+// `triggers` sends packets to a name's object. The answers come to the `inbox`, which is this machine's own name, and repeat the id of an offer or of a
+// session. An offer has the addresses and the key for a link. A session is the exchange with one program that sends to the port.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -50,6 +50,7 @@ import {
   timersFull
 } from './timers.ts'
 
+/** Is called before onTimer runs, with no `outcomes`, and again with its outcome (../step.ts). */
 export function tickStep(facts: EventFacts<TickRequest>): Step {
   // A tick that failed through no fault of its handler is retried.
   for (const outcome of facts.outcomes)
@@ -142,6 +143,7 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
   const [outcome] = outcomes
+  // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes selectReplicas run afterwards.
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
   if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(facts, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)

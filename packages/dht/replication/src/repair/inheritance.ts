@@ -55,6 +55,8 @@ interface Claim {
 export interface InheritanceInit {
   readonly self: NodeId
   readonly options: PeerRules
+  // `isNew`: a node's keys may still be at their former homes. `isLatecomer`: it is new, and does not merely seem so because this node is.
+  // `leaving`: the former homes that are handing over their copies.
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer' | 'cameAfter' | 'leaving'>
   /** Whether the node has had neighbours before this start. */
   readonly isRestarted: boolean
@@ -108,6 +110,7 @@ const TELLERS = 256
 
 export class Inheritance {
   readonly #init: InheritanceInit
+  /** The homes that are up, and when this node met its first neighbour. */
   #present: readonly Placed[] = []
   #metAt: Millis | undefined
   /** The nearest homes, when each came, and the doubts that it was told. */

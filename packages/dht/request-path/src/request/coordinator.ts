@@ -7,6 +7,9 @@
 //
 // The ways `direct` and `checked` (plan.ts) restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a
 // second coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
+//
+// To "decline" is to fail a request without having done anything, with a mark that makes the origin ask the next node (declining.ts). The mark is
+// TROUBLE, or `limits`, the digest of this node's limits; the next node gets it as `caller.declined`. A request with `alone` uses only this node's copy.
 import {
   type Caller,
   type ClientRequest,
@@ -281,6 +284,7 @@ export class Coordinator {
       return this.#admission.ended(turn, now, true)
     }
     const isFromOwnCopy = checked !== undefined && outcome.ok && outcome.op === 'get'
+    // Defined if this node can vouch that it has run no earlier attempt of a retry. Later nodes then disregard its writes so far (receipts.ts).
     const cleared = open.effect === 'none' ? this.repeats.clearance(turn) : undefined
     let response: ClientResponse = isFromOwnCopy
       ? { ...outcome, alone: true }

@@ -67,6 +67,7 @@ export class Connections {
   readonly #bySocket = new WeakMap<Socket, Connection>()
   readonly #inSlots = new BySource<Connection>()
   readonly #lobby = new BySource<Connection>()
+  /** The connections that have yet to present a required token. Each has a few seconds and a few kilobytes for that. */
   readonly #strangers = new Strangers<Connection>((connection, why) => this.drop(connection, why))
   #hasLoggedFull = false
 

@@ -1,4 +1,10 @@
 // The first step of a start: checks the options, and opens the node's identity and storage. Nothing is sent to other nodes yet.
+//
+//   audience       names the cluster in the requests that users sign
+//   provider       the identity provider, whose JWTs sign users in
+//   versionsFile   which release each member runs
+//   electorate     the nodes that vote on the creation of the Raft groups. `markForgetful` notes that this one may have forgotten its vote
+//   witness        a file that shows whether an older copy was written over the database
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

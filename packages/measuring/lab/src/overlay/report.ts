@@ -77,6 +77,7 @@ export class Report {
     const world = this.#world
     const { node, peer, since: from } = host
     const { observe } = world.settings
+    // Bytes that every node receives and passes on, such as the ring's gossip, are counted once for the whole world.
     const broadcast = world.broadcast - host.broadcastBefore
     const misjudged = world.estimates?.errorOf(node, world.online, world.latency)
     const measured = { from: this.#measuredSince ?? 0, to: world.endsAt }

@@ -69,7 +69,7 @@ const NETWORK_ERRORS: ReadonlySet<string> = new Set([
 
 /**
  * No request fails because of the network while nothing is wrong: neither in a calm run (one without faults), nor after all faults have
- * healed.
+ * healed, in the final reads of the phase `last look`.
  */
 export const available: Checker = (story, plan) => {
   const calm = isCalm(plan)

@@ -1,5 +1,6 @@
 // Generates ("draws") the random faults of a simulated run with ordered objects. Nothing limits how many strike at once, so in some runs a
 // Raft group permanently loses its majority.
+// An "aim" is a fault that waits for a moment in Raft (`on`), such as an election, and then strikes with its `blow` (aims.ts).
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Aim, FaultStep } from '../plan/plan.ts'
 
@@ -9,6 +10,7 @@ export interface FaultOptions {
   /** About how long the clients are busy. */
   readonly spanMs: Millis
   readonly isRing: boolean
+  /** No faults: nodes only join. */
   readonly fair: boolean
 }
 

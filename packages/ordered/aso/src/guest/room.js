@@ -8,6 +8,8 @@
 //   leave   [LEAVE_METHOD, reason, mayBeginGrace]  removes it, or marks it as away
 //   emit    [JOIN_METHOD, ...args]                 checks that `onJoin` would still admit it
 //   other   [method, ...args]                      an ordinary call, made as the connection's user
+//
+// The ids of the connections that one client opens in turn begin alike. That prefix is its session, of which a room has at most one connection.
 /** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
 import {
   CONNECTIONS_TABLE,

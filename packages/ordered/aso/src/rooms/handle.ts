@@ -311,7 +311,13 @@ class Handle {
     if (isAgain) this.#tell(MISSED)
   }
 
-  /** Handles the end of a connection: either stays `left`, or joins again after a backoff. `recoveryOf` says what could cure an error. */
+  // Handles the end of a connection. The recovery says what could cure its error: `now`, another node; `login`, a valid JWT; `consent`, the class or
+  // the operator, who has refused on purpose; `never`, only the application. `details.reads` is set if the refusing `onJoin` has read other instances.
+  //
+  //   the connection was                             status                      joins again, after a backoff
+  //   lost, expired, or refused until a JWT comes    `joining`; a `left` stays   yes
+  //   refused otherwise, but not with `never`        `left`                      if `mayReturn`, or with `keepTrying`
+  //   ended in any other way                         `left`                      no
   async #left(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
     const recovery = recoveryOf(error)

@@ -4,6 +4,8 @@
 //
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
 // Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
+//
+// A class is "guarded" if it has an owner whose proof the storing nodes check too (guard.ts). A write that changes it passes that proof (`ownership`).
 
 import { HalleyError, unlessFails, type WriteResult } from '@halley/local-client'
 import {
@@ -52,6 +54,7 @@ export class Catalog {
   /** The read in flight, and the one that follows it. */
   #reading: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<Snapshot> | undefined
+  /** For `refresh`: its loop runs; it has to read once more; its last read has failed, and a warning was logged. */
   #isRefreshing = false
   #isRefreshWanted = false
   #hasFailed = false

@@ -4,6 +4,11 @@
 //
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
+//
+//   guard        on an open network, checks other nodes' requests against the owners of classes
+//   arrivals     checks imports, and restarts the sweep after an import or a recovery. Seeds are the hand-written instances in an import
+//   stragglers   upgrades this node's own copies that a sweep could not see
+//   shapes       checks that a query's code can read the index entries of all versions
 
 import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'

@@ -42,6 +42,7 @@ export function objectOf<T = AnyClass>(
     const turn = { idempotencyKey, sent: sent.promise, ran: ran.promise }
     ofNode.set(key, turns)
     if (turns.push(turn) > PIPELINED) turns.shift()
+    // Lets the next calls go, once this one has ended, or has run and only waits for a later reply (`onWaiting`).
     const release = async (): Promise<void> => {
       if (earlier !== undefined) await earlier.ran
       if (ofNode.get(key)?.at(-1) === turn) ofNode.delete(key)

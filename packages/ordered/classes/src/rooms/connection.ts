@@ -2,6 +2,8 @@
 //
 //   joining ──► joined ──► leaving ──► ended
 //      └───────────┴──────────────────────┘
+//
+// An emit is a call without a response or a retry. A presence is the value that the other connections of the room see of this one.
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { checked, encodeCall, HalleyError } from '@halley/local-client'
@@ -70,6 +72,7 @@ export class Connection implements RoomConnection {
   presence: EncodedValue
   /** When its next presence value may be announced to the leader. */
   announceAt = 0
+  /** Set once this gateway has begun the leave. */
   reason: OwnReason | undefined
   /** When its join was answered. */
   admittedAt: number | undefined
@@ -85,6 +88,7 @@ export class Connection implements RoomConnection {
   #emits: TokenBucket | undefined
   #emitsInFlight = 0
   readonly #queued: [method: string, args: readonly (Value | undefined)[]][] = []
+  /** While its client does not read, updates are dropped. `resume` sends all peers again, and `missed` if anything else was dropped (`#hasMissed`). */
   #isPaused = false
   #hasMissed = false
 

@@ -1,6 +1,9 @@
 // A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While the gateway has connections in these rooms, it keeps one long poll at
 // the leader, and hands each page of the leader's stream to the connections.
 // In the other direction, it batches their presence values and leaves into announcements.
+//
+// The stream "names" a connection by the entry `joined`. A new stream names again all connections that the leader has for this gateway, and then sends
+// `resumed`. A connection that it has not named by then is lost, unless it is still joining.
 import type { RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
@@ -54,9 +57,11 @@ export class Subscription implements Upstream {
   readonly #rooms = new Map<Key, Room>()
   /** Connections whose join the stream has not named yet. */
   readonly #joining = new Set<Connection>()
+  /** The presence values and the leaves that are yet to be announced. */
   readonly #changed = new Set<Connection>()
   readonly #leaves = new Map<string, Announcement['leaves'][number]>()
   #cursor: Cursor = { stream: '', page: 0 }
+  /** The number of the last announcement. The leader ignores the presence values of one that was overtaken. */
   #announced = 0
   #tidyAt = 0
   #isListening = false

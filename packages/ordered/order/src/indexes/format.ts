@@ -2,7 +2,7 @@
 // entries of an earlier build can be removed meanwhile.
 //
 //   X slot              the head: what is indexed, and how far the build is
-//   Y slot b            how far the census is (census.ts)
+//   Y slot b            how far the census is, which counts the instances by kind: by their version and the types of their keys (census.ts)
 //   Y slot c kind       the number of such instances
 //   Y slot e position   an entry (ordered/class-model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance

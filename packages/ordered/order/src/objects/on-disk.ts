@@ -108,6 +108,7 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
     const hasMajority =
       !log.isCutShort && isMajority(log.configuration.members, (member) => members.includes(member))
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
+    // Revisions derive from the position: the log's index plus an offset, which is 0 unless an import has raised it (revisions.ts).
     const position = new Positions(view, epoch, log.last.index).of(log.last.index)
     found.isRaised ||= position > log.last.index
     found.revision = Math.max(found.revision, revisionAt(position, false))

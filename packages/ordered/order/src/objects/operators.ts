@@ -1,5 +1,8 @@
 // Answers the administrative questions (../questions.ts) at a group's leader, such as listings, exports and imports. They bypass all handlers.
 // service.ts holds each answer back until a majority has confirmed the leader, and has committed what the question has changed.
+//
+// `stage`, `resend` and `keep` import rows, sends and dead letters (sends that have failed for good). `revive` puts dead letters back into the outbox.
+// `step` advances a consistent snapshot, a "cut". `received` lists an object's answers to messages, and `traffic` counts the messages that were taken.
 import { type Failure, NO_TOTALS, type NodeId } from '@halley/model'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import { recordedIn } from '../outbox/inbox.ts'

@@ -66,6 +66,7 @@ export class Run implements OrderedEvent, Reading {
   request: EventRequest
   readonly caller: Caller
   requester: Requester | undefined
+  /** Set if the request has an id, by which its retries are recognized (receipts.ts). */
   identified: IdentifiedRequest | undefined
   /** For the event of a message or an answer. */
   outboxEvent: OutboxEvent | undefined
@@ -80,8 +81,10 @@ export class Run implements OrderedEvent, Reading {
   hasBegun = false
   /** Why the event must not run. Such a refusal leaves no receipt. */
   refusal: Failure | undefined
+  /** The id (`born`) of the object whose attachments the event has read, and the damage that it found there. */
   readLife: string | undefined
   damage: Damaged | undefined
+  /** The object's new version, or its removal, which is not in the log yet. */
   draft: Draft | undefined
   /** The most that the draft changes in indexes. */
   indexed: EntrySize | undefined
