@@ -1,5 +1,8 @@
 // The sandbox's entry point. It runs the handlers of objects under exact limits, in worker threads or in the caller's own thread. This file encodes
 // requests, tracks suspended handlers ("chains"), and decodes replies into outcomes.
+//
+// A machine runs requests in QuickJS (machine/). The `executor` passes them to the machines of the workers. `attempts` has a machine in the caller's thread,
+// with lower limits. A chain with `inline` may resume there, and keeps the results of its calls, so that a worker can repeat it if it outgrows those limits.
 import { availableParallelism } from 'node:os'
 import { type BatchParts, BatchRun, type SuspendedHandler } from './batch.ts'
 import { Caches } from './cache/caches.ts'

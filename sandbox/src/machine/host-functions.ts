@@ -48,7 +48,10 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
   }
 }
 
-/** What the operations behind web globals, and a workflow's turns (turns.ts), need of the machine. */
+/**
+ * What the operations behind web globals, and a workflow's turns, need of the machine. A turn runs the workflow's pending promise jobs with the time and
+ * the seed of one entry of its journal (turns.ts). It numbers its draws of random bytes, and may pause if it is too long for one event.
+ */
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
   const { host } = interpreter.instance

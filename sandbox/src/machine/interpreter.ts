@@ -129,6 +129,7 @@ function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   host.call = (callContext, id, operands) => {
     switch (id) {
       case HOST.remaining:
+        // An attempt in the caller's thread, and a run in the short lane (../pool/lanes.ts), have lower limits, which the program must not see.
         if (host.attempted) throw new AttemptEnded()
         if (host.isShort && host.handler !== undefined) {
           meters.instructions.value = -1

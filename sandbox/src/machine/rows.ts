@@ -46,6 +46,7 @@ export class RowAccess {
   readonly #channel: RowChannel | undefined
   readonly #boxesKeys: boolean
   #unsent: RowWrite[] = []
+  /** The first exchange makes the caller's thread open the rows afresh, because an invocation may run again from its start. */
   #isFirst = true
   /** Whether the current call is for `Rows.room`. */
   #isOfRoom = false
@@ -91,6 +92,7 @@ export class RowAccess {
     }
     if (this.#written.rows > written) meter.refund(Math.min(copying, FREE_COPY_STEPS))
     const message = encodeItems('a row', found, 2)
+    // An attempt runs in the caller's thread, under lower limits (../pool/attempts.ts). A large result is left to a worker.
     if (interpreter.instance.host.attempted && message.length > ATTEMPT.limits.stateBytes)
       throw new AttemptEnded()
     // Only a value that was read counts as input, which raises the handler's limits. An error or an empty result does not.

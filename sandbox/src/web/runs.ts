@@ -9,7 +9,10 @@ import type { Pause, Services } from './services.ts'
 /** Per byte of a value whose digest is taken. */
 const DIGEST_STEPS = 4
 
-/** The overloads of `host` in ../guest/host.d.ts name each operation's operands. */
+/**
+ * The overloads of `host` in ../guest/host.d.ts name each operation's operands. `continue` runs a turn. One that is too long for an event returns a
+ * `Pause`, from which the next event continues. `begin` gives the journal's next entry the whole of the limits.
+ */
 export function operateForRun(
   name: Value | undefined,
   [first, second, third, fourth]: readonly Value[],

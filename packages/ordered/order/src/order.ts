@@ -16,6 +16,10 @@
 //   member     a node's part in one group, with its Raft state. A node that loses its disk becomes a new member, never the old one.
 //   epoch      the number of a group's forced recoveries. Terms are compared only within one epoch.
 //   receipt    the stored response to a request, for its retries
+//   exporter   a node that is trusted like a member (`mayExport`): any in a private cluster, and those of `--allow-export` on an open network
+//   witnesses  the members on a group's preference list, whose word decides whether an untrusted node may speak for it (groups/witnesses.ts)
+//   allowances a node's resource limits. Nodes exchange them, so that a leader can hand over to a member that allows more
+//   stray      a member that hears from no leader, and names itself in a `find`
 
 import {
   type Caller,

@@ -9,6 +9,10 @@
 //   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
 //   round    the part of a run between two restarts. Each has a journal of its own
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
+//   behind   of a run whose next event continues a replay, or sends more steps, without waiting for an input
+//
+// Entries are numbered across rounds. Those below `run.removed` are deleted, the current round begins at `first`, the function has seen those below
+// `done`, and the next one gets the number `entries`.
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'

@@ -12,6 +12,9 @@
 // A node joins by one lookup of its own position, which makes it known to its k nearest neighbours. It then finds two contacts in each
 // farther bucket, through which it can route to any key. Nodes that join at the same moment may miss each other, so it checks its own
 // position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
+//
+// A stranger is a node that a peer has named, and that this one neither knows nor has asked. An outsider was asked, but has not entered the roster: it is
+// `silent`, or `other` if it answers but stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes (lookup.ts).
 import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
 import { roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
 import { type Acquaintance, LATE_AFTER, Lookup, WARY_MS, Wariness } from './lookup.ts'

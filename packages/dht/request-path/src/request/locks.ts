@@ -5,7 +5,7 @@
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
 //     list that is up. So that node still orders these requests, although it does not serve them.
 //   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.
-//   - Among strangers, a borrower that is no replica of the key may keep others waiting for only a small share of the time.
+//   - On an open network, a stranger (a borrower that is neither a replica of the key nor allowed to export) may keep others waiting only briefly.
 //
 // Locks are taken in the order of the list, so no two nodes wait for each other. A node of 0.4.0 or earlier lends none. It keeps the
 // requests with conditions, unless it is silent or coordinates nothing.

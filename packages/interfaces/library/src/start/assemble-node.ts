@@ -1,4 +1,10 @@
 // Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
+//
+//   trust        whether this is a private cluster or an open network, and which peers may export objects (options.ts)
+//   audience     the name of this cluster in the requests that users sign (../auth/audience.ts)
+//   standing     this node's role in the overlay: on probation, a home, leaving or visiting. Undefined in a ring
+//   electorate   the nodes whose majority has to agree before the Raft groups are created
+//   setAside     moves the Raft groups into a folder if this cluster meets an older one, and yields to it
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'

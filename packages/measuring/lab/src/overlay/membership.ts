@@ -1,5 +1,8 @@
 // Decides which nodes are in the network of the overlay simulation: the first nodes, churn and failures. The protocol then carries out the joins and
 // departures. A Sybil is an adversary that chooses its id.
+//
+// A `Host` is the simulation's record of a node, and its `peer` runs the protocol. A host is online from its arrival. It is among `world.members`, the
+// nodes responsible for keys, only after `admit`. In a frozen world (`overlay.static`) no table changes, so the protocol's `join` and `leave` are skipped.
 import type { Phase } from '../experiment/settings.ts'
 import { JOIN_AGAIN_MS, type Network, type Peer } from '../protocols/peer.ts'
 import { type Churn, createChurn, readTrace, type Session } from './churn.ts'

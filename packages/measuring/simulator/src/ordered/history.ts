@@ -1,6 +1,10 @@
 // Checks that the history which the simulated clients of ordered objects have recorded is linearizable, object by object. Each call is
 // turned into an operation on a sequential model, and linearizable.ts searches for a valid order. Further checks cover revisions, retries
 // and failures.
+//
+// A call's `step` is what its plan asks for (../plan/plan.ts). Its `tag` is the unique text that it writes, and becomes an item of the model's state.
+// `expected` is the tag that a conditional write expects to find, or '' for no object. The model leaves out the calls that can have no effect: those with
+// a `flaw`, which are planned to fail, and those whose attempts were all refused with the promise that nothing was done (`isVoid`).
 import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { type KeyPlan, leaversOf, type Plan } from '../plan/plan.ts'

@@ -29,7 +29,7 @@ const SIMPLE: Partial<Record<Node['type'], IndexType>> = {
   BigIntLiteral: 'bigint'
 }
 
-/** The stored fields of the class, by name. */
+/** The stored fields of the class, by name. One that is assigned but not declared is `unknown`. @param chain the class, followed by its base classes */
 export function fieldShapes(chain: readonly Declared[], names: TypeNames): Map<string, Shape[]> {
   const fields = new Map<string, Shape[]>()
   const assigned: string[] = []

@@ -2,6 +2,9 @@
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
 // Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary field, as in earlier releases of Halley.
+//
+// In `{ key: ['score'], where: 'isPublic', with: ['name'] }`, entries are sorted by `key`, and also carry the fields in `with`. `where` selects the
+// instances: by a field that is truthy, or by values, as in `{ state: 'open' }`. A `chain` is the author's class, followed by its base classes.
 
 import type { CallExpression, Node } from '@babel/types'
 import {

@@ -62,7 +62,7 @@ export class InstanceReads {
     this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
   }
 
-  /** Resolves with true when the read gives another result, and with false when it cannot be followed any further or `stop` aborts. */
+  /** Resolves with true when the read gives another result or a final failure, and with false on a temporary one, or if its watch ends or `stop` aborts. */
   async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<boolean> {
     for (let isFirst = true; !stop.aborted; ) {
       // A deploy may change the result without changing the instance.

@@ -6,6 +6,12 @@
 //
 // An instance whose upgrade fails is left out. If that is true of most, the result is provisional. After a rollback, the newer query functions
 // answer instead (queries/queries.ts), because these instances still run the newer code.
+//
+//   reader       the version of the class whose query function reads the index
+//   verdict      whether the reader may use the stored entries of another version: a `misfit`, or yes with the fields that they lack (`missing`).
+//                A yes `isPresumed` if it rests only on the sample of upgrades that the deploy has tried
+//   correction   how the result has to differ from the stored index: the whole index as computed here, or the entries to leave out
+//   obstacle     a misfit that keeps the reader from answering
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError } from '@halley/local-client'
 import {

@@ -6,6 +6,9 @@
 //   receivers cannot do that: to them such a copy looks like that of an import, which may bring the instances before their class.
 //
 // Ordered instances are listed once more some time after a sweep, because a call that began before the deploy may have created one.
+//
+// A class's record in the catalog is `upgrading` or `removing` during a sweep, and `current` or `removed` after it. Its rollout is that state, with the
+// latest version and the share of instances that get it. A copy is outdated if the version in its stub is below its target under that rollout.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
 import type { Catalog, Records } from './catalog.ts'
 import { type ClassParts, type ScannedPage, scan } from './parts.ts'

@@ -1,4 +1,5 @@
 // For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the checks that its coordinator would apply.
+// An upgrade takes several runs, which `nextUpgradeRun` chooses. It begins with trials, which only ask the former and the new code for their fields.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
 import { unlessFails } from '@halley/local-client'
@@ -72,7 +73,7 @@ export class Upgrade {
     this.#busySince = parts.steady()
   }
 
-  /** Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for them. */
+  /** Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for them. `skipped`: see `#rowsOf`. */
   async try(key: string, version: StoredVersion): Promise<Upgraded | Failure | 'skipped'> {
     let usesRows = false
     const use = <T>(nothing: T) => {

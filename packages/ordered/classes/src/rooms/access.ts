@@ -58,6 +58,7 @@ export class Access {
    */
   async follow(version: number | undefined, check: () => Promise<unknown>): Promise<boolean> {
     const { sources, sleep, steady } = this.#parts
+    // `admitted`: the reads of the last `onJoin` that has admitted the client. `dueAt`: since when the current check is due, over all its retries.
     for (let admitted = this.reads, dueAt: number | undefined; ; await sleep(PAUSE_MS)) {
       const hasReadChanged = await this.untilChanged({ reads: admitted, version })
       if (this.#isOver) return false
@@ -70,6 +71,7 @@ export class Access {
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
         // After a deploy, every connection is checked. If an overload ended them, their joins would add to it.
+        // So a temporary failure is retried, unless a read has changed. If `onJoin` reads, that lasts for OUTAGE_MS, and then the connection ends.
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
         // The check is sent as an emit, and the leader discards an emit that writes. A successful join writes, so this error means success.

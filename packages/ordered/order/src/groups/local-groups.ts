@@ -71,6 +71,7 @@ const READINGS = 256
 export class LocalGroups {
   readonly journal: Journal
   readonly #init: LocalGroupsInit
+  /** The bytes that each visitor has added. All groups share it and `#usage`, the cached bounds of their storage, because limits count them together. */
   readonly #visitors = new StorageShares()
   readonly #places = new Map<number, Place>()
   /** Groups that need every heartbeat, as of their last flush. The others cost nothing between their own rare ones. */

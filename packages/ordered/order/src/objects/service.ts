@@ -9,6 +9,11 @@
 // The event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Its response and its later
 // replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored response to
 // a request, for its retries (receipts.ts).
+//
+//   run           what this file keeps about one event (run.ts). Its `draft` is the change to the object, checked but not yet logged
+//   identified    of a request that can be recognised when it is retried. It has `names`, and may name a predecessor that has to run first
+//   open entry    the next log entry, which calls `join` until `seal` appends it. Until then the store's view lacks their changes (open-entry.ts)
+//   claim         a lock on the unique keys that an event gives its instance. The commit waits while all groups are asked (../indexes/claims.ts)
 
 import {
   type Attachments,
@@ -97,6 +102,7 @@ export class Service {
   readonly #cuts: ConsistentSnapshots
   readonly #timers: Timers
   readonly #inbox: Inbox
+  /** The queries that have no answer yet, and the identified requests in progress under each of their names. */
   readonly #askers = new TransitMap<number, Requester>()
   readonly #byName = new TransitMap<string, Run>()
   /** Attempts whose response is recorded, and waits for the majority, by the names of their request. */

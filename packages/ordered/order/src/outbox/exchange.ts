@@ -44,12 +44,14 @@ export class Exchange {
   readonly #disconnect: () => void
   readonly #stopClock: () => void
   #stopGathering: (() => void) | undefined
+  /** Set once the head has arrived. From then on, a failure ends the response instead of allowing another attempt. */
   #body: { readonly limit: number; readonly isStream: boolean; bytes: number } | undefined
-  /** What the sender has not been given yet. */
+  /** `#head`, `#chunks` and `#end` are what the sender has not been given yet. `#end` is set when nothing more will arrive. */
   #head: ResponseHead | undefined
   readonly #chunks: Uint8Array[] = []
   #end: { readonly error?: SendError } | undefined
   #parts = 0
+  /** A part was delivered, and `resume` has not been called since. */
   #isHeld = false
 
   constructor(init: ExchangeInit) {

@@ -9,6 +9,9 @@
 //
 // Only the connections are stored. A new leader reads them, and each gateway announces its clients' presence again.
 // `listen` and `announce` are the gateways' queries (messages.ts). A gateway that stops listening loses its lease, and so its connections.
+//
+// A connection is an attachment of its instance: in CONNECTIONS_TABLE, or in LEAVING_TABLE if the class has ended it and `onLeave` is yet to run. It has
+// NO_GATEWAY if its client is away, or if it was imported or is unreadable. The successive connections of one client share a session: a prefix of their ids.
 
 import {
   decodeConnection,

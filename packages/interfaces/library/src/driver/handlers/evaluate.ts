@@ -6,6 +6,8 @@
 //   evaluateBatch   several invocations of one object, in one call of the sandbox
 //
 // A handler that awaits network calls is suspended. Its outcome is a `Waiting`, whose `chain` names the handler for its resumption.
+// A trial only asks a class for its fields, during an upgrade, and has no effects. `local` is withheld where this node is not the coordinator, and in
+// ordered objects, which have none. If an always-writable object's handler then uses it, the outcome is discarded and the event runs again (`willBeRerun`).
 
 import { RowTransaction } from '@halley/class-model'
 import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'

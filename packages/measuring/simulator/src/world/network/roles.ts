@@ -1,5 +1,9 @@
 // Tells simulated nodes the roles of their peers: whether a peer stores copies or only visits, as it does during probation. Each node decides on its own
 // role with Halley's real code (membership/src/overlay/roles.ts).
+//
+// When two nodes connect, each sends a claim: its role, and whether the network is established. A node that holds nothing claims to be a newcomer. It
+// becomes a visiting node if the answer says that the network is established, or has agreed on another quorum than its own.
+// `votes` tracks which quorum the homes agree on, `presence` which nodes are connected, and `neighbours` tells a node which others are near it.
 import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
 import { membersOn } from '@halley/request-path'
@@ -40,6 +44,7 @@ export class Roles {
     const first = contacts.find((contact) => roundTrip(id, contact) !== undefined)
     if (first !== undefined) {
       const own = role.claimFor(first)
+      // `greeted` compares the newcomer's `quorum` in its claim with `agreed` in the answer. `quorums` has both, so it is added to both.
       const quorums = own.role === 'newcomer' ? votes.joined(id, first) : {}
       role.greeted({ ...own, ...quorums }, { ...this.#roles.get(first)?.claimFor(id), ...quorums })
       // A visiting node enters no roster, so only its connection lets the first lookup ask it.
