@@ -48,6 +48,7 @@ export class Caches {
     const { name, stamp: wanted } = batch.cache!
     let cacheStamp: number | undefined
     const run: Executor['run'] = (request, fairness, answer, workerId) => {
+      // A job for a certain worker resumes or drops a handler that is suspended there, so it needs no kept heap.
       if (workerId !== undefined) return parts.executor.run(request, fairness, answer, workerId)
       const entry = this.#take(name, request.hash, wanted)
       const cache = { heap: entry?.heap, stamp: ++lastStamp, maxBytes: request.limits.memoryBytes }

@@ -5,6 +5,9 @@
 //                                                                           └─────► it has failed: the buffer stays as it is
 //
 // So the cost of an event depends on what it writes, and not on the size of the cache, as long as the same object runs again.
+//
+// A program's `image` is its fresh heap. A `stamp` names the content of a kept heap, and `top` is the address at which it ends. MARGIN more bytes are
+// copied, for the allocator's header of the free space. `collected` is the number of allocated bytes after the last garbage collection.
 import { CACHES, MARKED } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
 import { type Images, MARGIN } from '../machine/image.ts'
@@ -74,6 +77,7 @@ export class Keeper {
     const isEmpty = !ask(interpreter, 'endEvent')
     if (isEmpty || meters.heapTop.value > CACHES.highestAddress) return { cache: {} }
     this.#handles.releaseAll()
+    // The calls that the bundler inserts into some workflows (marks) take memory, which the author should not pay for.
     const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
     const held = () => meters.memory.value - program.image.memory
     let collected = heap?.collected ?? meters.memory.value

@@ -109,6 +109,7 @@ export const currentProgress = () => {
 export const settleResult = () => {
   const { end, cancellation } = execution
   const result = end?.result
+  // A cancelled run has no result, unless the cancellation came too late to change anything (`isComplete`).
   if (typeof result !== 'object' || (cancellation && !end?.isComplete) || isValue(result)) return
   try {
     const { copy, hasErrors } = storable(result, 'the result')

@@ -1,5 +1,6 @@
 // The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST Backend"), and plain files for curl and web
 // pages. A user is identified by the Authorization header, whatever that contains. What is stored without it belongs to everybody.
+// The `Archive` stores contents, and returns an upload for each: a string that says where its pieces are. The `Catalog` maps the names of files to uploads.
 import { createHash, scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -1,5 +1,8 @@
 // Passes HTTP requests (webhooks) to the listeners of a rendezvous name. Nothing stores them, so the sender is told of success only after each
 // listener has sent a receipt, which here is a packet that confirms the delivery.
+//
+// A name is an object that forwards packets to all that poll it. `Triggers` sends to names: the result is the number of listeners, `full` if one has no room,
+// or `removed`. The `Inbox` is this machine's own name, at which the receipts arrive with the id of their packet.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage } from 'node:http'

@@ -4,7 +4,8 @@
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
 //   this version, or a later one ─┘
 // Brackets are runs in the sandbox; [upgrade] takes three (class-upgrade.ts).
-// `terms` names the version of the class that the instance should have.
+// `terms` names the version of the class that the instance should have, and a mode: `upgrade` and `remove` do only that, `call-existing` must not
+// create the instance, and the others are plain calls. A step is computed again after each run, from `facts` with the `outcomes` so far (../step.ts).
 //
 // - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
 // - If [upgrade] fails, the instance keeps its version, and the method runs on that.

@@ -7,6 +7,9 @@
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
+//
+// The next step is computed again after each run of a handler, from `facts` (../step.ts): `live` has the versions, `outcomes` the runs so far, and `made`
+// the versions that this event has made but not stored, each with the dots that it replaces.
 import { type Code, mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'

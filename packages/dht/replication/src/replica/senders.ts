@@ -64,6 +64,7 @@ function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
   return instancesIn(offered).some(({ born }) => !instancesIn(known).some((one) => one.born === born))
 }
 
+/** `tenures` knows who has been a replica lately, `roles` the homes of this node's keys, and `standings` which nodes store nothing or are leaving. */
 export interface SendersInit extends Parts {
   readonly tenures: Tenures
   readonly roles: Roles
@@ -82,6 +83,7 @@ interface Findings {
   known: ObjectRecord
   /** The nodes that are silent, or take no copies, so that others stand in for them. */
   readonly absent: Set<NodeId>
+  /** A home has refused to show its copy, so `known` may lack an object. */
   isWithheld: boolean
 }
 

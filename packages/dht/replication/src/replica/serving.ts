@@ -1,5 +1,8 @@
 // Serves other nodes' RPCs about this node's copies. An RPC that a request waits for is answered at once. Background RPCs wait in a queue
 // (throttle.ts). No state is kept between two RPCs. A node is a home of a key if it is one of the key's N replicas.
+//
+// `roles` decides what a peer may read, list and store here, and `senders` whether its record may be merged. `handoff` keeps the copies for homes that are
+// down. `leases` grants extra copies: those that an object's handlers have chosen this node for. `trees` are the hash trees of anti-entropy.
 import {
   contentDigest,
   type Failure,
@@ -90,7 +93,7 @@ export class Serving {
     this.queue.answered(to, message.id)
   }
 
-  /** Answered by `record`, or `failed`. */
+  /** Answered by `record`, or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
   #read(from: NodeId, { id, key, background }: Rpc<'read'>): void {
     const { replica, roles, standings } = this.#init
     replica.read(key, {

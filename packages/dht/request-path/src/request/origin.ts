@@ -16,6 +16,11 @@
 //
 // A coordinator that the origin has given up on may still make a write that needs no permission. A refusal by the next one then becomes a TIMEOUT, because a
 // refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
+//
+//   way      a kind of route: `direct` and `local` are served here; `checked`, `with-copy` and `forwarded` go to another coordinator
+//   decline  a coordinator has failed for a reason of its own, and has done nothing, so the next one may serve the request
+//   mark     what makes a failure a decline: the digest of the node's limits if it has reached one (ours is `limits`), and otherwise TROUBLE
+//   doubt    a node has not run a retry, because an earlier attempt may have taken effect without its knowledge
 import {
   type Caller,
   type Cancel,
@@ -80,7 +85,7 @@ interface Route extends Progress {
   /** How many of them declined for a limit or for trouble (declining.ts), and the mark that the next coordinator is sent. */
   declines: number
   mark: string | undefined
-  /** Those that have cleared a retry (receipts.ts). */
+  /** Those that have declined this retry, and have run none of its earlier attempts. Later coordinators need not doubt because of them (receipts.ts). */
   cleared: NonNullable<Caller['cleared']>
   /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
   mayHaveRun: boolean

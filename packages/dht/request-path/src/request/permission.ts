@@ -101,15 +101,17 @@ export interface PermissionsInit {
   readonly objects: Pick<Objects, 'eventsOf' | 'isBlocked'>
 }
 
-/** The turn of a peer's request. */
+/** A peer's request at this coordinator. Its `turn` is the number of its event in the objects core. Requests of this node's own clients have no entry. */
 interface OpenRequest {
   readonly turn: number
   readonly key: Key
+  /** Names what `hints` remembers about the key: that the last request of this kind needed permission. */
   readonly hint: Hint
   isRunning: boolean
   /** How often this node had been paused when it asked. Absent if it has not asked. */
   askedAfter?: number
   granted?: boolean
+  /** The objects core has asked for permission. Until then, an answer to an early question only waits in `granted`. */
   isNeeded: boolean
 }
 

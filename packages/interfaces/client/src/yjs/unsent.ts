@@ -41,6 +41,7 @@ export class Unsent {
   #updates: Uint8Array[] = []
   /** The size of the last attempt. */
   #bytes = 0
+  /** An edit has deleted something since `shrink` last took deleted contents out. */
   #mayShrink = false
 
   constructor(doc: Y.Doc) {
@@ -102,7 +103,7 @@ export class Unsent {
   /** After a refusal: takes out what has been deleted. Returns whether that is worth an attempt at once. */
   shrink(): boolean {
     const upload = this.#upload
-    // Later edits may make an upload acceptable without making it smaller, so it takes them in now and then.
+    // Later edits may make an upload acceptable without making it smaller. Taking them in restarts it, so RETRY_RATE limits how often that is due.
     const isDue = upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
     const hasLaterEdits = upload !== undefined && this.#updates.length > 0
     if (this.isEmpty || !(this.#mayShrink || (hasLaterEdits && isDue))) return false

@@ -36,6 +36,7 @@ interface Template {
   readonly headers: IncomingHttpHeaders
   readonly credential: Credential
   readonly address: string | undefined
+  /** Who is charged for the connection: the client's IPv4 address, or its IPv6 /64. */
   readonly source: Source
 }
 
@@ -70,7 +71,8 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
     try {
       const isWrite = request.method !== 'GET'
       if (isWrite && isGone(request.socket)) return void request.socket.destroy()
-      // An incomplete request goes to fastify, which waits for the rest of the body, and applies the limits meanwhile.
+      // An incomplete request goes to fastify, which waits for the rest of the body, and applies the limits meanwhile. So does one on a connection that
+      // is not trusted, that is, has yet to present a token.
       const isWhole = !isWrite || request.complete
       if (!isWhole || !connections.isTrusted(connection) || !isAdmitted(endpoint, template, params))
         return app.routing(request, response)
@@ -86,6 +88,7 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
       const params = template && pattern.exec(request.url as string)?.slice(1)
       if (template === undefined || params === undefined || !fits(template, request)) continue
       if (request.method === 'GET') return serveOrPass(template, params, response)
+      // A write first lets the event loop notice disconnects, so that it is dropped if its client has gone.
       return afterDisconnects(() => serveOrPass(template, params, response))
     }
     app.routing(request, response)

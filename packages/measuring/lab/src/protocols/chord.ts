@@ -1,6 +1,9 @@
 // Chord. A node knows its predecessor, the nodes after it (successors), and the first node after the start of each finger interval. A
 // lookup goes to the last known node before the key, and ends at a node whose successor owns the key. Hops are counted to this node, as in
 // Chord's paper.
+//
+// `Peer` (peer.ts) runs the lookups. A finished one has `hops` of -1 if it has reached no responsible node, and its `nearest` is the key's true predecessor
+// when it began. A node `isListed` unless NAT keeps it out of the tables of others.
 import { memoize } from '@halley/model'
 import type { Ids } from '../overlay/ids.ts'
 import { BITS, clockwise, SPACE, type Space } from '../overlay/space.ts'
@@ -96,6 +99,7 @@ export class Chord extends Peer {
     this.relink()
   }
 
+  /** One node has to answer, and is asked for more contacts if those that it has named are silent. Lookups for joins and fingers are always iterative. */
   override onLookupStart(lookup: Lookup): void {
     lookup.width = 1
     lookup.returned = ALTERNATIVES

@@ -1,6 +1,9 @@
 // Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to be at its most vulnerable: just elected,
 // changing the members, or sending a snapshot; or for a member to have just voted. Faults at random times would hit these few milliseconds
 // too rarely.
+//
+// An aim's `blow` hits the node that has sent the message. `stall` pauses it, `isolate` cuts it off, `mute` drops only what it sends, and `split` cuts it off
+// together with the newest voters. `wipe` and `restore` restart a follower, on an empty disk or on a backup.
 import { createPrng, type NodeId } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'

@@ -4,6 +4,9 @@
 // - each account has received exactly what the others have sent it, in their order, and the sum of all balances is unchanged;
 // - the receiver has seen the webhook of each committed transfer, always under one id, and none of a discarded run;
 // - each send has had one answer, which is its own.
+//
+// Nothing is checked if the faults may have destroyed committed data (`hasLostNothing`). A transfer's `item` is its unique name. Of the base class, `isOpen`
+// holds until the faults end, and `ways` collects the mechanisms that the run has used, for the report on coverage.
 
 import { decodeValue, encodeValue, orderedKey, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Violation } from '../check/story.ts'

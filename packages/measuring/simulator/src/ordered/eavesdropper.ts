@@ -46,7 +46,9 @@ interface GroupHistory {
 
 export class Eavesdropper {
   readonly violations: Violation[] = []
+  /** The mechanisms that this run has used, for the report on coverage (ways.ts). */
   readonly ways = new Set<OrderedWay>()
+  /** The changes of members that leaders have sent, once for each message. margins.ts checks them. */
   readonly changes: MemberChange[] = []
   readonly #histories = new DefaultMap<string, GroupHistory>(() => ({
     terms: new Map(),

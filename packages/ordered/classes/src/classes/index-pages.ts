@@ -5,6 +5,11 @@
 //
 // If only a trial says that the stored entries fit (shapes.ts), or if the computed ones are provisional (computed-index.ts), they merely nominate
 // instances. The page takes the entries of their upgraded copies instead. So it may miss an instance, but shows none that an upgrade hides.
+//
+//   position    the key of an entry: the instance's index key, followed by its id. A span is a range of positions
+//   trial       a deploy's run of the upgrade on a sample of the instances
+//   correction  how the result has to differ from the stored index, such as the instances that are `leftOut`
+//   live page   a page whose cursor also names its end (`until`), so that a watch of it keeps its borders
 
 import {
   compileFilter,

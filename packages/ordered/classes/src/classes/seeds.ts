@@ -111,6 +111,7 @@ export class Seeds {
         ...{ key, source: code, hash: target.hash, caller: { id: self } },
         ...{ time: now, seed: randomSeed, ...given }
       })
+    // The trial runs only the constructor, and replies with the class's fields. An outcome with a `chain` is that of a handler that waits for the network.
     const source = withCurrentUpgrade(code)
     const trial = await run({
       ...{ event: 'upgrade', isTrial: true, source, hash: sha256(source) },

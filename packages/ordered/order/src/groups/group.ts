@@ -23,6 +23,7 @@ import { electionMsOf } from './round-trips.ts'
 
 /** What all groups of a node share. */
 export interface SharedParts extends NodeParts {
+  /** The resource limits of other nodes. `inform` tells a node those of this one. */
   readonly allowances: PeerAllowances
   readonly inform: (node: NodeId) => void
   readonly prng: Prng
@@ -118,6 +119,7 @@ export class Group {
     // The other voters may be waiting for this member's longer log.
     if (message.type === 'vote' && isBehind(message.last, raft.log.last)) raft.leaderLost()
     if (this.#ballots.size < BALLOTS) this.#ballots.set(`${message.type} ${from}`, [from, message])
+    // Asks the other members how long their logs are. Their answers come to `heard`.
     for (const node of this.#probation?.others ?? []) this.#send(node, { type: 'find', creates: false })
     this.#judgeBallots()
   }
@@ -184,6 +186,7 @@ export class Group {
       hasRequests: (): boolean => service.outbox.pending.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
+    // A leader with a damaged state leaves the group, and is invited again as a newcomer. The only member cannot.
     const tryRetire = (): boolean => reconfiguration.retire()
     const service = new Service({
       ...this.#init,

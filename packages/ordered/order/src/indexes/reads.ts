@@ -1,4 +1,9 @@
 // Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
+//
+// A slot is one build of an index in one group, and a position is the key of an entry in it. An answer's `ready` counts the groups whose build is complete:
+// a page or a count means nothing unless all are. `unindexed` counts the instances that the index cannot hold. If the request has the key's `types`, it
+// includes those with a value of another type, which the slot's census knows. An unfinished count names its remaining groups as `rest`, and may name a
+// position in the first of them as `resume`.
 
 import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
 import { type ClassVersion, type Span, unlessInvalid } from '@halley/model'
@@ -75,6 +80,7 @@ export function answerFrom(
           question.limit
         )
       : counted(built, question.span, resume, types, scan)
+  // A slot with an unreadable entry is built again, and the answer says that no group is ready.
   for (const { indexes, slot } of damaged) indexes.rebuild(slot)
   return damaged.size > 0 ? EMPTY_ANSWER : { ...answer, ...found }
 }

@@ -37,7 +37,7 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly ordered?: boolean | undefined
 }
 
-/** The objects to export for a save (../undo/saves.ts). Keys are marked if they are ordered. */
+/** The objects to export for a save: the copy for `halley undo` of what a command is about to change (../undo/saves.ts). Ordered keys are marked. */
 export interface Part {
   readonly has: (key: string) => boolean
   /** All its keys, if they are few. They are then fetched one by one, in place of the pages and the check. */

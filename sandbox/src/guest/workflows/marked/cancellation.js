@@ -44,6 +44,7 @@ const interruptedRequests = new Map()
 /** @param {PendingStep} step */
 const hold = (step) => {
   holdBack(step)
+  // A step is attended unless all code that awaited it has stopped waiting, as after a lost race.
   if (isAttended(step)) noteRefusedWait(step.wait, step.kind)
 }
 
@@ -55,6 +56,7 @@ const mayBegin = (step) => {
   if (earlier === undefined || !step.isCleanup) return step.isCleanup
   // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
   const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
+  // An interrupted request is resolved once a repetition of it has got a response.
   if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
   if (at < 0) {
     noteCutShort(`it may repeat the interrupted ${step.name} only with the same Idempotency-Key`, new Error())
@@ -171,6 +173,7 @@ export function* continueCancellation() {
     yield* throwCancellation()
   }
   if (!(yield* unwind()) || execution.end) return
+  // `ending` is how the function has ended while other code still ran. `hiddenFailure` is a failure of cleanup that this end does not show.
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
   if (!('thrown' in ending) || isOwnCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
   if (isCleanupFailure(ending.thrown)) return finish(ending)
