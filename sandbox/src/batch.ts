@@ -3,6 +3,9 @@
 //   next event ──► attempt in this thread (pool/attempts.ts) ──► outcome ──► the caller takes it ──► next event
 //        └───────► one job on a worker for all that are left (machine/in-turn.ts) ──► outcomes ──┘
 //
+// An attempt runs an event within small limits. If it exceeds them, it is discarded, and a worker runs the event. The batch ends early after BATCH.steps,
+// after an event that creates or replaces the object (the decision `accept`) or deletes it, and at an event that awaits the host.
+//
 // The state is never decoded into a JavaScript value. It passes from event to event as a "message", which is an array in QuickJS's binary format
 // (values/format.ts). The machine (machine/machine.ts) also translates it to CBOR (translation/). Only a state that the translation does not support, or
 // that is too large, goes through the general codecs, which also explain what is wrong with it.

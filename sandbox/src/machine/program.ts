@@ -60,7 +60,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const { meters } = instance
   const globals = globalsFor(code)
   const { hasStandardStreams } = globals
-  // Compiling the streams library takes 20 ms, which is too long for an attempt in the caller's thread.
+  // Compiling the streams library takes 20 ms, which is too long for an attempt: a short run in the caller's thread. A worker then runs the event instead.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
   instance.host.handler = undefined
@@ -240,6 +240,7 @@ function describeProgram(
   return { image: images.capture(images.base), initial, isStrict, isClass, data, handlers, methods }
 }
 
+/** If `adopt` has refused the default export, the head has only one item: the reason. */
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {
   try {
     const reader = new ValueReader(bytes)

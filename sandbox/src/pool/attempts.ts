@@ -114,6 +114,7 @@ export class Attempts {
   }
 }
 
+/** Caps the time that an attempt is charged. An attempt is short, so any more on the clock is assumed to be another process's time. */
 function withCappedTime(reply: MachineReply): MachineReply {
   if (reply.usage.microseconds <= ATTEMPT.microseconds) return reply
   return { ...reply, usage: { ...reply.usage, microseconds: ATTEMPT.microseconds } }

@@ -67,7 +67,7 @@ export class SharedCommit {
   readonly members: Member[] = []
   /** How often the process had been paused when the first member joined. */
   readonly pauses: number
-  /** The changes of all members. */
+  /** The changes of all members. It keeps `byGet`, which lets some copies be written late, only if the commit of every member has it. */
   commit: Commit
   /** The object after them. */
   #record: ObjectRecord

@@ -91,7 +91,9 @@ export interface Turn {
   readonly options: EventFacts['options']
   /** The latest version of the key's class. It is looked up once, so that all steps see the same version. */
   readonly target: EventFacts['target']
+  /** Whether the request calls a method that is known to change instances (budgets/writing-methods.ts). */
   readonly isWritingCall: boolean
+  /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
   stranger?: EventFacts['stranger']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
@@ -272,7 +274,10 @@ export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 
 const SCOPE_OF_CALLS: ReadScope = { everyone: false, maybeNew: false, narrow: true }
 
-/** How many replicas the request has to read. */
+/**
+ * How many replicas the request has to read. `narrow`: only R homes, as long as they agree. `maybeNew`: fallbacks alone may decide that there is no object.
+ * `shared`: a read that has just begun for another watcher will do. `mayDecline`: this node may leave the request to the coordinator.
+ */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'call' && !everyone && !isForWatcher(request)) return SCOPE_OF_CALLS
   const maybeNew = request.op === 'put' && request.update !== true && conditionsOf(request) === undefined

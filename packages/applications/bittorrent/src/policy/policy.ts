@@ -3,6 +3,9 @@
 //
 // If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private tracker must not open to everybody then,
 // so a gateway also saves the settings in its data folder.
+//
+// The settings and the secret are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
+// A watch reports changes only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -69,6 +72,7 @@ export class Policy implements Rules {
     })
   }
 
+  /** What a request has to wait for, if anything: the policy and, if its key is not valid here, the keys that other gateways have just made. */
   loading(key?: string): Promise<void> | undefined {
     if (!isKey(key)) return this.#loading()
     const catchUp = () => (this.stateOf(key) === 'valid' ? undefined : this.#options.recentKeys?.catchUp())

@@ -27,6 +27,7 @@ export class Outbox {
   lastPutAt = Number.NEGATIVE_INFINITY
 }
 
+/** `To` is one object of a swarm. Its `level` is 0 for the first object, and one more for each split into branches (swarm.ts). */
 export class Writes<To extends { readonly outbox: Outbox; readonly level: number }> {
   readonly #put: (to: To, batch: Batch) => Promise<void>
   readonly #now: () => number

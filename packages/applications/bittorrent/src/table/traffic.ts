@@ -14,6 +14,10 @@
 // A client reports a hybrid torrent (BEP 52) under both its info-hashes, with one peer id and the same totals. libtorrent has a peer id
 // for each torrent, so both info-hashes share one session. For other clients, nothing but the totals shows that the two belong together.
 // So an increase is not credited if the client has just reported its twin: the same increase of another torrent.
+//
+// A session holds the last step of the totals, `from` → `to`, each as [uploaded, downloaded]. `start` counts the client's restarts, `at` is the second in
+// which its totals last began again, and `age` the seconds since its last report. `write` stores a session, and `raise` also credits its increase.
+// If two gateways credit the same increase, one of them takes it back later. Until then it is the key's excess, which `of` subtracts.
 import { crc32 } from 'node:zlib'
 import { BittorrentError } from '../errors.ts'
 import type { Feed } from '../feed/feed.ts'

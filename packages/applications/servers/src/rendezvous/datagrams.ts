@@ -1,5 +1,8 @@
 // The listener's side of UDP in the application `rendezvous`. It delivers the packets that arrive for a name to an unmodified local program,
 // from one socket for each caller, and forwards the program's answers. ports.ts is the caller's side, and links.ts the direct path between them.
+//
+// Without that path, packets travel through the name's object, a trigger: `cast` sends it a datagram, and `signal` a packet without data. A packet with a
+// content `type` is the body of a request. An `offer` has the addresses and the key of one end of a link. A session is one caller's exchange with the program.
 import { randomUUID } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { type Address, ALIVE_MS, Link, type Links, socketFor } from './links.ts'

@@ -40,6 +40,7 @@ export class Ring implements Ranges {
   readonly #self: NodeId
   /** Q, the number of partitions. */
   readonly partitions: number
+  /** A ring knows all its nodes, so a list with fewer than N does not mean that some are unknown. */
   readonly complete = true
   readonly #bits: number
   #bidders: readonly Bidder[] = []
@@ -95,6 +96,7 @@ export class Ring implements Ranges {
     return this.#ranges[n]
   }
 
+  /** The ranges of all keys, whichever nodes are their homes. In a large ring, only this node's own. */
   everywhere(n: number): readonly Range[] {
     return this.#bidders.length > SURVEYED_NODES ? this.of(n) : this.#find(n, () => true)
   }

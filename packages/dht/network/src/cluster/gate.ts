@@ -21,7 +21,11 @@
 // whatever order they start. It does the same when its role, home or visiting node, changes (membership/src/overlay/roles.ts).
 //
 // A founder is a node that was there when its cluster id was generated. If it founded that cluster only because it had lost its data folder, a node of its
-// former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts).
+// former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts). If both sides have Raft groups, the founder's cluster "yields":
+// its nodes set their groups aside, and remember their id as `abandoned`. Only a young cluster, in its first hour, does that.
+//
+// A node stores its cluster's `id`, the `former` ids that still count as this cluster, the `maker` that generated the id, and `isShared`: whether another node
+// has had the id too. In a greeting, `isFree` says that the node is willing to adopt the peer's id, and `abstains` that its quorum does not count in the vote.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'

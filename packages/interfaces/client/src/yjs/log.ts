@@ -63,6 +63,8 @@ export interface LogState {
   rebuild?: RebuildState & { readonly compacted: string }
 }
 
+// On these timers, document.ts calls `compact`, `skipSnapshot`, `requestSnapshot` and `sweepUploads`, in this order. `#schedule` sets the first two
+// together, and marks that with `isDue`. A compaction that succeeds clears the fallback, which therefore fires only if none has succeeded for a minute.
 export const COMPACT_TIMER = 'yjs-compact'
 export const FALLBACK_TIMER = 'yjs-fallback'
 export const DELETIONS_TIMER = 'yjs-deletions'

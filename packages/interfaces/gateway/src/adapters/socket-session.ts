@@ -14,6 +14,9 @@
 // An answer without an id carries the error that ends the connection. It does not say whether the requests in flight have taken effect.
 //
 // If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
+//
+// `connections` (../connections/connections.ts) enforces the limits that all clients share. A connection is "trusted" once it has shown a valid token, a
+// "slot" is one of the `--http-connections` places for clients, and `hold` charges memory to it. The `Outbox` here only writes this socket's answers.
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import { HalleyError } from 'halley'

@@ -3,6 +3,9 @@
 //
 // The node publishes the price of each run of a method on the diagnostics channel METHOD_RUNS. A "meter" is the callback by which a request in
 // flight receives the prices of its own runs.
+//
+// A price is milliseconds of CPU. `decide` charges the expected price in advance (`paidMs`), and `settle` the difference to the real one. Shares mostly apply
+// only while others use the node, so every client is reported to `seen`: as undefined if it is not a visitor.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
 import { activeMs, steadyMs } from '@halley/clock'

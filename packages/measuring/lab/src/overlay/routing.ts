@@ -1,5 +1,9 @@
 // Moves the lookups of the overlay simulation along. A lookup is iterative (its origin asks each node), recursive (each node passes it
 // on), or the protocol sends its messages itself. At each step the protocol's rules (../protocols/peer.ts) choose the nodes.
+//
+// The judge (judge.ts) knows which nodes are responsible for a key, and records the results. A path is one of an iterative lookup's disjoint searches, with
+// its shortlist of candidates. In a lookup (lookup.ts), `from` is the origin, `at` the node that has it now, and `depth` the hops to the node reached last.
+// `hops` is -1 until it reaches a responsible node or a holder, `number` is -1 unless it is measured, and `unfinished` counts its open requests and parts.
 import { type LookupOptions, type Message, Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief, checked, listOf } from './ids.ts'

@@ -3,6 +3,13 @@
 // A node's logic is a state machine that returns effects, such as "send this" or "store that". The world does for the nodes what
 // packages/interfaces/library/src/driver/driver.ts does on a real machine: it executes their effects, and returns the outcomes as inputs. Time is
 // virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the checkers read.
+//
+//   agenda       the queue of future actions, which is the virtual time
+//   hosts        the machines. A host's `life` counts its starts, and an answer to an earlier life is dropped
+//   links        carry messages, and delay, lose or duplicate them
+//   overlay      runs the Kademlia lookups. `neighbours` tells a node which nodes are near it
+//   presence     tells nodes which peers are connected. `roles` tells them which of those store copies, and `votes` runs their vote on N, R and W
+//   outside      answers the webhooks, HTTP requests and class lookups of ordered objects
 
 import {
   type ClientRequest,

@@ -1,6 +1,8 @@
 // Compiles an author's class, the default export of a file, into an object that nodes can run (../guest/class.js). It follows `extends` through
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
-// arguments.
+// arguments. The class, followed by its base classes, is called the chain.
+//
+// The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`, onUpgrade's `this` and `previous` share their objects (previous.ts).
 
 import type { ClassLimits } from '@halley/model'
 import type { Sources } from '../bundle/sources.ts'

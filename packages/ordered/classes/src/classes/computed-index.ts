@@ -1,4 +1,6 @@
-// An index that the querying node computes itself, by listing the class, for as long as the stored one does not serve (index-copies.ts).
+// An index that the querying node computes itself, while the stored entries are not those that the query's code expects, as during a deploy that renames an
+// indexed field (index-copies.ts). A listing is one scan of all instances, in which the node upgrades copies of the outdated ones and takes their entries.
+// An entry is a pair of its position, by which it sorts, and its value. A `Misfit` says why the query's code cannot read the entries of one version.
 //
 // A query must see every change that was acknowledged before it began, so it waits for the next listing, which concurrent queries share.
 // If a large class takes too long for that, queries stop waiting. They get what the node has listed so far, marked as provisional, and the
@@ -34,7 +36,7 @@ export interface Row {
   readonly leftOut?: { readonly reason: string; readonly fails?: true; readonly later?: Misfit }
 }
 
-/** How a query's result has to differ from the stored index. */
+/** How a query's result has to differ from the stored index. It inherits `missing`: the values that an upgrade will give to fields of `with`. */
 export interface Correction extends Exclude<Verdict, Misfit> {
   /** Why each instance is left out, by its id. */
   readonly leftOut: ReadonlyMap<string, string>

@@ -6,6 +6,11 @@
 //
 // An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a downgrade below 0.3.0, a recovery, or
 // damage. If the catalog still has it, it is then built again.
+//
+// Each build of an index has a slot, whose name is the prefix of its keys (format.ts). Its stored head has the definition, the state, the revision of a
+// catalog that has the index, and the cursor: the id up to which the build has read. The census counts instances by kind: their version and key types.
+//
+// `store.seal()` appends the log entry in which calls are being batched, so that the view has their objects. That runs `update`, which may drop a slot.
 
 import {
   expiryOfEntry,
@@ -121,6 +126,7 @@ export class GroupIndexes {
   readonly #byClass = new Map<string, readonly Slot[]>()
   /** The names of the slots that wait to be swept. */
   readonly #dropped = new Set<string>()
+  /** The catalog that `follow` has applied. A drop clears it, so that the next `follow` builds the index again. */
   #catalog: IndexCatalog | undefined
   #isWorking = false
   #isOver = false

@@ -1,5 +1,9 @@
 // A status poll asks the nodes for the state of all Raft groups. It is read-only, and is used for `halley health`, for listings, and before
 // the groups are first created or forcibly recovered.
+//
+// `router.find` asks all nodes that may know a group, and each answers with a message `found`. Only the leader's status has `leading`.
+// A member's id is its node's id and a random number that is stored with the log. So a node that has lost its disk answers, but not as that member.
+// A member is `current` if it answers and has the log, `behind` while it catches up, `silent` without an answer, and `lost` if its node no longer has it.
 import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, MemberState } from '../group-messages.ts'

@@ -20,10 +20,11 @@ const ITEM_BYTES = 64
 
 export class Stream {
   readonly id: string
-  /** The number of the last announcement. */
+  /** The number of the gateway's last report of its clients' presence values. rooms.ts ignores the values of an older report. */
   announced = 0
   readonly #entries: RoomEntry[] = []
   #bytes = 0
+  /** The waiting changes by room and connection. A change without a presence means that the peer is gone. `isFirst`: the stream will name all peers. */
   readonly #peers = new Map<Key, { isFirst: boolean; readonly changes: Map<string, PeerChange> }>()
   /** The last page is sent again until a poll names it. */
   #last: RoomPage | undefined

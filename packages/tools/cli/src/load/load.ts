@@ -5,6 +5,9 @@
 // 2. Many calls are in flight, but those of one instance follow each other in the order of the file.
 // 3. A call that the class refuses is reported, and the load continues. Any other failure ends it.
 // 4. The same command may be repeated at any time: it makes only the calls that have had no effect yet (progress.ts).
+//
+// The progress file has a slot for each record. It is `new` if the call has had no effect, `sent` if it may have had one, and `done` after a success. A
+// `sent` call is retried with the id in its slot, so that the cluster answers from its receipt.
 
 import {
   askUntilAnswered,

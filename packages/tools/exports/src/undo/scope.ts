@@ -1,5 +1,8 @@
 // Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares (leaves alone) the instances that never had its
 // version: those outside a canary, those that a paused rollout has not reached, and those whose upgrade failed.
+//
+// A save is the export that a command takes before it changes something (saves.ts). `contents` describes its objects, `saved` is the class as it was then,
+// and `now` the class in the cluster, if it still exists. `stable` is the version that instances get outside a canary, or while the rollout is paused.
 
 import { checkComplete, instancePages, latestVersion, type Retries } from '@halley/cli-kit'
 import { bareKey, isInShare, isOrdered } from '@halley/model'

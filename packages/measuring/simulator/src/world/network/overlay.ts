@@ -46,6 +46,7 @@ export interface OverlayInit {
   readonly roundTrip: RoundTrip
   /** The visiting nodes that are connected to this node. */
   readonly visitorsOf: (node: NodeId) => readonly NodeId[]
+  /** What a node says of itself when it meets a peer, whose roster keeps that as `metAs`: it holds no keys, or it came after its neighbours held copies. */
   readonly greetsAs: (node: NodeId) => 'empty' | 'late' | undefined
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
@@ -179,6 +180,7 @@ export class Overlay {
     return this.#members.of(node).roster.get(peer)?.metAs
   }
 
+  /** How many of the k nearest nodes that the node's last join has heard of have not answered yet. */
   unmet(node: NodeId): number {
     return this.#members.of(node).core?.unmet ?? 0
   }
