@@ -1,5 +1,7 @@
 // Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in the caller's thread. There is one record
 // for each job, in the order of the jobs. The counterpart of jobs.ts.
+// A job runs one or more events of an object. An event's `frame` is its results in the interpreter's encoding (../machine/frame.ts), and `stored` is its
+// changed state in CBOR, if the request has asked for that. The other fields are those of `MachineReply` and `Usage`.
 import type { CacheRequest, KeptHeap } from '../cache/kept-heap.ts'
 import type { Decision, InvocationError, MachineReply, Usage } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'

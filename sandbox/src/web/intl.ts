@@ -1,5 +1,7 @@
 // The host's side of `Intl` (../guest/web/intl.js): runs the methods of formatters, and charges for them. The operands are untrusted, as in
 // operations.ts. The prices are the slowest measured cost, at 5 ns a step.
+// A request is `[kind, key, method, operands]`. `kind` names a constructor, such as `NumberFormat`, and `key` is its `[locales, options]` as JSON, by which
+// formatters.ts caches the formatter. The method `check` only creates the formatter, so that wrong options throw.
 import type { Value } from '../values/value.ts'
 import {
   constructorOf,

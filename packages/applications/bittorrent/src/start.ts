@@ -1,5 +1,11 @@
 // Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in Halley's network.
 // `halley start --bittorrent … --tracker …` starts the gateway after the Halley node, and stops it before that node.
+//
+//   ledger          replicates tables between the gateways. `table` has the trackers' swarms (the peers of each torrent), and `traffic` each user's bytes
+//   keepers         store swarms in objects instead: those of the DHT, and those of the trackers if there is a `trackerObject`
+//   feed            a numbered list of the users' traffic, for a private tracker's web site. Its entries wait in the ledger until they are published
+//   policy          the settings, the allowed and denied torrents, and the users' keys. An enforcement removes the peers that it now refuses
+//   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves too
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'

@@ -11,6 +11,15 @@
 // An event is a transaction. State, reply and actions are released together, when the write that they depend on is durable. An event
 // that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over, or
 // has joined a shared commit (shared-commit.ts). Its handler may have run already, in the same job of the sandbox (batch.ts).
+//
+// Each object has a lock, its gate (mailbox.ts). The turn that holds it is "inside", and SHARED holds it while a shared commit is written. A turn's `facts`
+// are the object and the request as it has read them. From these and the `outcomes` of its handlers so far, next-step.ts chooses: invoke, commit or fail.
+//
+//   #chains, #reads    the handlers that wait for the network, and for other instances
+//   #refusals          a cache of refusals for used-up budgets, which saves reading the object
+//   #cacheStamps       whether the heap that the sandbox keeps for `comet.cached` still matches the stored version
+//   #visitors          which calls are a visitor's, who is charged for storage
+//   #writingMethods    which methods are known to write, so that their calls are paid from the budgets of writes
 
 import {
   type Caller,

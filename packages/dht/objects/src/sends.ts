@@ -60,6 +60,7 @@ const READERS: Partial<Record<string, (action: SendAction) => Send>> = {
 
 const NO_REQUEST = { kind: 'request', to: '', method: '', content: new Uint8Array() } as const
 
+/** An abort is not sent. It closes the sender's requests that have its context, or all of them if it has none. */
 function isAbortedBy({ context }: Send, send: Send): boolean {
   if (send.kind !== 'request' || send.isAbort) return false
   return context === undefined || (send.context !== undefined && Buffer.compare(send.context, context) === 0)

@@ -8,6 +8,13 @@
 //                                                                    └──locate──► membership (if there is a ring) ──moved──► replication
 //
 // Requests for ordered objects leave the intake for ordered.ts instead of the origin, and those for owned keys for replication/owned.
+//
+//   turn                one execution of an event in the objects core. Its number routes the answers to its effects
+//   standings           which nodes are new, leaving or visiting. A ring trusts its members instead
+//   parts.hints         what earlier requests have shown about a key's handlers, for routing. These are not the hints of a fallback
+//   #calls              the network calls of handlers, such as `comet.get`
+//   #backgroundEvents   the events that no request causes: merges, ticks, and choosing nodes for extra copies
+//   #sources            replaces stored code by its hash in outgoing messages, and restores it in incoming ones
 import {
   isGossip,
   Membership,

@@ -203,6 +203,8 @@ class Joins implements RoomTransport {
     // Jitter keeps the clients that a node has turned away from returning together.
     this.#busyUntil.set(this.#at, steadyMs() + askedMs + Math.random() * Math.min(askedMs, JITTER_MS))
     if (reason !== 'expired' && !isOfClass) this.#at = this.#nextNode()
+    // After a refusal, or a repeated failure that the next node will not cure (as it may if the recovery is `now`), the pause depends on the error.
+    // It ends early if the user differs from `login`, or an expired JWT is renewed. If the function `jwt` has failed, any result of it ends the pause.
     if (error !== undefined && (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))) {
       const login = error.code === 'JWT_UNAVAILABLE' ? { identity: undefined } : this.#sent
       await pauseAfter({ error, failures, jwts, login }, ending)
@@ -229,7 +231,7 @@ class Joins implements RoomTransport {
 }
 
 interface Listener {
-  /** The request only waits for a reason to join again. */
+  /** The request does not join. It only waits until the `onJoin` that has refused, or something that it has read, changes. */
   readonly waits: true | undefined
   /** The join has been sent with this JWT. */
   sent(jwt: string | undefined): void

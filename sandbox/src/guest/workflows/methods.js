@@ -5,6 +5,9 @@
 //   round    the part of a run between two restarts, named by the index of its start entry. The first is 0
 //   origin   a waiting run's `startedAt`, which tells it from a later run with the same key
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
+//
+// `run` is the instance's state (formats.d.ts), which has no `state` before the start. The current round has the entries from `first` to below `entries`,
+// and the workflow's function has seen those below `done`. `steps` is the latest step that has begun, and `sent` the latest that the outbox has got.
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'

@@ -5,6 +5,7 @@
 //
 // Of two records with the same key, the one with the greater bytes wins. So a value begins with something that only grows, such as a time,
 // and gateways that have merged the same records agree, in whatever order and however often they did.
+// Each record lies in a row of the buffer `bytes` (rows.ts). A `row` is its offset there, and 0 means none.
 import { copy, Rows } from './rows.ts'
 
 /** The expiry of a record that does not expire. */

@@ -1,5 +1,7 @@
 // The client side of trigger.aso.ts: sends packets to names in a Halley network, and listens for them. Both ends may move, or be behind a
 // router: only their nodes need a connection.
+// Each name is an object, a trigger, which passes packets on to the listeners that poll it. A port is a local UDP port that forwards datagrams to a name.
+// Requests carry `since`, the time when their port or listener began. They get the answer `removed` if the name was removed after that.
 import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'

@@ -80,7 +80,7 @@ export const TROUBLE = ''
 
 /**
  * @param mark the digest of this node's limits, or TROUBLE
- * @param cleared present if this node clears a retry: the name of its last write (receipts.ts)
+ * @param cleared the name of this node's last write, if it declines a retry and would remember any attempt that it had run (receipts.ts)
  */
 export function declined(failure: Failure, mark: string, cleared?: string): Failure {
   return {

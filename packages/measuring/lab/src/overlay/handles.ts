@@ -1,5 +1,7 @@
 // What a protocol can call in the overlay simulation: the global view of the network, and each node's handle on the simulation. They
 // implement `Network` and `Seat` of ../protocols/peer.ts. Arguments come from users' code, so they are checked here.
+// A host is the simulation's record of a node, and its `state` is the protocol's `Peer`. Its `session` changes when it leaves or joins again, which ends
+// its timers. Once the world is frozen, repeating timers end too.
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupOptions, Message, Network, Peer, Seat } from '../protocols/peer.ts'
 import type { Host } from './host.ts'

@@ -1,5 +1,6 @@
 // Checks that a refused put of a simulated run has written nothing (docs/start/consistency.md, "After an error"). The danger is a second
 // coordinator: it must not refuse for good what the first one has written, or is about to write.
+// Each put writes a unique text, its tag (tags.ts), by which its versions are found in the story, the record of the run.
 //
 // A client may make several attempts at a put. What a refusal promises about them:
 // - With `details.outcome`: nothing.
@@ -76,6 +77,7 @@ function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, 
   const hasRestarted = story.starts.some(({ node, at }) => node === refuser && at > from && at < to)
   if (author === refuser && !hasRestarted) return false
   if (missesOtherWriters(plan) || story.damages.has(`${refuser} ${key}`)) return true
+  // The refuser knew the version if its failure names it, or if it had stored it before the retry was sent.
   const isNamed = new RegExp(`${dot.actor.slice(0, 8)}:${dot.counter}\\b`).test(failure.message)
   return !isNamed && storedAt(refuser) >= retry.askedAt
 }

@@ -3,6 +3,9 @@
 //   all groups serve ──► each key takes a write and a read ──► members, leaders and disks are as the placement says
 //      ▲      │ a majority's disks were destroyed
 //      └── the operator recovers
+//
+// `harms` lists a node once for each time that it has lost data. A group's margin is the number of failures that it survives (margins.ts). A lost group is
+// recovered only if more nodes were harmed than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
 import { createPrng, isOrdered, type Millis, type NodeId, type Prng, REPLICAS } from '@halley/model'
 import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'

@@ -166,7 +166,8 @@ export type FaultStep =
 
 /**
  * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader or voter has sent a message of this kind, up to `times` times
- * (ordered/aims.ts).
+ * (ordered/aims.ts). The `blow` hits the sender: `mute` cuts its outgoing links, `split` isolates it with the new members, `crash-alone` restarts it in
+ * isolation, and `tie` makes two candidates ask for its vote. `wipe` and `restore` make a follower lose entries, and then isolate the sender.
  */
 export interface Aim extends Lasting {
   readonly do: 'aim'

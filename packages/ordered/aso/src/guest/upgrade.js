@@ -2,7 +2,7 @@
 //
 //   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial values, and drops all effects.
 //   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous state if the author has an onUpgrade.
-//                     Applies the plan to the previous state, and runs that onUpgrade.
+//                     Gives the `added` fields their initial values, moves the `renamed` ones (as from `count` to `#count`), and runs that onUpgrade.
 //
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.

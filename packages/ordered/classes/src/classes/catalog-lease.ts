@@ -1,5 +1,9 @@
 // The driver of the lease on a node's copy of the catalog: it runs ordered/class-model/src/lease.ts with real clocks and timers.
 // Calls and deploys get promises that resolve when the lease lets them continue.
+//
+// The catalog lists the deployed classes. A node may use its copy for a few seconds after it began to check it: that is the lease. A call waits if the
+// lease has run out, or if a peer has announced a later revision. A deploy waits until its revision has spread: all nodes have announced it, or all
+// earlier leases have run out.
 
 import {
   type FailedCheck,

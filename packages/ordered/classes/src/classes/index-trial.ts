@@ -1,5 +1,9 @@
 // Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes.
 // The catalog keeps the result with the version. If the fields stay as they are, queries of a large class copy only the instances that they return.
+//
+// A shape (shapes.ts) is what is known about the states of one version. Its `origin` is the version that first had its code, so a rollback has an old one.
+// `reader` is the shape of the new version, whose queries meet instances of the `replaced` ones until all are upgraded. A misfit is the reason why
+// they cannot use the stored entries of an index, such as "adds the field rank".
 import { HalleyError } from '@halley/local-client'
 import {
   areSameBytes,

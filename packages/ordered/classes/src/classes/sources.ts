@@ -4,6 +4,9 @@
 //
 //   source/HASH     the source; or, if it does not fit into one value, the number of its pieces
 //   source/HASH/0   the first piece, as bytes
+//   fields/HASH     the names of the class's fields, which are kept when the source is deleted
+//
+// Before an upgrade, the node learns the fields of both versions from a trial: a run of each constructor that has no effects.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { mentionsUnique } from '@halley/class-model'
 import { HalleyError, unlessFails, unlessUnmet } from '@halley/local-client'
@@ -52,6 +55,8 @@ export class Sources {
     const { hash } = stub
     const { key, event, isTrial } = invocation
     const get = () => (this.#catalog.isBehind(key, stub) ? this.#getAhead(hash) : this.get(hash))
+    // On an open network a request can name any version. So before an instance gets this code, the catalog checks that the class's owner has deployed it.
+    // `permits` returns true if it knows that already, and a promise if it has to read the catalog first.
     const givesCode = event === 'put' || (event === 'upgrade' && !isTrial)
     const permitted = !givesCode || this.#catalog.permits(key, stub)
     const found = permitted === true ? get() : permitted.then((is) => (is ? get() : unlisted(stub)))

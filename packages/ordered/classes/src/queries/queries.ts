@@ -1,5 +1,9 @@
 // Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md). This file verifies the caller and finds
 // the code; run.ts runs a function, and watches.ts shares runs among watchers.
+//
+//   provisional   a result that may miss instances
+//   fleeting      a result that may change although no index does, as when the function has read the clock
+//   hidden        the facts about the caller that a shared run withholds. If the function asks for one, its result is `needs`
 
 import {
   abortable,
@@ -43,7 +47,7 @@ type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
 
 type Success = Extract<Result, { value: unknown }>
 
-/** A run of one version of a function, and what it has met. */
+/** A run of one version of a function. `refusal` is the last INDEX_BUILDING that its queries got, even if the function has caught it. */
 interface Attempt {
   readonly version: VersionView
   readonly result: Result

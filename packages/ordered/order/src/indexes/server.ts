@@ -6,6 +6,10 @@
 // But any proof will do that a majority was in the leader's term after the query had begun, since no later leader can have been elected by then.
 // A request therefore names the terms of its sender's own members, which with three voters is enough. For the other groups, this node asks each voter's
 // node once. That wakes no quiescent group. Requests that arrive together share the round.
+//
+// A request is routed by its first group, and gets NOT_HERE unless this node serves that one. Other groups that it does not serve are reported as `missed`.
+// A slot is one group's part of an index, and its stamp is the position of the last log entry that may have changed it. A watch is a long poll, which ends
+// when a stamp differs from the one in the request.
 import { type Failure, getOrInsert, type Millis, type NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
@@ -70,6 +74,7 @@ export class IndexServer {
   readonly #changed = new Set<string>()
   /** The answers of unfinished counts, which wait for the next tick. */
   readonly #paused: (() => void)[] = []
+  /** The number of askers in `#arrived` and in `#rounds`. */
   #confirming = 0
   #nextRound: number
 

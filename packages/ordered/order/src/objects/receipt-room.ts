@@ -1,5 +1,5 @@
 // Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would run twice. So a request whose receipt has
-// no room is refused, and its changes are discarded.
+// no room is refused, and its changes are discarded. Receipts expire by generation, a period of `receiptMs`: only the current and the previous one count.
 //
 // The receipts of all groups at a node may take as much space as its objects may. Each group is guaranteed an equal part of that, and at least
 // RESERVED_BYTES, even if another group has taken more.

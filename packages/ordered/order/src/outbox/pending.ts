@@ -1,6 +1,7 @@
 // The queue of a Raft group's outbox: the sends (messages and webhooks) that wait, and the latest that have failed. The leader keeps their
 // metadata, the envelopes, in memory, and reads their content from the group's state when it is needed. `born` is the id of the sender's
-// incarnation, which tells it from a later object with the same key.
+// incarnation, which tells it from a later object with the same key. A send's `allowance` is how many further sends it may cause, which ends endless chains.
+// A lane (lanes.ts) is a queue in which sends wait for their attempts.
 //
 // A method that returns changes has updated the memory already. The caller has to put those changes into the next entry of the log.
 import {

@@ -6,7 +6,10 @@
 //      │        └── `campaign` from the leader ───────────┘ │                    │
 //      └────────────────── a later term, or a leader ◄──────┴─ or no majority ◄──┘
 //
-// Every vote and answer from here leaves only when the term, the vote and the entries before it are durable.
+// Every vote and answer from here leaves only when the term, the vote and the entries before it are durable. The journal is the queue of
+// writes to the disk, and a ticket is a position in it. Committed entries are applied to the state lazily, in checkpoints (log.ts).
+//
+// A ballot is the kind of an election: `pre` changes no term, `real` follows a won `pre`, and `transfer` is one that the leader has asked for.
 //
 // Assertions guard what no input may cause: a second vote in a term, a term or commit index that falls, a commit index beyond the log, and
 // the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
