@@ -4,6 +4,12 @@
 //
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘
+//
+//   frame     the input or the output of a run, as encoded arrays ("messages", frame.ts). An event's input is the object, the event and the coordinates
+//   program   an object's loaded code, with its image
+//   journal   a run's log lines and outgoing data, which are kept outside the heap
+//   asked     how many host calls the handler has made. They are numbered from 1, and `outstanding` has those without an answer
+//   words     the heap words that hold the state, if known. If none has changed, the state need not be serialised
 
 import { steadyMs } from '@halley/clock'
 import { Keeper } from '../cache/keeper.ts'

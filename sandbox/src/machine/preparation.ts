@@ -17,12 +17,12 @@ import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
 import { NOT_FOUND, type States } from './states.ts'
 
-/** Pointers to what a handler is called with. */
+/** Pointers to what a handler is called with: its `this`, which is the state, and its two arguments. */
 export interface Ready {
   readonly self: Pointer
   readonly first: Pointer
   readonly second: Pointer
-  /** The state's footprint (footprint.ts), if it is known to match the image. */
+  /** The state's footprint, if it is known to match the image: the indices of the heap words that hold it (footprint.ts). */
   readonly words: Int32Array | undefined
 }
 
@@ -54,6 +54,7 @@ export class Preparation {
     const { bootstrap, context, instance } = interpreter
     const { native } = instance
     const base = held ?? program.image.memory
+    // `repeated`: the state has been used often enough to get an image. The heap that an object keeps for `comet.cached` is never restored from one.
     const { state: kept, repeated } = held === undefined ? this.#states.find(program, object) : NOT_FOUND
     let self: Pointer
     if (kept !== undefined) {

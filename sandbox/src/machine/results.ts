@@ -3,6 +3,9 @@
 //
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
 // nor serialising calls anything that the object could have replaced.
+// A message is an encoded array, and its outline has the offsets of its items. The output is a frame of three messages (frame.ts): [state], which is empty if
+// unchanged; [local, reply, actions, data of comet.answer]; and the copies of data that these refer to. The input messages `object` and `event` begin with the
+// former state and the former `local`. A "loss" is an instance of a JavaScript class that serialising would damage, as by dropping its methods (losses.ts).
 import { areSameRuns, type Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'

@@ -5,6 +5,8 @@
 //   deciding ──wait──► calling ──every read is answered, or one is not──► returning ──it has the gate again──► deciding
 //
 // What the other method throws rejects the reader's promise. An outage fails the reader's event, as does waiting for `chainMs` in all.
+// A turn is one execution of an event (turn.ts), and the diagram shows its phases. A chain is its suspended handler in the sandbox. A turn may wait several
+// times: a `Wait` has the unanswered reads (`open`) and the results of one wait, and `turn.reading` adds up the time and the usage of all.
 import {
   bareKey,
   type Cancel,

@@ -315,6 +315,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const rows: number[] = []
     if (swarm === 0 || max === 0) return rows
     const self = this.#find(infoHash, requester)
+    // `seedsFirst` is true for a leecher, false for a seed, and undefined if that is unknown. `words[list + 1]` is the length of a list.
     const first = this.index.listOf(swarm, kindOf(requester), seedsFirst !== false)
     const second = this.index.listOf(swarm, kindOf(requester), seedsFirst === false)
     // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet. Seeds need no seeds.

@@ -4,6 +4,13 @@
 //
 // When a request is forwarded, its origin (the client's node) sends its own versions of the object along. If this node has them all, the
 // origin's copy would add nothing, so it counts as read.
+//
+//   phase      `reading` until enough nodes have answered, `settling` while further answers are pending, then `settled`. Or `failed`, or `declined`:
+//              the object seems not to exist, and only its coordinator can confirm that
+//   full       a node that refuses copies for lack of room, and so may have missed writes
+//   early      a node that became a home before anything was stored, and so has displaced no home that may still have the object
+//   withheld   a node has a copy, but does not show it, because it does not take this node for a home (NOT_A_HOME)
+//   doubted    a node without a copy says that the object may exist at nodes that are missing (HOMES_MISSING)
 import {
   type Cancel,
   type CausalHistory,

@@ -7,6 +7,8 @@
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
+// That cell's `gaps` are [0, 0, 3], one for each home. The result's `short` is [3]: how many objects lack one copy, how many two, and so on.
+//
 // Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing is counted. If the
 // lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
 import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'

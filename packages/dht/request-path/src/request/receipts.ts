@@ -20,6 +20,8 @@
 // A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
 // method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
 // retry must not run after later ones.
+//
+// A `turn` is this node's number for one attempt. `attempt.elapsedMs` is 0 for a first attempt, positive for a retry, and absent if the client does not say.
 import {
   type Actor,
   type Attempt,

@@ -1,5 +1,7 @@
 // `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose methods serve provider.ts, and log.ts
 // stores it. The methods need a connection, so a subclass's `onJoin` alone decides who may read.
+// The document is a log of Yjs updates, and `head` is the key of its last entry. Compaction replaces entries by a snapshot. To drop the history of a map key
+// that is often overwritten, a snapshot may "copy" its value into a new Yjs item (overwritten.ts). `copied` is the key of the last such snapshot.
 import { type Connection, Refusal, Room, type Tick } from '@halley/aso'
 import * as Y from 'yjs'
 import {

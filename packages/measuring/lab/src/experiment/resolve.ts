@@ -1,5 +1,7 @@
 // Turns the layers (layers.ts) of an experiment's variant into the settings of its runs. Each field has its default, overridden by the top level of the
 // file, the variant, the sweep and the phase, in that order. Values that do not fit together are reported here.
+// A layer has the values that one of these places sets, by their paths, such as `churn.sessions.mean`, each with its line in the file. A variant's `depth` is
+// `overlay` for a model of routing alone, or `nodes` for whole nodes with their objects. `on` says where the runs take place: simulated, or on this machine.
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'

@@ -1,5 +1,8 @@
 // Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real time, with emulated latency. It follows
 // the same schedule of joins, leaves and requests as a simulated run (../script.ts). docs/more/lab.md lists the limitations.
+// With `depth: nodes` they are Halley nodes, which get and put objects (`#request`). With `depth: overlay` they are libp2p's kad-dht, whose lookups are judged
+// here (`#lookUp`). The script names a node by a number, and the network by its peer id. `#processes.of` calls the process that has the node, and `all` every
+// process. `#users` has what the clients have seen of each object, for the contexts of puts and for finding stale reads.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'

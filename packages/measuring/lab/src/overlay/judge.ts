@@ -1,5 +1,11 @@
 // Judges the lookups of the overlay simulation with global knowledge: which nodes are responsible for a key, whether a lookup has reached
-// them, and its row in the results. A protocol cannot declare its own success.
+// them, and its row in the results. A protocol cannot declare its own success. These fields of a lookup (lookup.ts) matter here:
+//
+//   mode            `iterative`: the requester asks node after node. `recursive`: each node passes the lookup on. `own`: the protocol sends the requests
+//   from, at        the requester, and the node that has the lookup now. They differ only in a recursive lookup
+//   object          the object that it gets or puts. Undefined if it seeks only nodes
+//   answerer, hops  the responsible node that it has reached in the fewest hops, and their number, which is -1 if it has reached none
+//   found           the nodes that the protocol has declared as its result. If undefined, the lookup is judged by the nodes that it has met
 import { type LookupRow, rounded, type WantedRow } from '../rows.ts'
 import type { Host } from './host.ts'
 import type { LookupState } from './lookup.ts'

@@ -1,5 +1,6 @@
 // Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the setting `overlay.halley`. A node fills its
 // first table only when it needs it, so a million nodes fit in memory.
+// That lookup (`core`) decides whom to ask, and is told who has answered, is late or has failed. Against liars it also probes beyond the k nearest nodes.
 import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, Wariness } from '@halley/membership'
 import type { Ids } from '../overlay/ids.ts'
 import { Kademlia } from './kademlia.ts'

@@ -1,5 +1,8 @@
 // The status of one index, for operators: how far it is built, whether queries can use it, which instances it cannot hold, and which
 // share a unique key.
+// A variant is one definition of the index, and is "replaced" once a deploy has changed that. Each Raft group builds its own part: `ready` of `all` groups have
+// done so, and `refused` lists those that do not show theirs to this node. While instances have other versions, queries either need a `Correction` of the
+// stored entries, which may leave instances out, or fail with a `misfit` (computed-index.ts).
 import {
   declaredTypes,
   INDEX_LIMITS,

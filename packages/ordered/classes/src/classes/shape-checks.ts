@@ -1,5 +1,6 @@
 // Checks whether a query's code can read the index entries of all versions that a class's instances have, by the rule of shapes.ts.
 // A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
+// If the entries fit, `missing` has the values of added fields that the reader must fill in, and `isPresumed` says that the fit rests on a sample of upgrades.
 
 import { type ClassVersion, decodeValue, FieldReader, getOrInsert, LruMap, type Value } from '@halley/model'
 import type { VersionView } from './api.ts'
@@ -102,7 +103,7 @@ export class ShapeChecks {
   }
 }
 
-/** Guesses the instances' versions from the record, for groups without a census, as while a node runs release 0.3.0. */
+/** Guesses the instances' versions from the class's record, for groups that have not counted them by version, as while a node runs release 0.3.0. */
 function presumedVersions(record: ClassRecord): readonly ClassVersion[] {
   const { versions, stable, percent, state, failures, round } = record
   const current = versions.filter(({ version }) => version >= stable)

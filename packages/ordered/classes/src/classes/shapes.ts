@@ -12,6 +12,10 @@
 //   adds one, and the entry is as without it      yes                                  no
 //   removes one                                   yes                                  no
 //   adds any other, renames or converts one       no                                   no
+//
+// The index `{ key: ['rank'], where: 'isPublic', with: ['name'] }` sorts its entries by `rank`, has only the instances whose `isPublic` is truthy, and carries
+// `name` in each entry. `where` may also demand values, as `{ state: 'open' }` does. A version's `valued` fields get an initial value, its `empty` ones are
+// declared without one, and its `optional` ones may be absent.
 
 import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
 import type { Value } from '@halley/model'
@@ -61,6 +65,7 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     const misfit = changeOf(path, instance, later)
     if (misfit === undefined) continue
     const value = addedValue(path, instance, later)
+    // Only an added field can still fit (rows 2 and 3 of the table). If the upgrade gives it a value that entries carry, the reader has to fill that in.
     if (value === undefined || !isSameEntry(definition, path, value)) return { misfit }
     if (value === null || !definition.with?.includes(path)) continue
     // An upgraded instance that has cleared the field would look the same as one that has yet to get it.
@@ -96,6 +101,7 @@ function addedValue(path: string, earlier: Shape, later: Shape): Value | undefin
 function isSameEntry({ key, where }: IndexDefinition, path: string, value: Value): boolean {
   if (value === null) return true
   if (key.includes(path)) return false
+  // A missing field fails `where`, unless that demands null. So `where` must either ignore the field, or exclude the instance both with and without the value.
   if (typeof where === 'string') return where !== path || !value
   return !Object.hasOwn(where ?? {}, path) || (where?.[path] !== null && where?.[path] !== value)
 }

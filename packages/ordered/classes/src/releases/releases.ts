@@ -1,5 +1,8 @@
 // The releases of a cluster's application (api.ts). Their list is one ordered value, so a page changes at all nodes at once. The list of a
 // page's files is stored like a piece of a file (pieces.ts).
+// A release records the code of each class, as in `{ name: 'seats', hash: A, share: B, percent: 10 }`: A is the stable code, and B a canary,
+// which 10 % of the instances get. Without a canary, the last two are absent. A deploy "widens" a canary if it gives B to more instances, or to all.
+// A release is "in force" until it is rolled back, and the latest one in force is the current one. A class's `previous` is its code before its last deploy.
 
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
 import { checked, HalleyError, invalidRequest, unlessFails, unlessUnmet } from '@halley/local-client'

@@ -1,5 +1,8 @@
 // Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
 // instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
+// The connections that one client opens in turn share a session, the start of their ids. `replaces` is the id of the previous one. If `onJoin` has read other
+// instances, its verdict may change with them or with the class's code. So an admitted connection is checked again after such a change (access.ts). A refused
+// client may come back with `waits`: that connection never joins, and ends as `lost` after such a change, so that the client tries again.
 import type { RoomHandle } from '@halley/aso/room'
 import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
 import { type CallOptions, type CallResult, checked, errorOf, HalleyError } from '@halley/local-client'

@@ -51,8 +51,11 @@ const SENDERS = 4_096
 
 export class Witnesses {
   readonly #init: WitnessesInit
+  /** By group: the nodes that have passed the witnesses' verdict, or that a believed leader has named (`led`). */
   readonly #believed = new Map<number, LruMap<NodeId, true>>()
+  /** By group and node: when the node last passed the verdict in `wasMember`. */
   readonly #namedAt = new LruMap<string, Millis>(SENDERS)
+  /** By group, the least recently used first: its preference list, once that is found, and what the witnesses on it have said. */
   readonly #inquiries = new Map<number, Inquiry>()
 
   constructor(init: WitnessesInit) {

@@ -1,6 +1,8 @@
 // The dead-letter queue of a group: sends that have failed for good, with their content, until an operator resends or discards them or their
 // time is over (docs/build/outbox.md). A send whose onAnswer has failed for good is kept with its answer.
 //
+// A letter is stored under its serial, the number of the send in its group, as two keys: a head with its id and its envelope (sender, receiver and so on),
+// and a body with its content and its answer. `wasTold` in the head says that the sender has learnt of the failure, and is not told of it again.
 // The leader keeps only an index in memory. If a method returns changes, the caller has to put them into the next entry of the log.
 import { getOrInsert, type Millis, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'

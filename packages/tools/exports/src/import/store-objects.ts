@@ -1,5 +1,7 @@
 // For `halley import` and `halley restore`: sends the objects of an export or a backup to a node, several at a time. If that fails or is
 // interrupted, the error says where to resume.
+// Besides objects, the input has waiting sends, and remarks: the revisions of its source, or why it is not whole (a flaw). `SendsImport` takes both out, pauses
+// timers and deliveries, and stores the sends last. If timers have run before an import is resumed, the ordered objects are stored again (`isRepeating`).
 
 import {
   CliError,

@@ -1,5 +1,9 @@
 // Plans an undo or a restore of classes, and describes the plan for the user. Nothing here changes the cluster.
 // What "goes back" returns to its state in the save (saves.ts) or the backup. A "marked" key has the prefix of ordered keys, if its object is ordered.
+//
+//   partner   a class or workflow that exchanges messages with one that goes back, directly or through others. A link is one such pair
+//   spared    an instance that the undo leaves alone, such as one that never had the deployed version
+//   books     the waiting sends that have to be stored again, and the partners' instances that stay although they may have exchanged messages (`atRisk`)
 
 import {
   CliError,

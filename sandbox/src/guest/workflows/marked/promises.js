@@ -5,7 +5,9 @@
 //   frame    the link of one call of an async function or of a callback. `current` is the one that is running
 //   told     what a frame knows of the run's cancellation. Once it has caught that error, its further code is cleanup, and may still begin steps
 //   mark     a call that the bundler inserts into the workflow's code. `site` numbers the marked functions
-//   handler  a callback for errors, or that of `.finally`
+//   handler  a callback for errors, or that of `.finally`. A frame's `outerBlocks` counts the handlers that it runs inside, and makes it cleanup if above 0.
+//            Its `origin` is the site of the first handler that has led to it
+//   scope    an outermost handler, with all that it calls. It may sleep once it has begun a step (`hasStep`). `isPause`: it only waits before a retry
 import { rules } from '../../host.js'
 import { execution } from '../execution.js'
 import { then } from '../steps.js'

@@ -1,5 +1,8 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/dht/network/src/cluster decides who belongs to the
-// cluster.
+// cluster. The id is stored as a note, a named text in the database.
+//
+// A cluster's first node that has lost its folder founds a new cluster, with a new id. Nodes of the old one "reclaim" it: it adopts their id. If both clusters
+// have Raft groups, the new one "yields": its nodes also set their groups aside. It may do so only while it is "young", that is, once and in its first hour.
 
 import { wallMs } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
