@@ -87,6 +87,7 @@ export function host<Value>(name: 'subtle', operation: string, request: object):
 
 // The operations of workflows (../web/runs.ts).
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
+/** Runs a turn: the workflow's function, with the time and the seed of one journal entry. Returns the steps left for further entries, or where it paused. */
 export function host(
   name: 'continue',
   seed: string,
@@ -96,6 +97,7 @@ export function host(
 ): number | Pause | null
 /** Whether the code that is running is cleanup. With an argument, it also changes that. */
 export function host(name: 'cleanup', isCleanup?: boolean): boolean
+/** Gives the journal's next entry the whole of the limits. False if it has to wait for another event. */
 export function host(name: 'begin', isReplay: boolean): boolean
 export function host(name: 'rejections'): string[]
 export function host(name: 'duration', text: string): number | { message: string }

@@ -7,6 +7,12 @@
 //
 // So the reported usage is the handler's alone. It is the same whether the state was decoded or came from a cached image, and whether the
 // outcome was serialised or found to be unchanged.
+//
+// The interpreter's meters of instructions and steps count down. All steps so far are `#steps + #armed - meters.steps`. So a larger budget raises `#armed`
+// and the meter alike, and a refund raises `#steps` and the meter alike. `#loading` is the part of all steps that went into input and refunds.
+//
+// An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh limits (`#room`). A turn is the stretch of the workflow's
+// function that one entry sets off. In code with marks (MARKED, in ../limits.ts), a long turn may pause and continue in the next event.
 import { steadyMs } from '@halley/clock'
 import {
   CACHES,
@@ -277,6 +283,7 @@ export class InvocationMeter implements JournalMeter {
     if (saved.isLoad)
       this.#loads = { instructions: loads.instructions + instructions, steps: loads.steps + taken - more }
     this.#saved = undefined
+    // Restores the handler's meters as if it had paid for the work's steps. The refund then moves those to `#loading`.
     meters.instructions.value = saved.instructions
     meters.steps.value = saved.steps + more - taken
     this.refund(taken)
@@ -290,7 +297,8 @@ export class InvocationMeter implements JournalMeter {
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
 
-  /** Undefined if the workflow's turn (turns.ts) should not pause now. One that may no longer pause runs into the limits of its event, and fails. */
+  // If the workflow's turn (turns.ts) should pause now: its steps so far, including the `earlier` ones that it took in previous events. A turn that has
+  // taken too many may no longer pause, so it runs into the limits of its event, and fails.
   stepsAtPause(earlier: number): number | undefined {
     const { isDeployed, steps: limit, memoryBytes } = this.#usualLimits
     const { meters } = this.#instance

@@ -144,6 +144,8 @@ export function invoke(
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
+  // Rivals are objects that were created under one key without knowing of each other, and each has its own part of `local` (rivals.ts). `rival` is the
+  // incarnation id of the one that runs, null for a new object beside them, and undefined if the key has no rivals.
   const rival = hasRivals(facts) ? incarnationWith(facts, parts.state ?? parts.incoming) : undefined
   let local = event === 'merge' || isDirect || rival === null ? null : localAfter(facts)
   if (typeof rival === 'string') local = partOf(local, rival)

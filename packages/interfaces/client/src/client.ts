@@ -87,6 +87,8 @@ export class Client extends KeySpace {
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
     if (user !== undefined && jwt !== undefined)
       throw new HalleyError('REQUEST_INVALID', 'a client has a `user` or a `jwt`, not both')
+    // `connection` asks one node at a time, and the next if that fails. `hedging` also asks the next while the first is slow, which is safe only for
+    // requests that take effect once wherever they arrive. Owned keys use `oneForEach` to compare what several nodes show.
     const connection = new Connection(addresses, token)
     const oneForEach = addresses.map((address) => new Connection([address], token))
     const hedging = new Hedging(oneForEach, timeoutMs)

@@ -3,6 +3,9 @@
 // The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the
 // same swarms. There are no built-in bootstrap nodes: it starts from those that the operator names, from the other gateways of its
 // network, and from nodes that query it.
+//
+// Each address has a `MainlineNode`, which sends and receives queries. They share `Answers`, which computes the answer to a query. For that, `Nearest` selects
+// the nodes to name, from the routing tables and the `OtherGateways`, and `Tokens` checks that a client which announces itself receives at its address.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'

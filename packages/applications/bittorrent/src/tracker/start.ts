@@ -1,4 +1,7 @@
 // Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
+//
+// They only parse requests and format answers, and `TrackerCore` decides for all. The table has all swarms in memory, and the ledger replicates it between the
+// gateways. If the core stores its swarms in that table, the UDP tracker gets the ledger too, and serves announcements in the ledger's batches.
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { steadyMs } from '@halley/clock'

@@ -1,4 +1,7 @@
 // The front end: a SIP proxy (RFC 3261, section 16) with a registrar. Every node runs one, and each can locate the phones of all users.
+//
+// `Transactions` sends and retransmits messages, `Users` stores passwords and registered phones, and `Targets` decides where a request goes. `Flows` makes
+// the URIs that keep this proxy in a call: a flow leads to a phone over the connection that it opened, as behind a NAT, and a passage joins two protocols.
 import { createHash } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { Flows, needsFlow } from './flows.ts'

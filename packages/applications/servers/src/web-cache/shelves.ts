@@ -30,7 +30,9 @@ interface Stored {
   /** A random id that the current variants of a page share. Variants from before a change of the page have another, and are no longer found. */
   readonly edition: string
   readonly head: Head
+  /** What the request had in the fields that select the response, such as those in `Vary`. Empty for a page without variants over plain HTTP. */
   readonly variant: string
+  /** The site's count of purges when this copy was last known to be unaffected by them. */
   readonly purges: number
   readonly digest: string
   readonly length: number

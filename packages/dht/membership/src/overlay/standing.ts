@@ -124,8 +124,9 @@ export class Standing {
   readonly #init: StandingInit
   /** The homes that this node knows, itself included, and since when. */
   #since = new Map<NodeId, Millis>()
+  /** The same homes. `metAs` is what one said of itself when the two met: `empty`, `late`, or else nothing. */
   #neighbours = new Map<NodeId, Neighbour>()
-  /** How many neighbours this node has heard of in its join, but not reached. */
+  /** How many neighbours this node has heard of in its join, but not reached. Infinite while no bootstrap node has answered. */
   #unmet = 0
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
   /** Connected visiting nodes that were not homes before, and so may be on probation. */
@@ -140,6 +141,7 @@ export class Standing {
   #shortSince: Millis | undefined
   /** With fewer homes up, the network is short of them, since `#shortSince`. See RESERVE. */
   #homesNeeded = 0
+  /** The network's N, R and W, if they differ from this node's and it has to yield to them. The node is then "outvoted". */
   #outvotedBy: QuorumSettings | undefined
   #exploreAt: Millis = 0
   #handover: Handover | undefined

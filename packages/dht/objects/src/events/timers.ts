@@ -139,6 +139,7 @@ export function afterFailure(
   if (every === undefined)
     return isInstance || failures + 1 < MAX_ATTEMPTS ? withRetry({}) : advance(timers, tick)
   if (!isInstance) return advance(timers, tick)
+  // `due` becomes the time of the retry, at the latest that of the next tick. `scheduled` keeps the failed tick's time, from which the schedule continues.
   const scheduled = tick.due
   return withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })
 }

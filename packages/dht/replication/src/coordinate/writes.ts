@@ -229,6 +229,8 @@ export class Writes {
     }
   }
 
+  // Answers the objects core once the write has its quorum (`acknowledged`), or cannot get it (`unmet`). When the write has ended, keeps hints for the
+  // homes that nobody stands in for (`unserved`). Homes that have a fallback may get one too, if the write has reached no other home (`bypassed`).
   #advance(write: Write): void {
     const { turn, record, dots, quorumWrite, commit } = write
     const { counts, handoff, emit } = this.#init

@@ -1,5 +1,8 @@
 // Reads an owned key through several gateways. A signature cannot show that a gateway withholds a later entry, but another gateway can.
 // Each answer is verified by itself, and only then merged with the others, so a dishonest gateway cannot spoil those of honest ones.
+//
+// An owned key holds signed entries, one of which has the owner's rules. These give each author a standing: a member is the owner or a listed writer, and a
+// guest's entry counts if the owner's validator accepts it. `history.validator` is the number (`seq`) of the rules that last changed the validator.
 import { latestEntries, rulesOf, type SignedEntry, type SignedRules, standingOf } from '@halley/model/entries'
 import { HalleyError } from '../errors.ts'
 import { States } from '../states.ts'

@@ -1,5 +1,8 @@
 // The simulated clients of ordered (linearizable) objects, and the history that they record for history.ts: when each call began and ended,
 // and what its client learned. A client retries with the same id through the next node, as packages/interfaces/client does.
+//
+// A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes, and each object holds a list of tags, its `items`. A step
+// that is `knowing` sends the context that the client last saw, and one that is `matching` makes that context a condition.
 
 import {
   bareKey,

@@ -1,5 +1,8 @@
 // Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and the Raft groups have to recover
 // (aftermath.ts). Then the clients' history is checked for linearizability (history.ts).
+//
+// The eavesdropper checks Raft's safety from the nodes' messages, and tells `takeAim` when a fault would hurt most, as just after an election. Workloads
+// run beside the clients, and check one feature each: the bank sends, the league indexes, and the signups unique indexes.
 import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
 import { groupOf } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'

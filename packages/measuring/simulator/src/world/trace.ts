@@ -16,7 +16,7 @@ import type {
 } from '@halley/model'
 import type { ClockOptions } from './clock.ts'
 
-/** The work that a node has in flight, by its own report. */
+/** The work that a node has in flight, by its own report. `routes` are its clients' requests, `questions` its RPCs, and `turns` the events of objects. */
 export interface Load {
   readonly reads: number
   readonly writes: number
@@ -124,6 +124,7 @@ export type EventBody =
 /** Why a message was dropped, if it could not be decoded. The error follows. */
 export const MALFORMED = 'malformed: '
 
+/** Faults strike during `safety`, and are over from `healed` on. The later phases read all keys for the checkers (../run/run.ts). */
 export type Phase = 'safety' | 'healed' | 'full' | 'full look' | 'room' | 'reading' | 'last look' | 'end'
 
 /** One line of the trace. `node` is empty if the event concerns the whole world. */

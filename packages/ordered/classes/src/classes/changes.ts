@@ -42,6 +42,7 @@ export interface Version extends Description {
 /** A version whose constructor has run. */
 interface Tried {
   readonly outcome: Succeeded
+  /** The `valued` fields get an initial value, the `empty` ones are declared without one, and the `optional` ones may be absent. */
   readonly fields: ClassFields
   upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
 }

@@ -145,6 +145,7 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
 
 /** The parts of a record that only the owner may change, for a comparison: its settings, whether it is being removed, and its stable code. */
 function decisionsOf(record: ClassRecord): object {
+  // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All others, also ones that are added later, are the owner's.
   const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } = record
   const { cursorSecret, versions, stable, ...decided } = rest
   const { hash } = versions.find(({ version }) => version === stable) ?? latestOf(record)

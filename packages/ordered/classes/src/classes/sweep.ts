@@ -4,6 +4,9 @@
 //
 // In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
 // the catalog what is still missing (record.ts). The sweep ends when nothing is.
+//
+// A sweep belongs to one rollout: the class's state, its latest version and the share of instances that get it. The sweep begins again when the rollout
+// changes, or when its `round` rises, as after an import. A stall is the reason why a sweep cannot finish. A class that no longer `takesCalls` is being removed.
 
 import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'

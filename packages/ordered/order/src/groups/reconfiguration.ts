@@ -9,6 +9,11 @@
 // a member with higher limits.
 //
 // No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
+//
+//   forming   a group that was just created or recovered, and serves no requests yet
+//   strict    a node whose resource limits (allowances) are lower in some respect than those of most nodes of the list
+//   misfit    a node whose settings differ from those of most nodes, so that its N cannot be trusted
+//   lost      a member whose state is gone, as its node reports with `vacant`
 import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
@@ -61,6 +66,7 @@ export class Reconfiguration {
   #beats = 0
   /** The commit index at the last heartbeat, and at the one before. A member that has the log up to the latter is current. */
   #commits: [number, number]
+  /** A move of the leadership waits from this time. A review resets it if the members are not right yet, or if no move is wanted. */
   #calmSince: Millis
   #isRetiring = false
   #isContent = false

@@ -1,6 +1,7 @@
 // Asks all Raft groups a question about an index, and merges the answers. Each node that is known to lead some groups gets one request.
 // A group for which that node cannot answer is asked separately, so that the router looks for its leader.
 // If any group does not answer, the question fails. Only a question for the status leaves out the groups that refuse this node.
+// A watch is a long poll that compares stamps. A group's stamp is a number that changes whenever its part of the index does, and 0 stands for unknown.
 import { type Failure, getOrInsert, type NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
@@ -40,7 +41,8 @@ export function askAllGroups(
     end({ ...joined(question, results), all: count, stamps, ...(refused.length > 0 && { refused }) })
   }
 
-  /** Asks the leader of the first group about all of them. It then asks again about those that the node has `missed`, and the `rest` of a count. */
+  // Asks the leader of the first group about all of them. It then asks again about the groups for which that node could not answer (`missed`), and those
+  // that a count has not finished (`rest`). The first of the latter continues after the position `resume`.
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
       question.op === 'watch' ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) } : question

@@ -9,6 +9,7 @@
 // Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock (group-clock.ts). The current and the previous generation are
 // consulted, and older ones are removed. receipt-room.ts bounds their size.
 // A request may be numbered within a session instead. The session then keeps its response, only until the sender has it (sessions.ts).
+// The responses below a session's `mark` may have been dropped. A session that is full has `outgrown` its room, and continues with ordinary receipts.
 import {
   type Attempt,
   awaitsLateReply,
@@ -258,6 +259,7 @@ export class Receipts {
   }
 }
 
+/** An object that replies later has kept the `capability`, the reply token of one attempt. Its reply cannot reach an attempt with another. */
 function responseFor(caller: Caller, { response, capability }: Answer): ClientResponse {
   return capability === undefined || capability === caller.capability ? response : REPLY_LOST
 }

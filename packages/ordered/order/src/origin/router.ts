@@ -7,7 +7,8 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-// The maker is the node that generated the cluster's id (groups/creation.ts).
+// The maker (`creator`) is the node that generated the cluster's id (groups/creation.ts). The group set is the record that the groups were created, and
+// says how many there are. A query is a client's request, or any other question for a leader (../questions.ts).
 import {
   type Failure,
   getOrInsert,
@@ -83,7 +84,7 @@ interface Route {
   readonly seenAt: Map<NodeId, Millis>
   /** When the group last showed that it has a majority. */
   majorityAt: Millis
-  /** Where queries go: the leader, or a follower that passes them on. */
+  /** Where queries go: the leader (`isDirect`), or a follower that passes them on. `heardAt` is when that node last answered. */
   via: NodeId | undefined
   isDirect: boolean
   heardAt: Millis

@@ -16,6 +16,10 @@
 //
 // The messages of this group for one receiver form a lane, which is a FIFO queue (lanes.ts). They are delivered in the order of the log,
 // a batch at a time, and a batch always begins with the oldest message that has no committed answer. inbox.ts depends on that.
+//
+// An `Entry` is a send that waits (pending.ts), not an entry of the log. Its `serial` orders it among the group's sends. Its envelope has its metadata:
+//   born        the id of the sender's incarnation, so that a later object with the same key does not get the answer
+//   allowance   how many further sends it may cause, which ends loops. The receiver of a message is `lent` a part, and onAnswer gets what is left
 import {
   bareKey,
   classOfSender,

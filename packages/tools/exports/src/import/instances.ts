@@ -1,5 +1,6 @@
 // Brings the classes of imported instances and runs along, and warns of lines that will not work as such. The node sees one line at a time, so it cannot tell whether
 // their code is still to come.
+// An exported object names its owning node as `owner`. A line without one counts as hand-written, and the node makes it an instance if its key is a class's.
 
 import { isTransient, lacksDryRuns, plural, type Retries } from '@halley/cli-kit'
 import { isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'

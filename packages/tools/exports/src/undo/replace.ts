@@ -1,6 +1,9 @@
 // Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged meanwhile. The hold (hold.ts) stops neither
 // deletions nor objects without a class. So each replacement has a condition: an instance must not have been deleted since the start of the undo,
 // and any other object must not have changed.
+//
+// An undo returns objects to their state in an earlier export. The plan says which keys go back, `contents` what the export has, and the hold keeps calls
+// from their classes meanwhile. An object that goes back and is not in the export is deleted. Without a hold there are no `contexts`, and no conditions.
 import { hasCode, objectPath, Retries, type Terminal, unless, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
