@@ -6,6 +6,7 @@ import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
 import {
   type ClientRequest,
   type ClientResponse,
+  CountMap,
   createPrng,
   decodeValue,
   EMPTY_VECTOR,
@@ -109,6 +110,8 @@ class Run {
   readonly #work = new Map<number, Work>()
   /** The nodes that hold an object, by its key. */
   readonly #holders = new Map<string, Set<NodeId>>()
+  /** How many objects each node holds. Counting them for each session would scan all objects. */
+  readonly #stored = new CountMap<NodeId>()
   readonly #users = new Users()
   /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
@@ -368,8 +371,10 @@ class Run {
       }
       case 'stored': {
         const holders = getOrInsert(this.#holders, event.key, () => new Set())
+        const before = holders.size
         if (event.forgotten) holders.delete(event.node)
         else if (event.record !== undefined) holders.add(event.node)
+        this.#stored.add(event.node, holders.size - before)
         return
       }
       case 'invoked':
@@ -516,7 +521,7 @@ class Run {
       ms,
       ...work,
       ...table,
-      stored: [...this.#holders.values()].filter((holders) => holders.has(name)).length,
+      stored: this.#stored.of(name),
       ...(keys !== undefined && { keys: Number(keys.toFixed(3)) }),
       ...(this.#programs && { instructions })
     })
