@@ -59,7 +59,7 @@ const PLANTED = [
   {
     what: 'keeps the peers that a new leader does not name',
     file: 'ordered/classes/src/rooms/peers.ts',
-    find: 'for (const id of this.#unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)',
+    find: 'for (const id of unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)',
     replace: '',
     caught: /peers are still wrong/,
     seed: 1
