@@ -52,7 +52,7 @@ export class RowAccess {
   #isOfRoom = false
   readonly #written = { rows: 0, bytes: 0 }
 
-  /** @param maxBytes what the handler may write */
+  /** @param boxesKeys see `Batch.boxesKeys` in ../contract.ts @param maxBytes what the handler may write */
   constructor(
     channel: RowChannel | undefined,
     boxesKeys = false,
@@ -70,6 +70,7 @@ export class RowAccess {
 
   /**
    * @param operands [method, the prefix of `within`, first argument, second argument]
+   * @param strictness decides whether a row that loses something in its serialisation is an error or a warning (losses.ts)
    * @returns [result], [error code, message], or 0 if an argument is not a value
    */
   call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer, strictness: Strictness): Pointer {
@@ -90,6 +91,7 @@ export class RowAccess {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
       found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]
     }
+    // A write gets back the steps for copying its row, up to a bound. The allowed number of writes would otherwise exceed the limit on steps.
     if (this.#written.rows > written) meter.refund(Math.min(copying, FREE_COPY_STEPS))
     const message = encodeItems('a row', found, 2)
     // An attempt runs in the caller's thread, under lower limits (../pool/attempts.ts). A large result is left to a worker.

@@ -1,6 +1,12 @@
 // Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
 // same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
 // rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
+//
+//   message    VERSION · count · the property names, as texts · value. Counts and lengths are LEB128
+//   text       length << 1 | wide · its units: Latin-1, or UTF-16 if it is wide
+//   property   (index of its name + 1) << 1, or integer name << 1 | 1 · value
+//   bytes      kind of array · length · offset · TAG.buffer · size · maximal size · the buffer's bytes
+//   reference  the number of an earlier object. Objects, arrays, buffers and the like are numbered as they begin, from 0 for the outer array
 import { CBOR_TAG, copyOf, halfBits, MAJOR, SIMPLE } from '@halley/model'
 import { Cursor } from '../values/cursor.ts'
 import type { Position } from '../values/decode.ts'
@@ -296,7 +302,8 @@ class Translation {
     out.copy(this.#input.bytes, start, start + length)
   }
 
-  // The inverse of `#bigint` in from-cbor.ts.
+  // QuickJS writes two's complement, the lowest byte first. CBOR has n, or -1 - n (all bits flipped) if n is negative, the highest byte first.
+  // The canonical form has no leading byte that only repeats the sign.
   #bigint(): void {
     const message = this.#input.bytes
     const length = this.#unsigned()

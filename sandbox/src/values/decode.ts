@@ -182,6 +182,7 @@ export class ValueReader {
     const path = this.#path
     const object: Record<string, Value> = {}
     for (let count = cursor.unsigned(); count > 0; count--) {
+      // An odd reference is an integer name n, as 2n + 1. An even one is an index i of `#names`, as 2(i + 1).
       const reference = cursor.unsigned()
       const key = reference % 2 === 1 ? String((reference - 1) / 2) : this.#names[reference / 2 - 1]
       if (key === undefined) throw this.#error('has a property without a name')

@@ -1,5 +1,7 @@
 // The operator's API of the network's BitTorrent trackers: settings, the lists of allowed and denied torrents, users' keys (passkeys) and
 // the feed of their traffic. The HTTP gateway serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates it.
+//
+// `policy` has the settings and the lists. `table` has the swarms, and `traffic` each key's bytes. The `ledger` replicates both between the gateways.
 import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
@@ -203,6 +205,7 @@ export class TrackerAdmin {
     throw invalid('the lists are "allow" and "deny"')
   }
 
+  /** Waits for the policy, and for a round of the ledger, after which the tables show all that any gateway has acknowledged. */
   #catchUp(): Promise<unknown> {
     return passOn(Promise.all([this.#parts.policy.loading(), this.#parts.ledger.commit()]))
   }

@@ -7,6 +7,7 @@
 //                            If it calls again, the turn fails.
 //
 // Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are emitted as effects.
+// The budgets count calls in operations (`costOf`). Code is `privileged` if an operator has signed it, and may then address other keys.
 
 import {
   type BudgetUsage,

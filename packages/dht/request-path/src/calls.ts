@@ -37,7 +37,7 @@ export interface CallsInit {
   readonly origin: Pick<Origin, 'start'>
   /** Reports the bytes of the object that were sent to nodes that its handlers named. */
   readonly sent: (key: Key, bytes: number) => void
-  /** The handler gets its result. */
+  /** Gives the waiting handler its result. `turn` is the objects core's number for the event. */
   readonly called: (turn: number, result: CallResult) => void
 }
 
@@ -73,7 +73,7 @@ export class Calls {
     return true
   }
 
-  /** Sends the object to the nodes that an event gave copies to, or that the object has chosen. */
+  /** Sends extra copies: to the nodes that have accepted leases during an event (`spread`), or that the object has chosen (`place`). */
   copy({ type, key, nodes }: ObjectsEffect & { type: 'spread' | 'place' }, now: Millis): void {
     const { replication, sent } = this.#init
     replication.copies(now)[type](key, nodes, (bytes) => sent(key, bytes))

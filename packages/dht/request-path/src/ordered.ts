@@ -1,5 +1,8 @@
 // Connects the `order` core, which replicates ordered objects with Raft, to the other cores. The `objects` core runs an ordered object's
 // events like any others, but their reads, writes and answers go to the group's leader instead of to replication and the coordinator.
+//
+// `order` calls `run` for each event, which becomes a turn: one execution in the objects core, known by its number. `serves` then answers that turn's
+// effects from its `OrderedEvent`, until `respond` or `ended`. The other direction is `start`, which passes a request of this node to `order`.
 import type { Membership, PeerVersions } from '@halley/membership'
 import {
   bareKey,
@@ -46,6 +49,7 @@ export interface OrderedInit
   readonly versions: PeerVersions
   /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
   readonly electorate: () => Electorate
+  /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   readonly isMisfit: () => boolean
   readonly indexes: (() => IndexCatalog | undefined) | undefined
   /** The wall clock that most nodes agree on. */
@@ -214,6 +218,7 @@ export class Ordered {
         return true
       case 'commit': {
         const written = event.commit(effect.commit)
+        // The leader has postponed the commit, and calls back when it can be tried again.
         if ('until' in written) written.until(() => this.serves(effect))
         else if ('code' in written) objects.uncommitted(turn, written)
         else {

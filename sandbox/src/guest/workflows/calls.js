@@ -82,6 +82,7 @@ export const remoteRun = (name, id) => {
   /** @param {unknown[]} args @param {boolean} needsResult */
   const startChild = (args, needsResult) => {
     // `round` tells the parent's restarts apart: it is the index of the latest start in its journal (`startFor` in methods.js).
+    // With `needsResult`, a child of an earlier round is refused, because its result would be stale. Revision 1 has only `startAs`, which passes the user.
     const { user } = start.caller
     return rules > 1
       ? call(key, 'startFor', [{ user, round: start.index, needsResult }, ...args], 'workflow', 'start')

@@ -30,7 +30,9 @@ import type { Tokens } from './tokens.ts'
 export interface AnswersOptions {
   readonly swarms: Swarms
   readonly items: Items
+  /** A client gets a token with `get_peers` or `get`, and needs it to write. That proves its address. */
   readonly tokens: Tokens
+  /** Makes the part that most answers share: our node id, and the nodes nearest to the target. */
   readonly nearest: Nearest
   /** Chooses the peers for clients whose round-trip time is known. Default: the store does. */
   readonly proximity?: Proximity | undefined

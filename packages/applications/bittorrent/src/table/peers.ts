@@ -4,7 +4,7 @@
 // All three are hash tables in one buffer each (../ledger/rows.ts). A row is named by its byte offset, and 0 is no row. A word has 4 bytes,
 // so `row >> 2` is the index of a row's first word.
 //
-// A row of `Peers`, with the offsets in bytes. Only the key and the value are replicated:
+// A row of `Peers`, with the offsets in bytes. Only the key and the value are replicated. `ours` says whether this gateway's log keeps the row:
 //
 //   0           20     21        39   45      46        66        70       74     76         80
 //   │ info-hash │ kind │ address │ at │ flags │ peer id │ gateway │ expiry │ ours │ PREVIOUS │ NEXT │
@@ -151,6 +151,7 @@ export class Peers extends Table {
     lists[list] = row
   }
 
+  /** The table calls this with 1 after it has written a row, and with -1 before it replaces or removes one. It links or unlinks the peer. */
   protected override tally(row: number, sign: 1 | -1): void {
     const { words, bytes } = this
     const flags = bytes[row + PEER.flags]!

@@ -146,7 +146,7 @@ export class Policy {
   }
 }
 
-/** `CDN-Cache-Control` replaces `Cache-Control` and `Expires`, but only if it is a well-formed structured field. */
+/** `CDN-Cache-Control` replaces `Cache-Control` and `Expires`, but only if it is a well-formed structured field, without a quoted age: `max-age="60"`. */
 function cdnDirectives(text = ''): Map<string, string> | undefined {
   const member = /^[a-z*][a-z\d_.*-]*(?:=(?:"[^"\\]*"|[\w.*:/?-]+))?$/
   const isWellFormed = text.split(',').every((one) => member.test(one.trim())) && !/age="/.test(text)

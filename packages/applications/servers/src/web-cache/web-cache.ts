@@ -6,6 +6,9 @@
 //      └──► lately uncacheable ──────────────────────────────────────────────────────────────────► the site
 //      └──► another client is fetching it ──► waits for that ──► a copy, or ─────────────────────► the site
 //      └──► looks in the network ──► takes the lease, or waits for its holder ──► a copy, or ────► the site
+//
+// Several proxies serve one site. `Pages` has this proxy's copies in memory (`remembered`), and those that all share in Halley (`find`). The lease on a path
+// lets one proxy fetch it for all. `forget` drops a page here, and `changed` at every proxy.
 import { lookup } from 'node:dns/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { LRUCache } from 'lru-cache'
@@ -161,6 +164,7 @@ export class WebCache {
    */
   async #fetch(fetch: Fetch, onKnown = (): void => {}): Promise<void> {
     const { path, request, stale, client, isVerbatim } = fetch
+    // The counts of purges and changes so far. The response is kept only if none has hit the page in the meantime.
     const since = this.#pages.now
     const validators = stale?.policy.validators() ?? []
     const fields = isVerbatim ? request : [...without(request, CONDITIONS), ...validators]

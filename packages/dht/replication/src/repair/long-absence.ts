@@ -63,7 +63,8 @@ export interface AbsenceInit {
  */
 export class Absence {
   readonly #init: AbsenceInit
-  // These are the fields of the uptime record; `UptimeRecord` in ../effects.ts explains each.
+  // The fields of the uptime record, by the wall clock. `seenAt`: when the node last ran. `heardAt`: when it last heard from another one, if ever.
+  // `doubt`: the absence after which it has yet to compare its copies. The others are explained at `since`, `wasHomeOfAllLately` and `wasAloneAt`.
   #since: Millis | undefined
   #seenAt: Millis | undefined
   #heardAt: Millis | undefined
@@ -105,6 +106,7 @@ export class Absence {
     this.#since ??= wall
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
     const heardAt = this.#heardAt ?? wall
+    // The node has been cut off. A doubt that began at `heardAt` or later covers this silence already.
     if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt) this.#beginDoubt(heardAt, true)
     this.#noteSilence(seenAt, wall)
     this.#seenAt = Math.max(seenAt, wall)

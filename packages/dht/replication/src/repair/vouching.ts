@@ -49,7 +49,7 @@ export interface VouchingInit extends SurveyInit {
   readonly isOld: (record: ObjectRecord) => boolean
 }
 
-/** A home's answer. `ahead`: it vouches, and knows of later writes. */
+/** A home's answer. `ahead`: it vouches, and the copy is outdated: the home knows of later writes, or the object is gone and its deletion purged. */
 export type Confirmation = 'no' | 'yes' | 'ahead'
 
 /** `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late, and knows these writes. */

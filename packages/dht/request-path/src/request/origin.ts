@@ -165,6 +165,7 @@ export class Origin {
   readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #checks: CheckedReads
+  /** What plan.ts knows of this node. `checkable` counts the gets that could be `checked`; one in 16 is forwarded instead, for read repair. */
   readonly #view: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
@@ -481,6 +482,7 @@ export class Origin {
     if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
     const { refusal = this.#unreachable(route) } = route
     const most = Math.max(2, options.quorum.n) * (isLimit(refusal) || mayHaveTakenEffect ? 2 : 1)
+    // Another node with the same limits as this one has refused. The nodes are then taken to be alike, so the rest would refuse too.
     const peerHasOwnLimits = mark === limits && by !== self
     if (++route.declines >= most || peerHasOwnLimits) this.#refused(route, refusal)
     else this.#tryNext(route, { failure })

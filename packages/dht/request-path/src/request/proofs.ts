@@ -77,7 +77,7 @@ export class Proofs {
     this.#verifier = verifier
   }
 
-  /** Checks the proof of a request, if it has one. Returns the caller with its user. */
+  /** Checks the proof of a request, if it has one. Returns the caller with its user. A `login` replaces a proof: it is the user as the origin reports it. */
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
     if (caller.login !== undefined) return { ...caller, user: caller.login.user }
     return caller.proof === undefined ? caller : this.#proveSigned(request, caller, caller.proof)
@@ -92,7 +92,8 @@ export class Proofs {
       return OTHER_CLUSTER
     const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
-    // A replayed proof must not repeat a write or a call.
+    // A replayed proof must not repeat a write or a call, so those get an `attempt`, by which the coordinator recognizes a retry. The caller's own takes
+    // precedence. It has the signed lifetime, because a put's `expiresAt` differs in each attempt.
     if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}

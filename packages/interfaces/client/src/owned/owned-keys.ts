@@ -1,8 +1,9 @@
 // The client's methods for owned keys (docs/build/owned.md). It trusts no node: it signs what it writes, and verifies each answer.
 //
 // An owned key holds signed entries, each with a sequence number (`seq`); for each author and name, the highest wins. One entry holds the
-// owner's rules, which say who may write: members (the owner and the listed writers), and guests if a validator accepts their entries. The
-// homes are the nodes that store the key.
+// owner's rules, which say who may write: members (the owner and the listed writers), and guests if a validator accepts their entries.
+// An entry's slot is `AUTHOR/NAME`, where the key's value has the empty name, or `rules`. `Seen` has the highest `seq` that this client has seen in each
+// slot. It is negative if a validator may have removed the entry since.
 //
 //   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
 //                      └──► SIGNATURE_INVALID      └──► read every home, once ──► STEPPED_BACK, or for guests `missing`
@@ -269,6 +270,7 @@ export class OwnedKeys {
     entry: Omit<UnsignedEntry, 'seq'> & Content,
     { signal }: OwnedPutOptions
   ): Promise<number> {
+    // A `seq` above this has all the rights that the rules give the user. The first answer shows those rules.
     let floor = 0
     for (let isLast = entry.seq !== undefined; ; isLast = true) {
       const seen = this.#history.of(key)

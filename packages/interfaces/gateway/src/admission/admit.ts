@@ -1,6 +1,9 @@
 // Decides whether a request may run. It checks that the gateway is not stopping, the Host and Origin headers, the token and its rights, and
 // that the connection has one of the limited client slots. All three adapters (HTTP, the fast path and WebSockets) call `admit`
 // for every request.
+//
+// Where tokens are required, a connection is trusted once it has shown a valid one (its `grant` is defined), and otherwise has only a few seconds
+// (../connections/strangers.ts). A connection's `recheck` is called when the tokens change.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { HalleyError } from 'halley'
 import type { Answer } from '../call.ts'

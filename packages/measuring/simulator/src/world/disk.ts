@@ -43,7 +43,7 @@ type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
 /** Why a copy cannot be read, as packages/dht/storage says it. */
 export type Unreadable = 'CORRUPT_VALUE' | 'READ_FAILED'
 
-/** One atomic change. */
+/** One atomic change. An absent `record` or `local` stays as it is, and `forgotten` removes the copy. `un…` removes a hint, an index entry or a timer. */
 export type Store = Extract<Effect, { type: 'storage.store' }>['store'] & {
   /** The members of the ring. Such a store contains nothing else. */
   readonly membership?: Membership
@@ -76,7 +76,7 @@ export class Disk {
   uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
   versions: StoredVersions | undefined
-  /** The highest epoch of any copy. */
+  /** The highest epoch of any copy. A copy's epoch says which of this disk's successive copies of the key it is. Its `mark` has that, and its N. */
   epoch = 0
   /** If set, every store fails until the node has crashed. */
   isBroken = false

@@ -7,6 +7,9 @@
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.
 //
+// `declared` is what the compiler has found: the fields that may be absent (`optional`), those that get an initial value (`initialised`), and whether
+// the author's onUpgrade relies on `this` and `previous` sharing their objects (`isShared`). MIGRATIONS_FIELD holds the progress of the rows' migrations.
+//
 // This module is also linked into the bundles of earlier releases of Halley (../classes/construction.ts), so it follows the rules of
 // dht/model/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */

@@ -116,6 +116,7 @@ export class GroupClock {
     }
     this.#ownOffset = own - now
     const age = Math.max(this.#age, this.#ageOffset + now - this.#gainedMs)
+    // The time at half speed. It is shown while it is ahead of the `agreed` time, which thus catches up, unless the gap exceeds SET_BACK_MS.
     const slowed = this.#time + (age - this.#age) / 2
     this.#age = age
     if (this.#offset === undefined) return
