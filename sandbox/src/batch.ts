@@ -130,6 +130,7 @@ export class BatchRun implements PlannedJob {
 
   #dispatch(first: EventRequest, following: readonly EventRequest[]): Promise<void> {
     const requests = [first, ...following]
+    // A job has one channel for rows, which passes each read on to the event that asks.
     const rows: RowChannel | undefined = first.rows && ((asked) => requests[asked.event ?? 0]!.rows!(asked))
     const job = following.length === 0 ? first : { ...first, rows, following }
     return new Promise((resolve, reject) => {
@@ -192,6 +193,7 @@ export class BatchRun implements PlannedJob {
   }
 
   /**
+   * Gives the caller an event's outcome. If it accepts that, the event's state and `local` become those of the next.
    * @param sized a request of the same job that has the state in its frame
    * @returns whether the event has succeeded
    */
@@ -202,6 +204,7 @@ export class BatchRun implements PlannedJob {
     const outcome = this.#outcome(reply, request)
     if (!this.#give(outcome) || !outcome.ok || !reply.ok) return false
     if (outcome.stored !== this.#state) {
+      // The reply's first message is the new state, if the machine has translated it (`reply.stored`). The next event or the cache may need it.
       const isNeeded = this.#hasNext || this.#parts.translations.keeps(outcome.stored)
       const message = isNeeded ? reply.stored && messageAt(reply.frame!, 0) : undefined
       this.#message = message?.length === 0 ? undefined : message

@@ -27,7 +27,8 @@ export function floatOf(low: number, high: number): number {
   return scratch.getFloat64(0, true)
 }
 
-// Offsets in this build's structures.
+// Offsets in this build's structures. `first`, `second` and `third` depend on the object's class. A dense array has the address of its elements in
+// `second`, and their count in `third`. `first` holds a Date's time, or points to the TABLE of a Map or a Set, a typed array's VIEW, or a BUFFER.
 export const OBJECT = { flags: 4, shape: 20, properties: 24, first: 32, second: 36, third: 40 } as const
 export const SHAPE = { count: 32, prototype: 44, entries: 48 } as const
 export const TEXT = { length: 4, hash: 8, units: 16 } as const

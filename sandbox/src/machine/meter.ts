@@ -229,6 +229,7 @@ export class InvocationMeter implements JournalMeter {
       this.#input += grown
       this.#loading += taken
       this.#steps += taken
+      // The larger input may have raised the budget. The handler gets back its steps and that raise, or none if the decoding has overrun its own.
       const more = this.#budget().steps - budget
       this.#armed += more
       meters.steps.value = taken > allowed ? -1 : left + more
@@ -274,7 +275,7 @@ export class InvocationMeter implements JournalMeter {
 
   #endExempt(saved: Exemption): void {
     const { meters } = this.#instance
-    // Rows that were read meanwhile have raised the handler's budget.
+    // Rows that were read meanwhile have raised the budget and the running meter by `more` (`receive`). The work's allowances are charged only beyond that.
     const more = this.#budget().steps - saved.budget
     const taken = saved.allowed.steps + more - meters.steps.value
     const instructions = saved.allowed.instructions - meters.instructions.value
@@ -297,7 +298,7 @@ export class InvocationMeter implements JournalMeter {
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
 
-  // If the workflow's turn (turns.ts) should pause now: its steps so far, including the `earlier` ones that it took in previous events. A turn that has
+  // Undefined unless the turn (turns.ts) should pause now. Otherwise its steps so far, including the `earlier` ones of previous events. A turn that has
   // taken too many may no longer pause, so it runs into the limits of its event, and fails.
   stepsAtPause(earlier: number): number | undefined {
     const { isDeployed, steps: limit, memoryBytes } = this.#usualLimits

@@ -1,6 +1,9 @@
 // Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without building a JavaScript value. The result has the same bytes
 // as decoding with the model's codec and encoding with ../values/encode.ts. A state that either of these would refuse or rearrange counts as "unusual": the
 // translation gives up, and the caller uses those codecs.
+//
+// The output is a table of property names, then the body. A property begins with 2 × its name's number in the table (from 1), or with 2 × i + 1 for
+// the integer name i. A text begins with 2 × its length, plus 1 if it is UTF-16. In CBOR, an item's "argument" is its value, length, count or tag.
 
 import { isUtf8 } from 'node:buffer'
 import { CBOR_TAG, halfFloat, MAJOR, SIMPLE, timeAt } from '@halley/model'

@@ -16,7 +16,6 @@ import type { Code, FunctionCode } from './code.ts'
 import { ELSEWHERE, EMPTY, F32, F64, I32, I64, isBulk, MEMORY_FILL, OP, OPERANDS } from './instructions.ts'
 import { frameOf } from './stack-pointer.ts'
 
-/** A block has 256 bytes. */
 const SHIFT = 8
 
 export const MARKS = {
@@ -51,7 +50,7 @@ interface Marked {
   readonly offset: number
 }
 
-/** Stores in the function's own frame are left out: the stack is cleared up to its lowest pointer. */
+/** Finds the local behind each store's address. Stores in the function's own frame are left out: the stack is cleared up to its lowest pointer. */
 export function markSites(code: Code, body: FunctionCode): MarkSites {
   const frame = frameOf(code, body)
   const before: (Marked & { at: number })[] = []
@@ -61,6 +60,7 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
   // Stores that are not marked yet, by the local with their address: their least and greatest offset.
   const open = new Map<number, { readonly min: number; readonly max: number }>()
 
+  // Places the mark for the open stores of a local. That is due before control flow, before the local changes, and when one mark cannot cover more.
   const close = (at: number, local: number) => {
     const offsets = open.get(local)
     if (offsets === undefined) return
@@ -86,6 +86,7 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
   for (let at = body.first; at < body.afterLast; at++) {
     const opcode = code.opcode[at]!
     const operand = code.operand[at]!
+    // How many operands the instruction pops, or ELSEWHERE for control flow. Under the prefix `bulk`, copy and fill pop three; the others convert one.
     const takes = opcode === OP.bulk ? (isBulk(operand) ? 3 : 1) : OPERANDS.takes[opcode]!
     if (takes === ELSEWHERE) {
       if (open.size > 0) for (const local of [...open.keys()]) close(at, local)
@@ -172,7 +173,7 @@ export function markedBulk({ address, i32 }: StoreLocals, length: number, bulk: 
   return [
     ...[OP.localSet, ...from, OP.localTee, ...u32(address), OP.localGet, ...from, ...bytes, ...bulk],
     ...[...bytes, OP.if, EMPTY, ...markAt(last)],
-    // The blocks before the last.
+    // The blocks before the last: fill(table + block(to), 1, block(last) - block(to)). Like the mark above, it is skipped if the length is 0.
     ...[...to, ...BLOCK, OP.i32Const, ...s32(MARKS.table), OP.i32Add, OP.i32Const, 1],
     ...[...last, ...BLOCK, ...to, ...BLOCK, OP.i32Sub, ...MEMORY_FILL, OP.end]
   ]

@@ -175,6 +175,7 @@ class Libp2pNetwork implements Network {
   readonly #host: Host
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
+  /** The gate runs the handshake of each connection. The roster has the homes that this node knows. */
   readonly #gate: Gate
   readonly #roster: Roster
   readonly #role: OwnRole
@@ -184,6 +185,7 @@ class Libp2pNetwork implements Network {
   readonly #presence: Presence
   readonly #idle: IdleConnections
   readonly #overlay: Overlay
+  /** `#dialBack` has peers test whether this node can be dialled. `#moves` detects connections that died silently. `#punch` opens direct ones through NAT. */
   readonly #dialBack: DialBack
   readonly #reachability: Reachability
   readonly #relay: Relay

@@ -1,5 +1,7 @@
 // `comet.get`, `put`, `delete`, `lookup`, and reads of other instances: the calls that a handler awaits. Each call is queued here, inside the interpreter.
 // The host fetches the new calls with `requested`, and later settles their promises with `answer`.
+// `spend` counts a call against the event's limit, `snapshot` fixes its data as it is now, and `announce` gets its id. `pure` code, such as a merge, may
+// not call. `define` and `__proto__: null` keep out the setters that the object's code may have put on prototypes. `self` is the handler's `this`.
 import { snapshot, spend } from './actions.js'
 import { create, define, Failure, isArray, NativeError, NativePromise } from './built-ins.js'
 import { impure, key, pure } from './event.js'

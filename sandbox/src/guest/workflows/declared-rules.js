@@ -10,7 +10,7 @@
 //   wait     a sleep or a `receive`
 //   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
 //   branch   one of several async functions that run concurrently, as in a `Promise.all`
-//   series   requests with one Idempotency-Key, which a cancellation treats as one call in flight (steps.js)
+//   series   requests with one Idempotency-Key (a step's `ownKey`), which a cancellation treats as one call in flight (steps.js)
 //   stray    a step that was begun as a cleanup ended, and so does not count as cleanup
 //   ending   how the function has ended. The run ends later, with `finish` (execution.js)
 //
@@ -170,7 +170,7 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value: race })
 }
 
-/** Phase 1. @param {Cancel} entry @returns {Turns} */
+/** Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series continue. @param {Cancel} entry @returns {Turns} */
 function* beginSettling(entry) {
   keepBegunSeries()
   for (const step of [...pending.values()])
@@ -213,7 +213,8 @@ const endDeclared = (end, /** @type {unknown} */ called) => {
   else {
     const { code, message } = errorOf(end.thrown)
     log(`the cancelled function has thrown ${code}: ${message}`)
-    // A library may keep only the message of the cancellation.
+    // Another error counts as a failed cleanup if a step has thrown the cancellation, and no declared cleanup has run since. But it may be the
+    // cancellation itself, of which a library has kept only the message.
     if (execution.isTold && !execution.hasCleanedUp && !message.includes(execution.cancellation))
       noteFailure(end.thrown)
     execution.ending ??= end

@@ -1,5 +1,6 @@
 // Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user. A flow is a
 // route that leads to a phone over the connection that the phone opened (flows.ts).
+// The proxy signs the routes that name it (`own`). `endOf` gives a flow's phone, and nothing for a route that only keeps the proxy in a call.
 import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
@@ -50,7 +51,7 @@ export class Targets {
     const [route] = request.all('Route')
     if (route === undefined && (!request.isInCall || this.#flows.isOwn(uri)))
       return this.#phonesOf(uri.user, request)
-    // Do not act as an open relay.
+    // Do not act as an open relay: forward only along a route that this proxy has signed, or from or to a registered phone.
     const next = route === undefined ? uri : readUri(uriOf(route))
     if (next === undefined || !(signed.length > 0 || (await this.#isKnown(request, from, uri))))
       throw new SipError(403, 'Forbidden')

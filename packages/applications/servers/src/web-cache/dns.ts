@@ -132,6 +132,7 @@ function lookUp({ name, type, class: kind }: Question, { names, proxies, servers
   const soa: Answer = { name: zone, type: 'SOA', ttl: SECONDS, data }
   if (wanted !== zone && wanted !== server)
     return { rcode: RCODES.noSuchName, answers: [], authorities: [soa] }
+  // Name servers are chosen at any distance.
   const addresses = wanted === zone ? proxies.nearest() : servers.nearest([Number.POSITIVE_INFINITY])
   const all = addresses.map(
     (data): Answer => ({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: SECONDS, data })

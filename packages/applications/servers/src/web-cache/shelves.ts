@@ -80,7 +80,8 @@ export class Shelves {
         await this.#node.set(key, new Uint8Array(body.subarray(from, to)), { ttl: KEPT })
     this.#shelved.set(body, digest)
     const own = `${edition} ${variant}`
-    // A page without variants is stored only under its address, so its HTTPS variant must not take that place.
+    // A page without variants is stored only under its address. A variant is stored under its own name, and also under the address, where `read`
+    // begins. But it must not replace a page without variants there, such as the plain HTTP one.
     for (const name of variant === '' ? [address] : first?.variant === '' ? [own] : [own, address])
       await this.#node.set(this.#headKey(name), text, { ttl: KEPT })
   }

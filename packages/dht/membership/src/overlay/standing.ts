@@ -112,7 +112,7 @@ interface Handover {
   readonly isForGood: boolean
   readonly until: Millis
   checkAt: Millis
-  /** The lowest count so far, and when it was reached. */
+  /** The lowest count so far of copies and memberships that are still here, and when it was reached. */
   left: number
   movedAt: Millis
   /** When a node on probation last became a home. */
@@ -339,6 +339,7 @@ export class Standing {
     const { options, now } = this.#init
     if (!this.#isWaiting) return
     const [homes, { n }] = [this.#homesUp.length, options.quorum]
+    // The need is the most homes that were ever up, but from N to RESERVE × N. An outvoted node needs only the usual R and W, and the smaller of both Ns.
     if (this.#outvotedBy === undefined)
       this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
     else {
@@ -425,6 +426,7 @@ export class Standing {
       return Math.ceil((shortSince ?? Number.POSITIVE_INFINITY) + most + share * (most - least))
     }
     if (shortSince === undefined) return endsAt
+    // The share of the probation that was left when the shortage began scales the wait, from `least` to `most`.
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
     // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole crowd would then skip its probation.
     const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0

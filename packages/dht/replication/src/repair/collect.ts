@@ -3,6 +3,8 @@
 // 1. Every node lists its keys after the end of the previous page, each with the digest of its copy.
 // 2. The page ends where the earliest of the truncated lists ends, because that node may have further keys that its list does not show.
 // 3. Copies with the same digest are equal, so only one of them is read, at this node if it has one. Copies that differ are merged.
+//
+// Nodes index their copies by N, so each is asked once for each N in `ns`. For an owned key, `settle` verifies the signed entries of the merged record.
 import {
   type Bits64,
   compareBits64,

@@ -71,7 +71,7 @@ export class RememberedAnswers {
     return { digest: entry.digest, response }
   }
 
-  /** @param from who is charged for the memory */
+  /** @param from who is charged for the memory @param names by which a retry finds the answer: its id, and for a signed write also the id in its proof */
   add(from: string, names: readonly string[], { digest, response }: Answer, now: Millis): void {
     const encoded = Buffer.from(encodeMessage({ type: 'response', id: 0, response })).toString('latin1')
     const bytes = names.reduce((sum, name) => sum + name.length, OVERHEAD_BYTES + encoded.length)

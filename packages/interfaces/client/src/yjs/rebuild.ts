@@ -103,6 +103,7 @@ export class Rebuild {
     this.#deletions = this.#load(state.deletions)
   }
 
+  /** Scans, then folds with the structs and bytes that the scan has left. `too large`: neither pass made progress, or the draft exceeds a snapshot's structs. */
   run(): Built | 'unfinished' | 'too large' {
     const state = this.#state
     const bytesBefore = this.#bytesLeft
@@ -236,7 +237,8 @@ export class Rebuild {
 
 /**
  * How often each id is named as an origin. Only the changes of that count from one clock to the next are kept, so the million ids of a
- * history take a few numbers.
+ * history take a few numbers: naming the clocks 5, 6 and 7 once each gives {5: +1, 8: -1}. The scan counts up and the fold down, so what remains is
+ * named by structs that are not folded yet.
  */
 class Origins {
   readonly #changes: Map<number, Map<number, number>>

@@ -17,7 +17,7 @@
 // - In both cases the Origin may differ from the Host. The gateway then recognizes its own pages by Sec-Fetch-Site, or by a name given by
 //   the operator.
 // - Pages from the origins that the operator allows are served, with CORS headers. So is the page that this node serves itself.
-// - Any page may link to the console.
+// - Any page may request or link to a route with `isForAllPages`, such as the console.
 //
 // None of this keeps out other programs, which can send any header. Tokens do (tokens.ts).
 import type { IncomingMessage } from 'node:http'

@@ -62,7 +62,7 @@ export interface DriverInit extends HandlerParts {
   readonly storage: Storage
   readonly requests: OperatorRequests
   readonly log: (event: UntimedEvent) => void
-  /** Absent in a node without classes, such as one in a test of other things. */
+  /** Absent in a node without classes, as in some tests. `sources` replaces stubs by code, and `stragglers` upgrades the copies that a sweep has missed. */
   readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'stragglers' | 'receiverOf'>
   /** Takes the messages that gather the logs and counts of classes. */
   readonly activity?: Pick<ClassActivity, 'received'>
@@ -94,11 +94,12 @@ export class Driver {
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
-  /** The node has had inputs since the last END_OF_TURN. */
+  /** The node has had inputs since the last END_OF_TURN, so `#endTurn` has to feed another. */
   #isMidTurn = false
   #stopped = false
   /** The time that lifetimes count from. If this machine's clock is far off, it is the time that most nodes agree on. */
   readonly now = (): number => wallMs() + this.#init.node.clockAhead(steadyNow(), wallMs())
+  /** Fires at the cores' next deadline. Its `check` also schedules `#endTurn`, once for each turn. */
   readonly #alarm: Alarm
   readonly #pauseDetector = new PauseDetector(() => this.#resume())
   /** Handlers that are to run, and the traced requests that they belong to. */

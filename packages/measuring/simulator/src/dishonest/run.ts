@@ -4,6 +4,9 @@
 //   rollback    a copy never loses an entry, unless it gets a later one or new rules
 //   kept        after the faults, they still have every acknowledged entry that one of them ever stored, and a get of every home finds it
 //   watched     after the faults, a watcher has been shown these entries too
+//
+// An owned key is a set of signed entries. Of those in one slot (author and name), the latest supersedes the others. One entry, the owner's rules, gives
+// each author a standing: a member may write, a guest only what the rules' validator accepts, and a stranger nothing.
 import {
   type ClientResponse,
   compareEntries,

@@ -10,6 +10,8 @@
 //   other   [method, ...args]                      an ordinary call, made as the connection's user
 //
 // The ids of the connections that one client opens in turn begin alike. That prefix is its session, of which a room has at most one connection.
+// A join replaces the away connection of its session, or else of its user. If the users are equal, `onLeave` gets the new connection as `successor`.
+// In a row, `gateway` is the client's node, `isListed` says that other clients see it, `message` is that of `disconnect`, and `reason` is why it is away.
 /** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
 import {
   CONNECTIONS_TABLE,

@@ -4,6 +4,7 @@
 // version. A sweep upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. No instance
 // ever goes back, so those that have the latest version keep it.
 // Instead of the class's source, an instance stores a "stub" with the version's number and hash.
+// A version's `trial` is what its deploy observed when it upgraded copies of some instances. An undo (`halley undo`) holds the calls while it restores data.
 
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import { type ClassVersion, defined, isInShare, sha256, stubOf } from '@halley/model'
@@ -301,6 +302,7 @@ export function imported(
   const added = wasRemoved ? [] : past.versions.filter((one) => !isKnownVersion(one))
   const versions = [...added, ...kept.versions].sort((a, b) => a.version - b.version)
   const last = latestOf(past)
+  // The code in use needs the highest number. If it has 3 and `past` ends with 5, or with another 3, the same code is added again as 6, or as 4.
   if (last.version < latestOf(kept).version || (!wasRemoved && isKnownVersion(last)))
     return { ...kept, versions }
   const version = last.version + 1
@@ -350,7 +352,7 @@ export function progressOf(record: ClassRecord): Progress | undefined {
   return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
 }
 
-/** The record after one more pass. The sweep is complete when each node or group was listed by some pass. */
+/** The record after one more pass. A node or group stays `missing` only while every pass has missed it, and the sweep is complete when none is. */
 export function swept(before: ClassRecord, pass: Progress): ClassRecord {
   const { progress: _, stall: __, migrating: ___, ...record } = before
   const earlier = progressOf(before)

@@ -109,6 +109,7 @@ export class Sweeps {
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let pauseMs = PAUSE_MS.first
+    // Whether a change of the catalog ended the last pause; the rollout whose import has had its one wait; the round whose sources were checked.
     let isWoken = false
     let awaitedImport: string | undefined
     let checkedRound: number | undefined
@@ -176,7 +177,7 @@ export class Sweeps {
   async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
     const versionOf = versionReader(record)
     const scanner = scannerOf(this.#parts, record)
-    // Listing the code is expensive, so a page is read again for it only if it has an unknown version.
+    // The stubs themselves (`codes`) are needed only for a version that the record lacks (`#overtake`). Listing them is expensive, so it takes a second read.
     const list: Scan = async (prefix, cursor) => {
       const page = await scanner(prefix, cursor)
       const isClear = page.objects.every(
@@ -277,6 +278,7 @@ export class Sweeps {
     })
   }
 
+  /** Runs a version's constructor, and stores the names of its fields before its source is deleted. An instance of that version may still arrive. */
   async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
     const code = await this.#parts.sources.getIfKept(hash)
     const trial = await tried(this.#parts, name, { ...record, code })

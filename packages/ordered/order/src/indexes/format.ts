@@ -7,6 +7,8 @@
 //   Y slot e position   an entry (ordered/class-model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance
 //   Y slot t            the totals of entries and failures
+//
+// Each constant is a codec: `struct` writes its fields in order, `flagged` begins with a bit for each optional one, and `merged` joins two into one object.
 import {
   ENTRY_VALUE_BYTES,
   INDEX_LIMITS,

@@ -58,7 +58,7 @@ export interface Pending {
   route: Route
   /** Each sending has an id of its own. */
   ids: readonly number[]
-  /** How many sendings may have been carried out. */
+  /** How many sendings may have been carried out: all, except those whose answer rules that out. */
   inDoubt: number
   /** The last refusal that did not end the query, because another sending was in doubt. */
   refusal?: Failure
@@ -171,7 +171,10 @@ export class Router {
         this.#end(pending, withOutcome(ABANDONED, pending.inDoubt > 0))
   }
 
-  /** Asks all nodes that may know the group. `asked` is told each of them. */
+  /**
+   * Asks all nodes that may know the group. `asked` is told each of them.
+   * `creates`: a client waits, so the groups should be created if there are none. `stray`: this node's member of the group, if it hears no leader.
+   */
   find(
     group: number,
     { creates, stray }: Pick<GroupMessageOf<'find'>, 'creates' | 'stray'>,
@@ -276,7 +279,8 @@ export class Router {
       if (result.kind !== 'response' || result.response.ok) route.majorityAt = route.heardAt
     }
     const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
-    // Without a receipt, this answer says nothing about another attempt, which could still take effect.
+    // Without a receipt, this answer says nothing about another sending, which could still take effect. So a failure is only noted for the timeout,
+    // and a success ends the query only if it answers the latest sending.
     if (mayAct && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
       if (!result.response.ok) pending.refusal = result.response.failure
       if (!isLatest || !result.response.ok) return void pending.inDoubt--
@@ -562,7 +566,7 @@ function isLongPoll(query: Query): boolean {
   )
 }
 
-/** An emit leaves no receipt, so it is never sent twice. */
+/** An emit, a room's call that writes nothing, leaves no receipt. So it is never sent twice. */
 function isEmit(query: Query): boolean {
   return query.kind === 'request' && query.caller.connection?.event === 'emit'
 }

@@ -28,10 +28,10 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
   const words = Object.entries(named).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, value]
   )
-  /** The target is known only when the nodes have started. */
+  /** The proxy's live options. Their target is known only when the nodes have started, and is set by the hook that `configureServer` returns. */
   let proxy: ProxyOptions = {}
   let allowedHosts: readonly string[] = []
-  /** The cleanup function of each server that has used this plugin, the oldest first. */
+  /** The cleanup function of each server, the oldest first. On a restart Vite creates the new server before it closes the old, which calls `buildEnd`. */
   const closers: (() => Promise<void>)[] = []
   return {
     name: 'halley',

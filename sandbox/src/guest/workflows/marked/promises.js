@@ -8,6 +8,8 @@
 //   handler  a callback for errors, or that of `.finally`. A frame's `outerBlocks` counts the handlers that it runs inside, and makes it cleanup if above 0.
 //            Its `origin` is the site of the first handler that has led to it
 //   scope    an outermost handler, with all that it calls. It may sleep once it has begun a step (`hasStep`). `isPause`: it only waits before a retry
+//   hasCode  code with effects runs when the link's source settles. `isPassive`: the link only hands a value on, and waits only while it is awaited
+//   suspend  sets a frame's `interrupt`, by which a cancellation can fail its wait. It is unset when the wait is over, so `once` tests it for "settled"
 import { rules } from '../../host.js'
 import { execution } from '../execution.js'
 import { then } from '../steps.js'
@@ -155,7 +157,7 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
     } catch (error) {
       throw frame.threw(error)
     }
-    // A cancelled run does not end while a suspended frame cleans up.
+    // A cancelled run does not end while a suspended frame cleans up. So the handler awaits its promise, as if inside a `try` (the `true`).
     if (!isHandler || !(result instanceof Promise)) return result
     return linked(/** @type {Promise<unknown>} */ (frame.wait(result, 0, true)), frame)
   }
