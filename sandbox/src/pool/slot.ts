@@ -158,7 +158,6 @@ export class Slot {
     worker.on('exit', () => lost('the worker ended', new Error('the worker ended before it was ready')))
   }
 
-  // Reads the replies that are there.
   #receive(): void {
     const replies = this.#replies
     replies.rearm()

@@ -1,5 +1,10 @@
 // Validates a message, which is an array in QuickJS's serialisation format (format.ts), and finds the offsets of its items without building
-// any values.
+// any values. Each number here is an unsigned LEB128:
+//
+//   message      version byte · number of names · each property name as a text · the array
+//   text         length << 1 | isWide · a byte for each unit, or two if it is wide
+//   container    tag · count · the values (a Map's keys too). In an object each follows its name: (index + 1) << 1, or an odd number for an integer name
+//   Uint8Array   tag · kind · length · offset · a back reference, or a buffer: tag · length · maximal length · the bytes
 //
 // The interpreter can serialise more than our values, and the walk refuses all of that. Of the other kinds, boxed primitives,
 // buffers and other typed arrays can occur in an outcome; bytecode, modules, templates and shared buffers are never written. The serialiser

@@ -1,5 +1,8 @@
 // Builds the write that an event commits. An edit supersedes some versions of an object, named by their dots (the ids of their writes), and
 // may add a new version. See dht/model/src/record/record.ts.
+//
+// Of an event's facts, `live` are the versions that are neither deleted nor expired. `made` has those that this event has made but not stored, each with the
+// dots that it replaces. `local` is this replica's private data, and `ticks` the last tick that it has run of each timer with on: 'replica'.
 import {
   type Content,
   covers,
@@ -61,7 +64,6 @@ export function mergeEdit({ made }: EventFacts, sibling: Sibling): Edit | undefi
   return { supersedes, content }
 }
 
-/** The tombstone of a deleted version. */
 export function tombstone(
   now: Millis,
   { quorum, born, owner }: Pick<Sibling, 'quorum' | 'born' | 'owner'>

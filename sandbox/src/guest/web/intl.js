@@ -1,4 +1,5 @@
-// `Intl` for code in the sandbox. Its formatters hold only a key (intl-keys.js), and forward each call to a real formatter on the host (../../web/intl.ts).
+// `Intl` for code in the sandbox. Its formatters hold only a key, their locales and options as JSON. `ask` forwards each call to a real formatter on the host
+// (../../web/intl.ts). `text`, `short`, `number`, `decimal` and `instant` convert arguments for that, and `hide` adds members that are not enumerable.
 /** @import { Options } from './intl-keys.js' */
 import './intl-methods.js'
 import {

@@ -10,6 +10,7 @@
 //   effects  the steps that the function began and ended when it saw an entry. They are stored beside it
 //   heap     the interpreter's memory, with the suspended function. The node keeps it between events as long as `comet.cached` has the key 'run'
 //   real     the `comet` of the run's own instance (values.js)
+//   run      the instance's stored state. `first` is its latest start, and `retry` the step that an operator wants sent again
 /** @import { Effects, Entry, Run, Step } from './formats.js' */
 import { host, quietly } from '../host.js'
 import { execution, hasThrown } from './execution.js'
@@ -117,7 +118,7 @@ export const catchUp = (run, fresh) => {
   while (cursor.position < run.entries && !hasThrown()) {
     if (entries > SLICE.entries || bytes > SLICE.bytes || execution.stepsLeft <= 0) return false
     const isReplay = cursor.position < run.done
-    // Replayed entries share a larger allowance. A new one gets exactly the limits, whatever came before it in this event.
+    // `begin` asks the host for an allowance, and is false if the event should stop. Replayed entries share a larger one. A new entry gets exactly the limits.
     if (isReplay && entries === 0) host('begin', true)
     if (!isReplay && entries > 0 && !host('begin', false)) return false
     const index = cursor.position

@@ -55,6 +55,8 @@ export const noteAdmitted = () => {
 
 /** Records a step that ends after a cancellation without an outcome: as refused if it was not sent, or as an unanswered request. @param {PendingStep} step */
 export const noteInterrupted = (step) => {
+  // Steps are numbered in order. Those after `sentBeforeCancellation`, up to `lastStepBeforeCancellation`, had begun but were unsent when it came.
+  // A later step has been admitted in spite of the cancellation.
   const wasSent =
     step.isCleanup ||
     step.id <= execution.sentBeforeCancellation ||

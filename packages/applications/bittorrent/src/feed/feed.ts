@@ -183,7 +183,10 @@ interface Progress {
   published: number
 }
 
-/** The entries in the ledger. One expires as soon as it is known to be published. */
+/**
+ * The entries in the ledger. One expires as soon as it is known to be published. A `row` is a record's offset in `bytes`, or 0 for none. A new record is
+ * assembled in `draft`, which `Ledger.write` stores. The table calls `tally` for each record that comes or goes, from any gateway.
+ */
 class Entries extends Table {
   readonly sources = new Map<string, Progress>()
 

@@ -34,7 +34,6 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   /** Objects whose first batch is ready to be put. */
   readonly #queue: To[] = []
   #putting = 0
-  /** The number of pending announcements. */
   #pending = 0
   /** The callers of `settle` that wait. */
   readonly #settling: (() => void)[] = []

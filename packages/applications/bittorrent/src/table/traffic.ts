@@ -179,6 +179,7 @@ export class Traffic {
     const { draft, bytes } = this.#credits
     draft.set(keyBytes(key))
     draft.writeUInt32BE(this.#ledger.gateway, CREDIT.gateway)
+    // `draft` is the record that `write` stores, and `row` the offset of the present one. Without one that is 0, where `bytes` has only zeros.
     const row = this.#credits.find(draft)
     const changes = bytes.readDoubleBE(row + CREDIT.changes) + Math.abs(change[0] + change[1])
     draft.writeDoubleBE(changes, CREDIT.changes)

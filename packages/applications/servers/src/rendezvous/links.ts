@@ -4,6 +4,7 @@
 // greet each other there. A path lasts while the offers continue.
 //
 // A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and body under AES-GCM with the offer's key.
+// A caller's end or a relay's draws that key. An end that takes up its offer is constructed with the same key, so one key serves both directions.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'

@@ -309,6 +309,7 @@ export class Lookup<Id> {
       const { state, acquaintance, heardBy } = candidate
       if (width === 0 || k === 0) break
       if (state === 'failed' || state === 'distrusted' || (heardBy & bit) === 0) continue
+      // A known node fills its place without being asked (rule 3). A late one is still awaited, but leaves its place to the next.
       if (state !== 'new' || acquaintance === undefined) sought.push(candidate)
       if (state === 'late') continue
       k--

@@ -4,7 +4,8 @@
 //   get   read a quorum, verifying each answer ──► join ──► answer
 //   put   read a quorum, for the rules ──► admit ──► verify ──► join ──► write to the homes ──► answer with the joined entries
 //
-// A put is idempotent, so it needs neither permission nor a memory of answers.
+// A key's record is a set of entries, one of which holds the owner's rules on who may write. A join merges such sets: it takes the later rules, and keeps
+// the latest permitted entry of each author and name. A put is idempotent, so it needs neither permission nor a memory of answers.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -172,6 +173,7 @@ export class OwnedRequests {
       if (!isAnswered) done(failure)
       isAnswered = true
     }
+    // The write is `replicating` until it has its quorum or that is `unmet`. While `acknowledged`, it still awaits other homes. At its end, hints are kept.
     const advance = (): void => {
       if (write.phase === 'replicating') return
       if (write.phase === 'unmet') counts.add('writeQuorumsUnmet')

@@ -161,7 +161,10 @@ function hasMovedOn({ homes, sums, gaps }: ShortCell, earlier: ShortCell | undef
   })
 }
 
-/** Leaves out what was not missing in the earlier count, and the copies that follow busy objects. */
+/**
+ * Lowers each gap to that of the earlier count. If both counts have listed the cell's `differing` keys, also to the number of those that are `stuck`:
+ * they differ both times, and a copy has not changed. The other keys only lag behind their writes.
+ */
 function stillShort(cells: readonly ShortCell[], before: CopyCount['cells']): ShortCell[] {
   return cells.flatMap((cell) => {
     const { homes, differing } = cell

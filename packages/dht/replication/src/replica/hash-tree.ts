@@ -34,7 +34,6 @@ export class HashTree {
     this.#newGroup()
   }
 
-  /** A record was stored. */
   add(position: Bits64, digest: Bits64): void {
     this.#toggle(position, digest, 1)
   }
@@ -44,7 +43,7 @@ export class HashTree {
     this.#toggle(position, digest, -1)
   }
 
-  /** The sum of the region. */
+  /** A region is a number: a leading 1, then its prefix, so 0b1_0110 for 0110. Shifting it right gives an enclosing region. */
   sum(region: Region): Sum {
     const bits = regionBits(region)
     const depth = Math.floor(bits / LEVEL_BITS)
@@ -55,7 +54,6 @@ export class HashTree {
     return this.#sumOf(region >>> extraBits, depth, (region % (1 << extraBits)) * width, width)
   }
 
-  /** Memory that the tree takes. */
   get bytes(): number {
     return this.#slabs.length * SLAB_GROUPS * GROUP_WORDS * 4
   }

@@ -7,6 +7,9 @@
 //
 // Nodes can disagree for a while about who is where. A refused read makes the peer ask another node, and a refused copy stays with its
 // sender, so no write is lost. stored-bytes.ts limits the bytes that peers send.
+//
+// A range or a region is all key hashes with one prefix. `trees` count this node's copies by N and region, and `leases` are its extra copies, which
+// objects have chosen. `mayExport` holds for the peers that the operator has exempted, and for all peers of a private cluster.
 import {
   EVERYWHERE,
   type Failure,
@@ -84,6 +87,7 @@ export class Roles {
     const n = Math.max(ownQuorum(record)?.n ?? 0, this.#defaultN)
     if (this.rangeOf(n, key)?.homes.includes(peer)) return decided()
     preferences.find(key, now(), (list) => {
+      // Being nearer gives no right to an extra copy, whose node may be anywhere in the key space.
       const isNearer = list.includes(peer) && !list.slice(0, list.indexOf(peer)).includes(self)
       const hasRole = isAmongFirst(n, list, peer, this.#init.isDown) || (isNearer && !leases.holds(key))
       decided(hasRole ? undefined : this.#refused(NOT_A_HOME))

@@ -103,7 +103,6 @@ export class StoredBytes {
     for (const { owner, bytes } of held) this.#durable.add(owner, -bytes)
   }
 
-  /** Bytes that an owner's objects take up. */
   of(owner: OwnerMark): number {
     return this.#durable.of(owner)
   }
@@ -113,7 +112,6 @@ export class StoredBytes {
     return { ownerBytes: this.of(ownerMark(owner)), allowed: this.#options.ownerStorageBytes }
   }
 
-  /** Bytes that all objects take up. */
   get total(): number {
     return this.#durable.total
   }

@@ -52,7 +52,6 @@ const UNCONTENDED_SAMPLES = 16
 const UNCONTENDED_FACTOR = 3
 const LONGEST_FACTOR = 8
 
-/** A request in flight. */
 interface InFlight {
   readonly from: string
   readonly since: Millis

@@ -142,7 +142,6 @@ export class Repeats {
     this.missedUntil(now + BACKLOG_MS)
   }
 
-  /** A request reaches its coordinator. */
   arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
     const { attempt } = caller
     if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller)
@@ -296,9 +295,11 @@ function isFinal(
 ): boolean {
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
+  // A write that the disk or a quota has refused may be tried again, unless copies may have reached other nodes.
   if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined
   if (effect === 'write') return true
   if (isGetOrCall(request)) {
+    // It has only read. A method's answer is still kept if this may be a retry, or if a later call names it as its predecessor (see the top).
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
   }

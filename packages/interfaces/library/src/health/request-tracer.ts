@@ -98,7 +98,6 @@ export class RequestTracer {
 
   // ── inputs of this node ──
 
-  /** The input belongs to this traced request. */
   add(input: Input, request: string): void {
     this.#inputs.set(input, request)
   }

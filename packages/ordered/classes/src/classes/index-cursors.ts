@@ -1,4 +1,5 @@
-// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered.
+// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered: the fields of its key and then its instance's id,
+// as Latin-1 text that sorts like them. A span is an interval of positions.
 //
 //   8 hex digits, position      a hash of the class and the key, so it serves any query in that order, also in reverse
 //   q, 8 hex digits, position   only read, from release 0.4.0. A hash of the query: its index, its direction, and the values and prefixes in its `where`
@@ -74,6 +75,7 @@ export function bordersOf(paging: Paging, secret: string | undefined): Borders {
 /** Whether a live page's borders lie within its query, and in its direction. If not, the query has changed, and the list has to begin again. */
 function fitsQuery({ after, until }: Borders, { definition, query }: Paging): boolean {
   const { where = {}, reverse } = query
+  // The part of `where` that cannot move between pages: its values and prefixes, up to the first list.
   const fixed = []
   for (const field of definition.key) {
     const wanted = where[field]

@@ -66,6 +66,7 @@ export class Access {
       const isFollowed = admitted.length > 0
       dueAt ??= steady()
       try {
+        // New code needs a check only if `onJoin` has read, if that code can read, or if the room is a Yjs document.
         const isDue = target && (isFollowed || this.#isDocument || hasReads(await sources.get(target.hash)))
         if (hasReadChanged || isDue) await check()
       } catch (error) {
@@ -74,7 +75,7 @@ export class Access {
         // So a temporary failure is retried, unless a read has changed. If `onJoin` reads, that lasts for OUTAGE_MS, and then the connection ends.
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
-        // The check is sent as an emit, and the leader discards an emit that writes. A successful join writes, so this error means success.
+        // The check is sent as an emit, a call that may not write. A successful join writes, so this error means success, unless it names a `method`.
         if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
         else if (mayRetry && (!hasRead || steady() - dueAt < OUTAGE_MS)) continue
         else if (hasRead) {

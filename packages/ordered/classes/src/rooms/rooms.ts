@@ -78,9 +78,10 @@ export class NodeRooms implements RoomCommands {
     const onReads = (reads: readonly SeenRead[]) => {
       access.reads = reads
     }
-    // As an emit, the same call only checks that `onJoin` would still admit the client (access.ts).
+    // An emit is a call that may not write. Sent as one, the join only checks that `onJoin` would still admit the client (access.ts).
     const send = (event: 'join' | 'emit', as: CallOptions) =>
       parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
+    // The version of the class that the join was sent to. Undefined before that, and if it has succeeded without a response.
     let version: number | undefined
     const remember = () => this.#refusals.set(sessionOf(id), { reads: access.reads, version })
     const run = async (): Promise<void> => {

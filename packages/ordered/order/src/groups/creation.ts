@@ -9,7 +9,8 @@
 // A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that already knows of groups answers with their
 // id and number (the group set) instead, and the candidate adopts those groups.
 //
-// The node that generated the cluster's id, its maker, is asked first.
+// The node that generated the cluster's id, its maker, is asked first. The voters are the nodes that the candidate knows (its electorate), those that a
+// lookup of the first group finds, and those that pledges name. Rounds count up from `boot`, which differs with each start of the node.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
 import { ABANDONED_KEY, GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
@@ -81,6 +82,7 @@ export class Creation {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
     if (from !== self && creator !== self && !placement.hasLeft(from)) return
+    // A node that is alone but not the maker has yet to reach the cluster that it was told to join, which may have groups.
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
     if (this.#isIdle) {

@@ -54,12 +54,17 @@ type Place =
   /** The writes that create or remove the member are not durable yet. */
   | { readonly is: 'changing'; readonly epoch: number }
 
-/** The messages that concern this node's member of a group. */
+/**
+ * The messages that concern this node's member of a group. A Raft message or an invitation from an earlier epoch gets `found`, which names the later one.
+ *
+ *   raft ──► vacant     if this node lacks the addressed member
+ *   invite ──► joined   a leader adds a member here. With `dismiss` it removes one
+ *   find ──► found      who leads? `creates`: a client waits. `stray`: the sender's member, which hears from no leader
+ */
 type MemberMessage = GroupMessageOf<
   'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover'
 >
 
-/** Keys that one write removes. */
 const PURGE_BATCH = 2_000
 
 /** How often an election that waits asks for its turn. */
@@ -84,6 +89,7 @@ export class LocalGroups {
   readonly #campaigns: Campaigns
   /** Groups whose elections wait for their turn. */
   readonly #queued = new Set<number>()
+  /** Groups that the next `flush` visits. */
   readonly #touched = new GroupQueue()
   /** Groups whose leaders were flushed while the disk was busy. Their new entries are sent when the disk takes its next batch. */
   readonly #behindWrite = new GroupQueue()
@@ -234,7 +240,6 @@ export class LocalGroups {
     if (this.journal.isWriting && raft?.leader !== undefined) this.#behindWrite.add(index)
   }
 
-  /** A node has connected. */
   met(node: NodeId): void {
     for (const raft of this.#withVoterAt(node)) raft.voterMet()
   }

@@ -186,7 +186,7 @@ export async function honoursPauses(retries: Retries): Promise<boolean> {
   return (await levelOf(retries)) >= FORMS.fields
 }
 
-/** The versions that instances get: the stable one, and the latest during a canary. */
+/** The versions that instances get. During a canary, `percent` of them get the latest and the others `stable`. A paused rollout gives out only `stable`. */
 export function targetsOf(view: ClassView): VersionView[] {
   const latest = view.versions.at(-1) as VersionView
   const stable = view.versions.findLast(({ version }) => version === view.stable)
@@ -194,6 +194,7 @@ export function targetsOf(view: ClassView): VersionView[] {
   return stable !== undefined && view.percent < 100 ? [stable, latest] : [latest]
 }
 
+/** Whether the present class (`other`) gives out the same code in the same shares as the saved one, so that nothing has to be deployed. */
 export function hasSameCode(one: ClassView, other: ClassView | undefined): boolean {
   const codeOf = (view: ClassView) =>
     `${view.isPaused ? 100 : view.percent} ${targetsOf(view).map(({ hash }) => hash)}`

@@ -48,7 +48,10 @@ export interface Wanted {
   readonly lines: () => AsyncIterable<Line>
   /** The classes whose code and instances go back. */
   readonly classes: readonly string[]
-  /** Absent for a backup, which has all classes. */
+  /**
+   * The export that a command took before its change. Absent for a backup, which has all classes. Its `about` has that command (`action`), the classes
+   * of which only the `code` has changed, the counts of messages (`traffic`), and why its sends may disagree with its objects (`flaw`).
+   */
   readonly save?: Save
   /** The saves that were made after it. */
   readonly later?: readonly Save[]
@@ -118,6 +121,7 @@ export async function planOf(
     checkKind(view, now(view.name))
   }
 
+  // Only an undo without --all spares instances. `before` are those that an earlier attempt at it has spared.
   const sparing =
     save === undefined || options.all
       ? undefined
