@@ -45,9 +45,10 @@ export class Keeper {
     this.#held = undefined
     if (heap === undefined) images.restore(image)
     else {
+      // No image is restored: `abandon` only sets the interpreter's globals for a heap of this extent.
       images.abandon(heap)
       if (!isHeld) {
-        // This only clears the dirty marks.
+        // `takeWritten` returns the ranges that were written since its last call, and forgets them. Here they are only to be forgotten.
         images.takeWritten(heap.top)
         this.#copy(this.#whole(heap.top), heap.buffer, 'in')
       }
@@ -132,6 +133,7 @@ export class Keeper {
     return [0, dataEnd, resting, top + MARGIN]
   }
 
+  /** A buffer lacks the stack, which lies between `dataEnd` and `resting`. */
   #offsetOf(address: number): number {
     const { dataEnd, resting } = this.#images
     return address < resting ? address : address - resting + dataEnd

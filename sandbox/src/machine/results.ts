@@ -120,6 +120,7 @@ class Writer {
     const bytes = this.#withoutLosses(state, this.#serialised(state, STATE_NAMES), STATE)
     const created = CREATING_EVENTS.has(this.#running.request.type)
     if (hasSameFirstItem(object, bytes)) return created ? bytes : NO_BYTES
+    // `isStored`: the node wants the state in CBOR too. The translation checks it on the way. It gives up on an unusual state, which is checked below.
     const { isStored, limits } = this.#running.request
     const translated = isStored ? toCbor(bytes, limits.stateBytes) : undefined
     if (translated !== undefined) {

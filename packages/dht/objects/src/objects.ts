@@ -14,6 +14,7 @@
 //
 // Each object has a lock, its gate (mailbox.ts). The turn that holds it is "inside", and SHARED holds it while a shared commit is written. A turn's `facts`
 // are the object and the request as it has read them. From these and the `outcomes` of its handlers so far, next-step.ts chooses: invoke, commit or fail.
+// Two phases are not drawn: `sharing` waits for a shared commit, and `returning` for the gate, which the turn gave up to read other instances.
 //
 //   #chains, #reads    the handlers that wait for the network, and for other instances
 //   #refusals          a cache of refusals for used-up budgets, which saves reading the object
@@ -172,7 +173,7 @@ export class Objects {
 
   /**
    * An event arrives at its coordinator. It is answered exactly once: by `respond`, or by `ended` if no client waits for it.
-   * @param after the id of its predecessor, a turn in progress
+   * @param after the id of its predecessor: a turn in progress, which has to run before it
    * @param receivedAt when its request reached this node
    */
   arrive(
@@ -655,6 +656,7 @@ export class Objects {
     }
   }
 
+  /** Ends a turn that has nothing to write. Otherwise writes its commit, with permission if needed. If it cannot join an open shared commit, it runs again. */
   #commit(turn: Turn, step: CommitStep): void {
     const { edits, local, ticks, quorum, answer } = step
     const facts = turn.facts as EventFacts

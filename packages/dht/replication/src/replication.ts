@@ -236,6 +236,7 @@ export class Replication {
    */
   read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
     this.#now = now
+    // A watcher's read (`shared`) asks no quorum if the homes' notices have brought a current copy, or if another watcher's read has just begun.
     const notified = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
     if (notified !== undefined) return this.#reads.know(turn, key, notified)
     if (scope.shared && this.#sharedReads.joins(turn, key, now)) return

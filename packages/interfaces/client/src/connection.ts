@@ -63,7 +63,7 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   readonly signal: AbortSignal | undefined
 }
 
-/** How a key space reaches the nodes. */
+/** How the client's API for ordered or always-writable objects reaches the nodes. */
 export interface Transport {
   readonly isClosed: boolean
   /**
@@ -247,6 +247,7 @@ export class Connection implements Transport {
       this.#waiting.add(request)
       return
     }
+    // `effectOf` says what the attempt has done: `unknown` is perhaps everything. With `value`, no handler has changed anything, but a plain write may appear.
     const isOverloaded = causeOf(error) === 'load'
     const isUndecided = effectOf(error) === 'unknown'
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true

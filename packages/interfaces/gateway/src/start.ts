@@ -4,6 +4,9 @@
 //   const gateway = await startGateway(node, { host: '127.0.0.1', port: 7070, tokens: '/etc/halley/tokens' })
 //   …
 //   await gateway.stop()      // requests in flight finish; the node keeps running
+//
+// All addresses share `hour` (samples of the last hour's metrics), `visits` (visitors' shares of the CPU), `parsed` (the heap that parsed requests take) and
+// `incidents` (the log of closed connections). An API address has three adapters to the same routes: WebSockets, a fast path for simple requests, and fastify.
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { defined, Quota } from '@halley/model'
@@ -166,6 +169,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return app
   }
   let pagePort: number | undefined
+  // `isPublic`: operators have to use the `admin` address instead.
   const createApi = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const { app, connections } = createApp(counts, tokens !== undefined)
     const endpoint: Endpoint = {

@@ -117,6 +117,7 @@ export const applyEntry = (entry, isRepeated) => {
   enter(entry, isRepeated, paused !== undefined)
   paused = undefined
   for (let seed = pause?.seed ?? seeds.next().value; seed; seed = seeds.next().value) {
+    // The host runs the queued turn. It returns the sandbox's steps that are left, or a `Pause` if the turn is too long for one event (only under rules 2).
     const result = host('continue', seed, now, rules, pause ?? null) ?? 0
     if (typeof result !== 'number') {
       paused = { seeds, pause: result }

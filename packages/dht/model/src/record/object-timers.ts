@@ -25,6 +25,7 @@ export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): reado
 
 function merged(earlier: Timer, later: Timer): Timer {
   if (later.every === undefined) return { ...later, due: Math.min(earlier.due, later.due) }
+  // After a failed tick, `due` is the time of the retry, and `scheduled` that of the tick. If the earlier version is further on, that failure is void.
   const [before, after] = [earlier.scheduled ?? earlier.due, later.scheduled ?? later.due]
   if (before <= after) return later
   const { failures: _, scheduled: __, ...timer } = later
@@ -57,7 +58,7 @@ export function correctForClockRollback(versions: readonly Sibling[], now: Milli
   })
 }
 
-/** When the next timers of a copy are due: those that run once for the object, and those that run at every replica. */
+/** When the next timers of a copy are due: those that run once for the object (`primary`), and those that run at every replica. */
 export interface DueTimes {
   readonly primary?: Millis
   readonly replica?: Millis

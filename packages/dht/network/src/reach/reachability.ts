@@ -100,10 +100,12 @@ export class Reachability {
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
+  /** Undefined while it is not known. `#request` is undefined if this node has no port that peers could dial back. */
   #verdict(): boolean | undefined {
     if (this.#request() !== undefined) {
       const results = this.#eligibleResults()
       const verdict = verdictOf(results)
+      // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once PEERS have answered, or no peer is left to ask.
       const awaitsMoreResults = verdict === false && results.length < PEERS && this.#unasked().length > 0
       return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
     }
@@ -335,7 +337,6 @@ export class Reachability {
     return ip !== undefined && this.#networks.isNear(ip)
   }
 
-  /** Pushes this node's addresses to all peers. */
   #pushAddresses(): void {
     this.#direct = undefined
     void this.#host.services.push.push()

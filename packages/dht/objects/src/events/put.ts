@@ -9,6 +9,9 @@
 // after each run, with all outcomes so far, and returns the next step.
 //
 // A version whose onUpdate decided has seen the put. So the new object supersedes it even if the client sent no context.
+//
+// A "decider" is a live version with an onUpdate. Its decision is `accept` (the new object replaces it), `keep` (it stays, perhaps changed) or `refuse`
+// (the whole put fails). A put with `over: 'set'` is the client's `set`: its value also replaces the versions without code that the client has not seen.
 import {
   type Code,
   type Content,

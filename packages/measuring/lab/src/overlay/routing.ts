@@ -309,6 +309,7 @@ export class Routing implements Driver {
       }
       if (path.running > 0) return
     }
+    // With `asksAgain`, a full answer (`hasMore`) may have left contacts out. If all nearer ones were silent, the nearest node that answered is asked again.
     if (lookup.hasMore && lookup.hops < 0 && path.reopen()) {
       lookup.returned *= 2
       return this.#continuePath(lookup, path)

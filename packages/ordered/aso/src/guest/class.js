@@ -77,6 +77,7 @@ function stateHandlersOf(Class, declared) {
     onPut(caller) {
       replaceFields(this, constructFields(Class))
       const fields = Object.keys(this)
+      // A new instance has no rows to migrate, so MIGRATIONS_FIELD marks all migrations as done. Without migrations this does nothing, and `adapt` is absent.
       migrating.created(this)
       if (!own.onPut) return
       if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])

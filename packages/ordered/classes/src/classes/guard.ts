@@ -62,6 +62,7 @@ export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
   }
 }
 
+/** Why another node's request must not touch an instance of a guarded class. `live` are the versions that the key has now. */
 function instanceFailure(
   { wall }: ClassParts,
   catalog: Catalog,
@@ -69,6 +70,7 @@ function instanceFailure(
 ): Failure | undefined {
   const record = catalog.records.get(catalog.nameOf(request.key))
   if (!isGuarded(record) || !takesCalls(record)) return undefined
+  // Ordered and always-writable objects have separate key spaces, and a class uses only one. A put with `restored` is an import.
   const isOfKind = record.ordered === isOrdered(request.key)
   if (request.op === 'put' && request.restored !== undefined) {
     // An instance in the other key space takes no calls, but its sends would have the name of the class.
@@ -77,6 +79,7 @@ function instanceFailure(
   }
   if (!isOfKind) return undefined
   if (request.op === 'put') return request.code !== undefined && live.some(hasStub) ? OWN_CODE : undefined
+  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so it is refused while the class takes calls.
   const terms = 'instance' in request ? request.instance : undefined
   const isAhead = terms !== undefined && terms.version > latestOf(record).version + VERSIONS_AHEAD
   return isAhead || terms?.mode === 'remove' ? NOT_LISTED : undefined

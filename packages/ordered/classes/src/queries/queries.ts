@@ -4,6 +4,7 @@
 //   provisional   a result that may miss instances
 //   fleeting      a result that may change although no index does, as when the function has read the clock
 //   hidden        the facts about the caller that a shared run withholds. If the function asks for one, its result is `needs`
+//   blocked       an index that is built, but cannot answer until outdated instances are upgraded. Its error is INDEX_BUILDING too
 
 import {
   abortable,
@@ -73,7 +74,7 @@ export class Queries {
     })
   }
 
-  /** @param object the key of the run that calls, if one does */
+  /** @param object the key of the workflow's run that calls, if one does */
   async call(
     className: string,
     name: string,
@@ -331,6 +332,7 @@ function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefi
   if (refusal === undefined) return undefined
   const earlier = record.versions.filter(({ version }) => version < tried.version)
   const { index, error } = refusal
+  // `details.failed` is set if the upgrade fails for most instances. Only then does the version that they keep (`details.version`) answer.
   if (isBlocked(error))
     return earlier.find(
       ({ version }) => error.details.failed !== undefined && version === error.details.version

@@ -282,9 +282,11 @@ function beforeDeploy(
     const recorded = current.classes.find(({ name }) => name === code.name)
     if (recorded !== undefined && isSameCode(recorded, code)) return [recorded]
     const view = deployed.find(({ name }) => name === code.name) as ClassView
+    // This deploy has not changed the class: its code comes from a rollback, or it is in no release and was deployed before the current one.
     if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
     const previous = previousOf(code.name)
     if (previous !== undefined) return [{ name: code.name, ...previous }]
+    // An older node records no `previous`. Then the last earlier version counts that reached all instances, and so has no `percent`.
     const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
     return former === undefined ? (recorded ? [recorded] : []) : [{ name: code.name, hash: former.hash }]
   }

@@ -4,6 +4,7 @@
 //      └───────────┴──────────────────────┘
 //
 // An emit is a call without a response or a retry. A presence is the value that the other connections of the room see of this one.
+// When rooms.ts joins the room, it sets `key`, the instance's, and `hasGrace`: whether the room keeps the seat of a lost connection for a while.
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { checked, encodeCall, HalleyError } from '@halley/local-client'

@@ -224,6 +224,7 @@ export class Reconfiguration {
       ((leader.members.isForming === true || placement.hasProved(node)) && !this.#isSlow(node))
     const assigned = this.#assigned ?? voters
     const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
+    // One of these may be from outside the preference list (assignment.ts). Any further one that is not on the list is dropped.
     const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
     const listed = first.filter((node) => node === outsider || list.includes(node))
     const welcome = [...new Set([...listed, ...list.filter(isWelcome)])]
@@ -298,7 +299,8 @@ export class Reconfiguration {
     const isSuccessorMissing = [...invited].some(
       (node) => !staying.some((member) => member && nodeOf(member) === node)
     )
-    // If the ring has no successor at all, the group shrinks as far as that is harmless. A removed node that is down is of no use then.
+    // Voters whose nodes have left fill the group up to `size`. While an invited successor is missing, that is the present size. If the ring has no successor
+    // at all, it is the smallest size that survives as many failures, such as 3 for 4, and a removed node that is down is of no use.
     const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
     const needed = leaving
       .filter((member) => this.#answers(member) || (isSuccessorMissing && this.#isExpectedBack(member)))

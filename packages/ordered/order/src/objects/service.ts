@@ -14,6 +14,9 @@
 //   identified    of a request that can be recognised when it is retried. It has `names`, and may name a predecessor that has to run first
 //   open entry    the next log entry, which calls `join` until `seal` appends it. Until then the store's view lacks their changes (open-entry.ts)
 //   claim         a lock on the unique keys that an event gives its instance. The commit waits while all groups are asked (../indexes/claims.ts)
+//   born          the id of an object's life, under which its rows are stored. An import takes that of the hidden object with its `staged` rows (imports.ts)
+//   rerun         a retry whose first attempt had no effect, and whose response was not kept. It runs again, and must have no effect either
+//   room          free capacity in `#hasRoom` and `roomFailure`. In `rooms`, `run.room` and `#commitWithRoom`, an instance with connections (../rooms)
 
 import {
   type Attachments,

@@ -8,7 +8,7 @@
 //   slot 1   mark 0, responses 3 4              (unchanged)
 //
 // So one change drops responses and stores the mark that refuses their numbers. A busy session rewrites a few keys, and removes none. Slots
-// belong to a generation, and expire with it like receipts.
+// belong to a generation, a period of `receiptMs`, and expire with it like receipts. Only the current and the previous generation are read.
 //
 // A session that outgrows its slots continues with ordinary receipts. A page without responses records that, and is never replaced.
 import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
@@ -90,7 +90,10 @@ class Session {
     return undefined
   }
 
-  /** Adds a response to the page of the next entry, which takes a free slot or else a new one. `outgrown`: the session is full. `refused`: the node is. */
+  /**
+   * Adds a response to the page of the next log entry, which takes a free slot or else a new one. `outgrown`: the session is full. `refused`: `room`, the
+   * node's disk quota for receipts, has too little left for the caller's address. A deletion (`isForced`) is never refused.
+   */
   add(
     { number, mark }: Numbered,
     answer: Uint8Array,

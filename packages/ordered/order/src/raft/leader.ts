@@ -1,5 +1,6 @@
 // The Raft leader: a member's role for one term. It replicates the log, commits, confirms reads, changes the members and hands over.
 // Section numbers are those of Ongaro's dissertation. A round is a numbered wave of heartbeats, whose answers confirm the leadership.
+// The log (log.ts) is applied to the state up to its `checkpoint`, and dropped up to its `base`. The journal writes to the disk that all groups share.
 //
 // Each follower is in one of three modes:
 //
@@ -201,7 +202,10 @@ export class Leader {
     return this.#reached(this.#needsLog)
   }
 
-  /** A follower with a full disk cannot take the entries that grow the data. It needs a snapshot, which includes the later deletions. */
+  /**
+   * Whether entries are kept for this follower. One that is behind the checkpoint gets a snapshot instead in two cases. Its disk is full, so it cannot take
+   * the entries that grow the data, whereas a snapshot includes the later deletions. Or it is silent while this node's disk is full.
+   */
   readonly #needsLog = (follower: Follower): boolean => {
     if (follower.isLost) return false
     if (follower.match >= this.#log.checkpoint.index) return true
