@@ -98,7 +98,7 @@ export class Sink {
     this.length += length
   }
 
-  /** Writes the text as Latin-1. If it turns out to have other characters, it is written again as UTF-16. */
+  /** Writes twice the length, and the text as Latin-1. If it turns out to have other characters, it is written again as UTF-16, with 1 added to that number. */
   text(text: string): void {
     const { length } = text
     this.reserve(5 + 2 * length)

@@ -2,6 +2,7 @@
 // two `KeySpace`s: one for always-writable objects, and one for ordered objects (`client.ordered`).
 //
 // Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's signature covers (user.ts).
+// It may be retried if it `isRepeatable` (idempotent), or has an `idempotencyKey`, by which nodes recognize a retry. Ordered gets and writes always have a key.
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
@@ -182,7 +183,6 @@ export class KeySpace {
     }[over ?? 'put'] as [HttpRequest['method'], string]
     if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
     const value = given === undefined ? undefined : toJson(given, 'the value')
-    // The conditions of the write, as in `delete`.
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
     const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)

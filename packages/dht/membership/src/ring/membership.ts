@@ -6,6 +6,9 @@
 //
 // A node announces nothing about itself that a crash could still lose. So it neither sends nor answers gossip until its own record is
 // durable.
+//
+// A node leaves in four phases: `storing` its record with the status `left`, `telling` another member and storing that this one knows (`announced`),
+// `moving` its copies to their new homes, and `gone`. It also leaves if gossip says that an operator has removed it.
 import {
   Counts,
   type Deadline,
@@ -66,14 +69,14 @@ export class Membership {
   readonly #members = new Members()
   readonly #gossip: Gossip
   readonly #departure: Departure
-  /** This node's own member record. */
   #own: Member | undefined
-  /** Whether the disk has it. */
+  /** Whether the disk has `#own`, this node's member record. */
   #isOwnDurable = false
   /** A write of the membership is in flight. */
   #isStoring = false
   /** The members have changed since that store. */
   #hasChanged = false
+  /** When a write that the disk has refused is retried. No other begins before. */
   #storeAt: Millis | undefined
   /** Another member knows that this node has left. */
   #isLeavingKnown = false

@@ -405,6 +405,7 @@ export class Gate {
       if (this.#stored !== before) return
       peerState.greeting = other
       peerState.knowsSecret = knowsSecret
+      // Neither node has a cluster id yet. The verdict stays open until one of them gets an id, and repeats the handshake.
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
       if (!this.#role.isDecided && own.role === 'newcomer') {
@@ -590,11 +591,13 @@ export class Gate {
     const { id: before, former, foundedAt: ownFounding = 0 } = this.#stored
     const earlier = yields ? [] : before === undefined ? former : [before, ...former]
     const abandoned = yields ? before : this.#stored.abandoned
+    // The earlier time counts, so that a peer cannot make this node's cluster young again. 0 means unknown, and so old.
     const foundedAt = Math.min(
       other.foundedAt ?? 0,
       before === undefined ? Number.POSITIVE_INFINITY : ownFounding
     )
     const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
+    // A node that has waited for this maker to generate the id is a founder too.
     const hasWaitedWithMaker =
       before === undefined && this.#founder !== this.#self && other.maker === this.#founder
     this.#store({

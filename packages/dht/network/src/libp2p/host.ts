@@ -109,7 +109,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
   if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
-  // Loaded only if mDNS is enabled.
   if (settings.mdns) discovery.push((await import('@libp2p/mdns')).mdns())
   const host = await createLibp2p({
     start: false,

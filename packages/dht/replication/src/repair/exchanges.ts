@@ -1,5 +1,5 @@
 // Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the same keys as this one, and transfers
-// the copies that differ. One exchange runs at a time.
+// the copies that differ. One exchange runs at a time. A plan describes one, and a round has a plan for each other home and each N in use.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
 //   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, in quick succession

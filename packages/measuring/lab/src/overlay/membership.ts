@@ -47,6 +47,7 @@ export class Membership {
     yield* this.#createFirst()
     yield* this.#placeSybils()
     const first = this.#first
+    // Either the nodes join one at a time, so early that the last arrives just before `readyAt`, or each fills its table from the list of all.
     if (overlay.tables === 'joined' && !['chord', 'ring'].includes(world.protocol.family)) {
       world.queue.now = readyAt - JOIN_GAP_MS * first.length
       for (const [at, host] of first.entries())
@@ -206,6 +207,7 @@ export class Membership {
     world.members.delete(host.id)
     world.adversaries.delete(host.id)
     peer.onLeft()
+    // Under churn, the same node returns later with its state and objects, or else a new node takes its place.
     const isSame = churn.identity === 'same'
     if (!isSame || isFailure) {
       host.state = undefined

@@ -4,6 +4,9 @@
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and nodes with a secret accept all copies of other coordinators. The checker computes the sizes from the
 // stores in the trace. refusals.ts checks that a refused put has written nothing.
+//
+// If homes may refuse copies, a run ends with these phases (../run/run.ts): `full look` reads all keys while the homes are full, `room` raises the
+// quotas, and `last look` reads again. Every third node of such a run has plenty of room (`isRoomy`), and is not checked.
 
 import {
   bytesByOwner,
@@ -76,6 +79,7 @@ export const room: Checker = function* ({ only, authors }, plan) {
       const min = usage.min(owner, Math.min(at - FULL_FOR_MS, event.askedAt))
       if (min <= allowed) continue
       // The growth is allowed if the new versions replace at least as much at other nodes.
+      // The coordinator can have read only records that do not know its new versions yet.
       const earlier = ever.filter(({ context }) => !madeHere.some(({ dot }) => knows(context, dot)))
       const replaced = replacedRemotely(usage.copyOf(key).record, change.before, earlier, mayResurrect(plan))
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
@@ -89,7 +93,7 @@ export const room: Checker = function* ({ only, authors }, plan) {
   }
 }
 
-/** While homes are full (the phase `full look` of ../run/run.ts), a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
+/** While homes are full, a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
 export const full: Checker = ({ operations }, plan) => {
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()

@@ -3,6 +3,7 @@
 //
 // There is no type checker, so a type is followed only through the author's files (types.ts), and to the classes of packages. Whatever
 // cannot be read there counts as storable; the sandbox reports such a value when it occurs.
+// An instance of a class counts as storable unless the class has methods or private fields (`hasMore`), which storing would lose.
 
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
@@ -22,6 +23,7 @@ const CONTAINERS = /^(?:(?:Readonly)?(?:Array|Map|Set)|Readonly|Required|NonNull
 
 const ABSENT = new Set<Node['type']>(['TSNullKeyword', 'TSUndefinedKeyword'])
 
+/** @param chain the author's class, followed by its base classes */
 export async function warnOfUnstorableFields(chain: readonly Declared[], names: TypeNames, sources: Sources) {
   for (const { module, node, member } of membersIn(chain)) {
     if (member.type !== 'ClassProperty' && member.type !== 'ClassPrivateProperty') continue

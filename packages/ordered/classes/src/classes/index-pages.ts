@@ -85,6 +85,7 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
   const last = end === 'room' ? (matches[kept(matches.length) - 1] as Match).at : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
+  // A plain cursor shows its position. So it is sealed (encrypted) if the entry there may be one that a filter or an upgrade hides.
   const next =
     filter !== undefined || (end === 'limit' && (scan.hasRefuted || correction))
       ? sealedCursor(position, paging, await source.secret(), end === 'limit')
@@ -195,7 +196,10 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     return !found.correction?.leftOut.has(id) && !refuted.has(entry[0]) && passes(item) ? item : undefined
   }
 
-  /** The answer, cut off after the matches that the page still needs, and with the entries of their upgraded copies. */
+  /**
+   * Checks the matches that the page still needs, and cuts the answer off after them. Each is `nominated`, and its instance is upgraded as a copy.
+   * The entries of the copies join the answer. A nominated position at which no copy has a matching entry is `refuted`.
+   */
   const verified = async ({ answer, entriesOf }: Found): Promise<IndexAnswer> => {
     if (entriesOf === undefined) return answer
     // The more entries have failed, the more are checked at once, so that a long run of them takes few reads.

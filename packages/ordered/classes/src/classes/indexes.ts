@@ -295,6 +295,7 @@ export class Indexes {
         this.#copies.forget(reading)
         return { definition, answer, ...fit }
       }
+      // The latest code should be able to use the stored entries after a complete sweep. So an outdated instance may have appeared since.
       const isAllUpgraded = isSwept(record) && record.failures.length === 0
       if (isBuilt && isAllUpgraded && version.hash === latestOf(record).hash)
         await this.#sweepAgain(className, record)
@@ -341,6 +342,7 @@ export class Indexes {
     const earlier = variants.get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
     if (Object.keys(definitionsOf(earlier.version)).some((name) => !variants.has(name))) return true
+    // Or unless that code cannot use the entries of instances that have the latest version.
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 

@@ -87,6 +87,7 @@ export class Journal {
   readonly disk: Disk
   #queue: Change[] = []
   #waiting: { readonly ticket: Ticket; readonly then: () => void }[] = []
+  /** `#durable <= #taken <= #queued`. The changes between the first two are in flight, and those after `#taken` are in `#queue`. */
   #queued: Ticket = 0
   #taken: Ticket = 0
   #durable: Ticket = 0
@@ -129,7 +130,7 @@ export class Journal {
     return this.#roomAbove(1) < 0
   }
 
-  /** Whether there is room for these changes twice: in the log and in the state. */
+  /** Whether there is room for these changes twice: in the log and in the state. Half of the reserve must stay free, or a quarter if they are small. */
   fits(changes: Iterable<Change>): boolean {
     if (this.hasRoom) return true
     const bytes = valueBytes(changes)

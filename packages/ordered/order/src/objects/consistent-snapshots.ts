@@ -32,7 +32,7 @@ type Lease = TypeOf<typeof LEASE>
 /** The first letters of the keys that an export reads. */
 const PRESERVED = new Set<string>([KEYS.object, KEYS.code, KEYS.attached, ...Object.values(OUTBOX_KEYS)])
 
-/** A saved value begins with one of these bytes. */
+/** A former value is saved under `KEYS.saved + cut + key`, after one of these bytes. ABSENT: the key did not exist at the moment of the snapshot. */
 const [PRESENT, ABSENT] = [0, 1]
 
 /** With more snapshots, the one whose lease ends first is given up. */
@@ -133,7 +133,7 @@ export class ConsistentSnapshots {
     const { view, age } = this.#store
     for (const [cut, { until }] of this.#leases) if (until <= age) this.#record(cut, undefined)
     if (!this.#mayHaveSaved) return false
-    // Goes through the saved values one snapshot at a time, and skips the snapshots that still have a lease.
+    // Goes through the saved values one snapshot at a time, and skips the snapshots that still have a lease. `isInUse`: one was skipped.
     for (let [span, isInUse] = [under(KEYS.saved), false]; ; isInUse = true) {
       const [first] = view.scan(span)
       this.#mayHaveSaved = isInUse || first !== undefined

@@ -104,6 +104,7 @@ const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
 export class Receipts {
   readonly #store: Store
   readonly #keptMs: Millis
+  /** Reports that this member's copy is damaged. Returns whether another member will take over. */
   readonly #retire: () => boolean
   readonly #room: ReceiptRoom
   readonly #sessions: Sessions
@@ -129,7 +130,10 @@ export class Receipts {
     return this.#room.bytes > RESERVED_BYTES
   }
 
-  /** The response to the request, if it must not be run. @throws Damaged */
+  /**
+   * The response to the request, if it must not be run: the recorded one, or UNKNOWN if that may have been dropped or has expired.
+   * `elapsedMs` is the time since the first attempt, so 0 means that no earlier one can have run. @throws Damaged
+   */
   find(identified: IdentifiedRequest): ClientResponse | undefined {
     const { caller, attempt, numbered } = identified
     const { elapsedMs = 0 } = attempt
@@ -138,10 +142,11 @@ export class Receipts {
       const answer = session.answer(numbered.number)
       if (answer !== undefined) return responseFor(caller, ANSWER.decode(answer))
       if (numbered.number < session.mark) return UNKNOWN
-      // If no member can read a page of the session, new requests still have to run. A node's own session would otherwise fail for minutes.
+      // A damaged page may hide the response to a retry. A first attempt still runs, unless a member with an intact copy takes over.
+      // A node's own session would otherwise fail for minutes.
       const { damage } = session
       if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire()))) throw damage
-      // Only a retry can have a receipt from a release before sessions.
+      // Ordinary receipts matter only if the session has some, or to a retry, which may have one from a release before sessions.
       if (elapsedMs === 0 && !session.hasReceipts) return undefined
     }
     return this.#findReceipt(identified) ?? (elapsedMs >= this.#keptMs ? UNKNOWN : undefined)

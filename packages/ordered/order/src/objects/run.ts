@@ -1,4 +1,11 @@
 // One event of an ordered object at its leader: what the service (service.ts) keeps about it, and the handle that the objects core gets.
+//
+// Apart from the two fields of `Reading` (event-attachments.ts) and the lists of callbacks, the service sets the fields, in this order:
+//
+//   admitted   `requester`, `identified`, `isRerun`; or `outboxEvent`, or `ended`. `hasBegun` follows once the event need not wait for its predecessor
+//   read       `refusal`. The handlers then run, and reading attachments sets `readLife` and `damage`
+//   commit     `claim`, `draft`, `indexed`, `sent`, `room`
+//   end        the changes go into the log, and `waiting` is called. `actions` are called when the entry is committed
 import type {
   Caller,
   ClientRequest,
@@ -73,9 +80,9 @@ export class Run implements OrderedEvent, Reading {
   /** For the event of a connection that leaves. It gets no response if the event is discarded. */
   ended: ((response?: ClientResponse) => void) | undefined
   actions: readonly (() => void)[] = []
-  /** Later attempts at the same request, and its successors. */
+  /** What continues after this event: retries of its request, and successors, which are requests that name it as their predecessor. */
   waiting: readonly (() => void)[] = []
-  /** An earlier attempt was answered without an effect, so this one must have none. */
+  /** The receipt of an earlier attempt says only that it had no effect. The event runs again for the response, and fails if it would have one. */
   isRerun = false
   /** The event has been passed to the objects core, where it may still be queued. */
   hasBegun = false
@@ -120,6 +127,7 @@ export class Run implements OrderedEvent, Reading {
 
   isBatchSound(): boolean {
     const isSound = this.damage === undefined
+    // Each handler of an unsound batch runs again alone, so this event fails only if it reads the damaged row itself.
     this.damage = undefined
     return isSound
   }

@@ -362,6 +362,7 @@ export class Outbox {
       if (letters.length === LETTERS || bytes >= SEND_BYTES) break
     }
     const key = orderedKey(first(lane).envelope.to)
+    // The `floor` tells the receiving group that all older messages of this group have their answers, so it may drop its records of them.
     transport.deliver(
       { key, group, floor: first(this.#unanswered).serial, letters },
       this.#whileLeading((result: Delivered | Failure) => {
@@ -537,7 +538,15 @@ export class Outbox {
     })
   }
 
-  /** Runs the sender's onAnswer for the first send of a lane. A failure is retried with backoff, and in the end becomes a dead letter. */
+  /**
+   * Runs the sender's onAnswer for the first send of a lane, with its answer or with one `part` of a streamed response. `conclude` adds changes to
+   * the event's log entry, and is skipped if the event is discarded. `ended` always follows.
+   *
+   *   success                   the send is removed. After a part it stays, and the stream continues
+   *   discarded, or transient   the lane pauses, and then runs it again
+   *   other failure             it leaves the lane, and returns after a backoff. A stream is closed, and its answer is BROKEN_OFF
+   *   last failure              it becomes a dead letter
+   */
   readonly #runAnswer: Serve<Entry> = (lane, done) => {
     const { self, store, begin, now } = this.#parts
     const entry = first(lane)

@@ -77,14 +77,15 @@ export async function clusterOptions(init: ClusterInit) {
   const kept = stored ?? unknownCluster(!hasLeft && others.size > 0)
   let last = kept
   let yielding: Promise<void> | undefined
+  // The network calls this at each change (cluster/gate.ts) and does not wait, so calls may overlap. Each writes the whole note.
   const keep = async (next: StoredCluster): Promise<void> => {
     const note = noteChange(NOTE, JSON.stringify(next))
-    // `abandoned` changes when the cluster yields to an older one.
+    // `abandoned` is the id that the cluster has given up by yielding. `onYielded` writes the note together with setting the groups aside.
     if (next.abandoned !== last.abandoned) yielding = init.onYielded(note)
     if (last.id !== undefined && next.id !== last.id) init.onRejoined(isYoung(last, wallMs()))
     last = next
     init.onKept(next)
-    // The disk must never have the new id together with the abandoned groups.
+    // Later calls wait for that too: the disk must never have the new id together with the abandoned groups.
     if (yielding !== undefined) await yielding
     if (!(await tryWrite(storage, [note]))) init.onUnwritten()
   }
@@ -95,6 +96,7 @@ export async function clusterOptions(init: ClusterInit) {
     keep,
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
     hasGroups: () => hasOrder(storage),
+    // `FORMS.locks` stands for release 0.5.0 here. The greeting of an earlier one cannot say that it reclaims a node.
     cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.locks,
     isOpen: isOpen && settings.placement === 'xor',
     known: others,
@@ -122,11 +124,10 @@ export function creationFactsOf(
 }
 
 /**
- * For a database that is a copy, which may be older than the Raft groups. If this node generated the cluster id, it forgets that, and so loses
- * its casting vote in the creation of the groups.
+ * For a database that is a copy, which may be older than the Raft groups. If this node generated the cluster id, it forgets that: the `maker` of the
+ * id is the first candidate for creating the groups, and the copy may not show that they exist.
  */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
-  // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = readJsonNote<StoredCluster>(storage, NOTE) ?? {}
   if (maker === self) await writeNote(storage, NOTE, JSON.stringify(kept))
 }
