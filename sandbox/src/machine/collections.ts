@@ -4,6 +4,10 @@
 //   in    the interpreter reads them as arrays (../values/collections.ts), and ../guest/collections.js replaces these
 //
 // Neither way runs any of the object's code.
+//
+// In the heap (heap.ts), a value takes 8 bytes: a number or a pointer, and then its type. `at` is the address of a value, and `object` that of an
+// object. The words `first`, `second` and `third` of an object depend on its class: a Date has its time at `first`, a dense array its elements at
+// `second` and their number at `third`, and a Uint8Array its view at `first` and its length at `third`. An array's first property is its `length`.
 import { FIXED_LENGTH, TAG } from '../values/format.ts'
 import { messageOf, Sink } from '../values/sink.ts'
 import { UNUSUAL, unlessUnusual, VALUE_DEPTH } from '../values/value.ts'

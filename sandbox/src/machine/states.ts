@@ -139,7 +139,6 @@ export class States {
     }
   }
 
-  /** Forgets all states of a program. */
   forget(program: Program): void {
     this.#small.delete(program)
     for (const [print, state] of this.#kept) if (state.program === program) this.#drop(print)

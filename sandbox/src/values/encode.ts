@@ -82,7 +82,11 @@ const MESSAGES = {
     frame.bytes.writeUInt32LE(frame.length - start - 4, start)
   },
 
-  /** Ends a message, with an already encoded first part. The other parts must have no properties. @param first the message `[part]` */
+  /**
+   * Ends a message, with an already encoded first part. It copies `first`, overwrites the length of its array with that of this message (one byte),
+   * and appends the other parts. These must have no properties, because only the names of `first` are kept.
+   * @param first the message `[part]`
+   */
   endAfter(first: Uint8Array): void {
     // The tag and the length of the array.
     const head = 2
@@ -122,7 +126,8 @@ function appendMessage(): void {
   frame.append(body)
 }
 
-// The encoder's state. It is synchronous and never re-entered.
+// The encoder's state. It is synchronous and never re-entered. A message is VERSION, the number of its property names, these names, and its array.
+// `names` and `body` collect the last two, and `frame` the finished messages. `spent` is a lower bound of the current part's size.
 let encoding = false
 const frame = new Sink()
 const names = new Sink()

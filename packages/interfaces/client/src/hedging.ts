@@ -7,6 +7,8 @@
 // The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
 //
 // A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (turns.ts).
+// Its `turn` is its place in that queue; other requests have none. `turn.lead` is its attempt in flight that the next call may follow, and
+// `turn.waits` says that it may be answered long after it has run. The queue calls `turn.proceed` whenever the call may be able to move on.
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -145,7 +147,10 @@ class Call {
     if (ms < 2 ** 31) this.#deadline = setTimeout(expire, ms)
   }
 
-  /** The queue has moved, or the predecessor has been sent. */
+  /**
+   * The queue has moved, or the predecessor has been sent. A call that reaches the front begins like a new request. If it has a pipelined attempt
+   * in flight, it is only hedged: at once if that attempt is not at the preferred node, and otherwise after HEDGE_MS.
+   */
   #proceed({ previous }: Turn): void {
     if (previous !== undefined) {
       if (previous.lead !== this.#followed) this.#follow(previous)
@@ -188,6 +193,7 @@ class Call {
     this.#outcome.reject(error)
   }
 
+  /** Whether some attempt has run or may yet run. Unlike `#mayHaveArrived`, it also counts an attempt whose connection is not open. */
   get #isInDoubt(): boolean {
     return this.#mayHaveRun || this.#attempts.size > 0
   }

@@ -159,7 +159,12 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#round.abort()
   }
 
-  /** Returns the error if the consumer has been shown it. @throws the error, if it ends the watch */
+  /**
+   * Decides what follows a failed round. Returns the error if the consumer has been shown it.
+   * - Retried silently: refused patches, a first expiry of a renewable JWT, and a lost node or leader. `#silence` reports an outage that lasts.
+   * - Shown and retried: a failure of the function `jwt`, and an error that may pass, once the watch has had an answer or has shown an error.
+   * @throws any other error, which ends the watch
+   */
   #failed(error: unknown): HalleyError | undefined {
     const round = this.#round.signal
     // The watch has ended the round itself.

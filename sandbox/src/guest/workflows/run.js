@@ -195,6 +195,8 @@ const execute = (run, fresh) => {
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
   if (run.cancellation) Object.assign(run, undone())
+  // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a cancellation only a failure of the cleanup is
+  // thrown, and `endRun` records the run as cancelled. But `isComplete` says that the cancellation came too late, so the run ends as if without it.
   if (end && unsent.size === 0) {
     const failed = execution.cancellation && !end.isComplete ? failureOfCleanup(end) : end
     if (failed && 'thrown' in failed) throw failed.thrown

@@ -128,7 +128,11 @@ export class Sessions extends Table {
     }
   }
 
-  /** Looks for an increase that was credited twice. This runs before each merge, so it also sees records that lose the merge. */
+  /**
+   * Looks for an increase that was credited twice. This runs before each merge, so it also sees records that lose the merge, as one that takes back
+   * does. Only recent records change the excess: an overlap with another gateway's record in the table (`row`, 0 if there is none) raises it, and
+   * a record that takes back lowers it.
+   */
   #compare(source: Buffer, at: number): void {
     const theirs = sessionAt(source, at)
     const gateway = source.readUInt32BE(at + SESSION.gateway)
@@ -154,6 +158,7 @@ export class Sessions extends Table {
     const ours = this.#credited.peek(name)
     const twice = ours === undefined ? NOTHING : this.#overlapOf(ours, theirs)
     if (ours === undefined || isZero(twice)) return
+    // The remembered increase now begins after the overlap, so that no part of it is taken back twice.
     const from = each((index) =>
       twice[index] > 0 ? Math.min(ours.to[index], theirs.to[index]) : ours.from[index]
     )

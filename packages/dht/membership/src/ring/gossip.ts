@@ -47,7 +47,6 @@ export interface GossipInit {
   readonly agreed: (node: NodeId) => void
 }
 
-/** Whether the message belongs to gossip. */
 export function isGossip({ type }: Message): boolean {
   return type === 'gossip' || type === 'gossiped' || type === 'members'
 }

@@ -59,7 +59,6 @@ export function tickStep(facts: EventFacts<TickRequest>): Step {
   return facts.request.on === 'primary' ? primaryStep(facts) : replicaStep(facts)
 }
 
-/** Counts a tick that has run. */
 export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): void {
   const last = outcomes.at(-1)
   if (last !== undefined) counts.add(last.ok ? 'ticks' : 'ticksFailed')
@@ -131,6 +130,8 @@ function givenUp({ name }: Tick): Failure {
   return { code: 'TIMER_INVALID', message }
 }
 
+// A replica cannot advance the timer, which is part of the replicated version. It derives its next tick from its own `ticks`: under a timer's name,
+// when the last tick that it has run was due, and under its `retryName`, when to repeat a failed one. `id` gives each replica its own jitter.
 function replicaStep(facts: EventFacts<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = facts
   const id = `${caller.id}\n${facts.request.key}`

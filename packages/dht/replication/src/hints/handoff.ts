@@ -74,7 +74,7 @@ export class Handoff {
   /** For each home with hints: when to try again. */
   readonly #retries = new Deadlines<NodeId>()
   readonly #retryAt = new Map<NodeId, Millis>()
-  /** Deliveries that wait for the throttle. */
+  /** Deliveries that wait for the throttle. Each takes a place there in `advance`, and must free it by one `throttle.ended()`, however it ends. */
   readonly #waiting: (() => void)[] = []
   readonly #refused = new LruMap<Key, true>(REFUSED_KEYS)
 
@@ -257,6 +257,7 @@ export class Handoff {
         failed: (failure) => {
           const isRefused = failure?.code === 'NOT_A_HOME'
           if (isRefused) this.#refused.set(key, true)
+          // The hinted home was the only recipient. `#rehome` takes the delivery over, with its place in the throttle.
           if (isRefused && reason === 'hintsDelivered') this.#rehome(delivery, this.#init.now())
           else answered(false)
         }

@@ -23,7 +23,6 @@ import { removeFile } from '../folder/files.ts'
 import { CHECKPOINT_BYTES, CHECKPOINT_CHANGES, PAGE_BYTES } from '../limits.ts'
 import type { Change, Room } from '../port.ts'
 
-/** The size of the database. */
 export interface DatabaseSize {
   readonly lastPage: number
   /** Pages that are not free. */

@@ -360,6 +360,7 @@ export class HalleyProvider {
     let position = this.#position
     for (const appended of this.#inbox.splice(0)) {
       if (appended.key <= position) continue
+      // A large update is broadcast as the id of its parts, which this page need not fetch if it has uploaded them. Undefined means a gap.
       const isOwn = 'id' in appended.update && appended.update.id === this.#unsent.lastUpload
       const update =
         appended.previous !== position ? undefined : isOwn ? NOTHING : await updateOf(room, appended)
@@ -384,6 +385,7 @@ export class HalleyProvider {
     const isWhole = page === null
     let position = isWhole ? '' : this.#position
     const updates: Uint8Array[] = []
+    // If an entry has been compacted while its parts were read, the rest of its page is dropped, and the log is read again from `position`.
     for (; ; page = null) {
       page ??= (await persistently(room, () => room.call.yjsRead(position || START, false))) as Page
       let isDone = page.isLast
@@ -399,6 +401,7 @@ export class HalleyProvider {
     if (this.#room !== room) return
     this.#apply(this.doc, updates, isWhole ? this.#compare(updates) : [])
     this.#position = position
+    // If the room's connection has changed meanwhile, broadcasts may have been missed. The catch-up after the next join sets `synced` instead.
     if (room.id !== id || this.#room !== room) return
     if (!this.#unsent.isEmpty) this.#setSaved(false)
     this.#followRights(room, page)

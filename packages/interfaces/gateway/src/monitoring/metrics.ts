@@ -237,7 +237,6 @@ export class Metrics {
     )
   }
 
-  /** The answer to a scrape. */
   async scrape(): Promise<Answer> {
     this.#status = this.#node.status()
     const headers = { 'content-type': this.#registry.contentType }
@@ -250,7 +249,6 @@ export class Metrics {
     this.#hour.answered(route, status, seconds)
   }
 
-  /** Records an error answer. */
   failed(code: string): void {
     this.#errors.inc({ code })
   }

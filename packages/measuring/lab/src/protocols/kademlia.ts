@@ -90,6 +90,7 @@ export class Kademlia extends Peer {
     for (let at = first + 1; at < end; at++) if (table.stampAt(at) < table.stampAt(oldest)) oldest = at
     const id = table.list[oldest] as number
     if (replacement === 'newest') return id
+    // The newcomer is refused for now. If the oldest contact misses its ping, the newcomer is offered again, unless the tables are frozen.
     if (this.now / 1_000 - table.stampAt(oldest) > SILENT_S)
       this.ask(id, { timeout: () => this.network.isStatic || this.#offer(newcomer) })
     return undefined

@@ -4,7 +4,11 @@ import { isClassName, isPlainObject } from '@halley/model'
 import type { FailureGroup, InstanceLine } from './api.ts'
 import { type Counts, type MethodCounts, TALLY_LIMITS } from './tally.ts'
 
-/** Without a `name` it asks for the free space. With `after` it asks for the lines of that class, and otherwise for its counts. */
+/**
+ * - `{}` asks for the node's free disk space
+ * - `{ name }` asks for the counts of that class's calls and failures (tally.ts)
+ * - `{ name, after }` asks for its log lines with a higher `seq`, and with `id` only for those of one instance. `lost` reports that some were dropped
+ */
 export interface Inquiry {
   readonly name?: string
   readonly after?: number

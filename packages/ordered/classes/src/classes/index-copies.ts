@@ -129,13 +129,15 @@ export class IndexCopies {
     }
     const computed = await this.#computed(reading)
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
+    // Two obstacles: `later` if some instances have a later version that the reader cannot read, and `failing` if the upgrade fails for most.
     const { later, failing, isProvisional } = computed
-    // Some instances are ahead of the reader's code. The reader answers without them only if the upgrade to the latest code fails for most.
+    // The reader answers without the later instances only if the latest code cannot answer either: it has the index, but the upgrade to it fails for most.
     if (later !== undefined) {
       const latest = latestOf(record)
       if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
       return (await this.#computed({ ...reading, reader: latest })).failing === undefined ? later : computed
     }
+    // A provisional index may be incomplete. The class may only now be known to be large, so the cheaper correction gets another chance.
     if (failing === undefined) return (isProvisional && (await cheaply())) || computed
     // The upgrade fails for most. After a rollback, the obstacle lets the newer code answer (see the header).
     const isRollback = record.versions.some(

@@ -380,7 +380,11 @@ export class Raft {
     return index <= this.#commit || this.log.termAt(index) === term
   }
 
-  /** Writes the next piece of a snapshot into the state. After the last piece, the log restarts at the snapshot's index. */
+  /**
+   * Writes the next piece of a snapshot into the state. A piece has the keys after `after`, in order, and is taken only if it begins where the
+   * last one ended. The answer's `upTo` tells the leader where to continue; '' is the beginning. `log.replace` returns that key, or undefined at
+   * the end of the state. The log then restarts at the snapshot's index, unless the pass was partial.
+   */
   #install(from: MemberId, { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>): void {
     const { log } = this
     const { index } = checkpoint

@@ -183,7 +183,10 @@ export class Rooms {
     this.#changed()
   }
 
-  /** An entry has deleted or replaced the object. Its connections go with its other attachments, and an import may bring others. */
+  /**
+   * An entry has deleted or replaced the object. Its connections go with its other attachments, and an import may bring others. `before` and `after`
+   * are its `born`, or undefined for no object. The change waits for the commit and the next flush, and spares a room of yet another life.
+   */
   replaced(key: Key, before: string | undefined, after: string | undefined): void {
     if (this.#init.store.view.read(roomKey(key)) === undefined) return
     const imported = after === undefined ? [] : this.#storedIn(key).connections

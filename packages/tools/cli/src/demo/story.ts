@@ -64,7 +64,6 @@ async function untilConnected(nodes: readonly Child[]): Promise<void> {
   }, CONNECT_MS)
 }
 
-/** Puts the greeting through the first node. */
 async function putGreeting(code: string, nodes: readonly Child[], narrator: Narrator): Promise<void> {
   const node = nodes[0] as Child
   narrator.chapter(`Put "${KEY}" through ${node.name}`)

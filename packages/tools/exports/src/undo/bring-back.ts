@@ -96,6 +96,8 @@ export async function bringBack(
   if (!whileHeld)
     warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
   const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {
+    // The hold does not cover single objects, so each is replaced only if its context still matches; one that has changed is `kept`.
+    // `wanted.save` is the save that is brought back, and `own` the new one, by which this command can be undone in turn.
     const contexts = whileHeld ? await contextsOf(first, retries) : undefined
     const own = await saveFirst(action, scope, options, terminal)
     // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.

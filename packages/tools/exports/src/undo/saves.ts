@@ -292,7 +292,10 @@ async function write(file: string, scope: Scope, retries: Retries, terminal: Ter
   }
 }
 
-/** What to export for a scope, with as little reading as it allows. */
+/**
+ * What to export for a scope. `has` selects the objects, and the rest only saves reading: `keys` are fetched one by one, `classes` limits the
+ * listing to their instances, and `ordered` to the ordered objects (true) or the always-writable ones (false). Otherwise all objects are read.
+ */
 function partOf({ classes, code = [], keys = new Set() }: Scope): { part: Part; ordered?: boolean } {
   if (keys === 'unknown') return { part: { has: () => true } }
   const views = [...classes, ...code]
