@@ -123,6 +123,10 @@ function find({ view }: Instance, start: number, words: readonly number[], what:
   throw new InterpreterFault(`${what} is not where it is expected`)
 }
 
+/**
+ * Runs the bootstrap, and serves its calls of the host (../guest/bootstrap/host.d.ts). `remaining` tells the instructions left, `announce` numbers an
+ * asynchronous call, and `note` logs a line. `operands` is the address of the arguments. `host.handler` is undefined while a module loads.
+ */
 function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   const { instance, context } = interpreter
   const { native, meters, host } = instance

@@ -1,5 +1,6 @@
 // Dispatches an object's event to the file in events/ that handles its kind of request (get, put, delete, timer and so on), and makes the
-// checks that precede it. step.ts explains steps.
+// checks that precede it. A step is a run of a handler, a commit of edits, or a failure. It is computed again after each run, from the `facts`: the
+// request, the object's `record` with its `live` versions, and the `outcomes` of the runs so far (step.ts).
 import {
   type CallRequest,
   covers,
@@ -109,6 +110,7 @@ function stepOf(facts: EventFacts): Step {
   return afterUpgrade(facts, eventStep)
 }
 
+/** `afterMerge` first merges siblings. Events on one node's copy (`ownCopy`, `alone`, `on: 'replica'`) skip that, because they cannot change the object. */
 function eventStep(facts: EventFacts): Step {
   const { request, record } = facts
   switch (request.op) {

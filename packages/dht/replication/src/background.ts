@@ -116,8 +116,9 @@ export class Background {
   readonly #tenures: Tenures
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
+  /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
   #isVacating = false
-  /** The last uptime record that `Absence` has made. */
+  /** The last uptime record that `Absence` has made: when this node has run, and heard from others. A start learns from it how long it was away. */
   #uptime: UptimeRecord | undefined
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 

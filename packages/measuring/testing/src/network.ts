@@ -245,6 +245,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   })
   time.begin(simulation)
   const logs = new Map<string, Logs>()
+  // The simulation runs only the cores, and calls the hooks above for the rest. That is in these parts, which `make` adds: each node's API and its classes.
   const nodeParts = new Map<string, ReturnType<typeof testNode>>()
   const nodes: TestNode[] = []
   const announceFrom = (id: string, revision: number): void => {

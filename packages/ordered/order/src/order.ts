@@ -501,7 +501,11 @@ export class Order {
     this.#unsent.add(node, { type: 'allows', group: 0, epoch: 0, allowances }, mayWait)
   }
 
-  /** Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead. */
+  /**
+   * Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead, unless it was forwarded already.
+   * `from` is proven by the connection. `origin` is the node that the message claims to have begun at, and `sender` the one that it is taken to come from.
+   * Only a client's `request` from another node needs the last checks: that it is no duplicate message, and that its caller is genuine.
+   */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove, mayExport } = this.#init
     const { group: index, epoch, origin, id, query } = message

@@ -1,5 +1,9 @@
 // A node of BitTorrent's Mainline DHT on one IP address. It answers queries, sends its own, and keeps its routing table up to date. The
 // clock, random bytes and the socket are passed in, so that tests can run it without them.
+//
+// `answers` computes the answer to a query, and `Queries` matches responses to this node's own. `Proofs` prevents amplification: an answer that is longer than
+// its query waits until a ping (a challenge) has proved the sender's address, or else is shortened. An indivisible one is sent whole, at a low rate.
+// `RoundTrips` pings clients, so that they can be offered near peers. A `readOnly` sender answers no queries (BEP 43), and so is not pinged.
 import { LruMap } from '@halley/model'
 import {
   COMPACT_BYTES,

@@ -119,7 +119,10 @@ export function readPut(from: Reader, put: Mutable<PutRequest>): PutRequest {
   return put
 }
 
-/** Refuses a value that is too large, and modes that contradict each other. */
+/**
+ * Refuses a value that is too large, and modes that contradict each other. `over` is the mode: a set, a deploy or its dry run. `restored` has the versions of
+ * an import. A put with either always has `conditions`, so empty ones are supplied.
+ */
 export function checkedPut(put: PutRequest): PutRequest {
   const { key, code, value, conditions = {}, restored, over, keeps, ownerProof } = put
   if (restored !== undefined)

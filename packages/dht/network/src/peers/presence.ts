@@ -75,7 +75,6 @@ export class Presence {
   readonly #stopExpiry: () => void
   /** For each peer that was found at a bootstrap address: that address. */
   readonly #bootstrapOf = new Map<NodeId, string>()
-  /** Bootstrap addresses that were not dialled yet. */
   readonly #untried = new Set<string>()
   /** Bootstrap addresses that have neither answered nor been reported, and since when they are dialled. */
   readonly #unanswered = new Map<string, { readonly sinceMs: number; reason?: string }>()
@@ -441,7 +440,6 @@ export class Presence {
     }
   }
 
-  /** Resolves when the peer is identified. */
   async #awaitIdentity(connection: Connection, options: AbortOptions): Promise<void> {
     const id = connection.remotePeer.toString()
     if (this.#identified.has(id)) return

@@ -74,7 +74,10 @@ export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => St
   return target !== undefined && mayUpgrade(request) ? upgradeStep(facts, target, event) : event(facts)
 }
 
-/** Events at a single replica cannot change the state, and some requests run no handler of the instance. */
+/**
+ * Events at a single replica (`alone`, or a tick that is not `on: 'primary'`) cannot change the state. A get of the `source` and an import (`restored`)
+ * run no handler, and a deploy brings its own code.
+ */
 function mayUpgrade(request: TurnRequest): boolean {
   switch (request.op) {
     case 'call':
@@ -116,7 +119,7 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
   return nextStage({ ...facts, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }
 
-/** @param isRequired whether the event fails if the upgrade does */
+/** Upgrades each older version, except a workflow's run that `keepsCode`, and then runs `event`. @param isRequired the event fails if the upgrade does */
 function upgradeStep<C extends EventFacts>(
   facts: C,
   terms: ClassVersion,
@@ -165,6 +168,7 @@ function nextStage<C extends EventFacts>(facts: C, invocationCount: number, even
   // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps the seeds distinct.
   const seed = (): string => `${facts.seed()}+`
   const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
+  // What the earlier stages did to the replica's private data (`local`) is kept only if the event writes a version. A later stage's `local` overrides it.
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
@@ -186,6 +190,7 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
     return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
   }
+  // The mode `upgrade` has no method to run. It only stores what the earlier stages have made, upgraded or merged.
   return mode === 'upgrade' ? storeMergedStep(facts) : getStep(facts)
 }
 
@@ -245,6 +250,7 @@ export const NOT_UPGRADED: Failure = {
 
 /** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
 export function bypassFailure({ request, live, caller, target, stranger }: EventFacts): Failure | undefined {
+  // A stranger is a node that is neither a replica nor named by the operator. The guard keeps it from changing a class that has an owner.
   const unowned = stranger?.guard?.(request, live, caller.id)
   if (unowned !== undefined) return unowned
   if (request.op === 'put' && parseStub(request.code) !== undefined)

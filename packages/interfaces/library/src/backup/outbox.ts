@@ -1,5 +1,8 @@
 // Exports and imports the outboxes of the Raft groups: the sends (messages and webhooks) that wait, and those that have failed for good. An
 // export reads them from a running cluster or from a backup. ordered/order/src/outbox explains how sends are stored and delivered.
+//
+// A send of the kind `request` is a workflow's `fetch`, and a dead letter is a send that has failed. The `envelope` is a send's metadata. Its `allowance` is
+// how many further sends it may cause. `born` names the sender's incarnation, and stays empty here, because the importing leader fills it in.
 
 import { checked, type ExportedSend, invalidRequest, isWhole } from '@halley/local-client'
 import {
@@ -86,6 +89,7 @@ async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typ
   return { sends, next: { ...from, group: isAtFailed ? from.group : from.group + 1, after, isAtFailed } }
 }
 
+/** A message that still waits may have run already. It is then exported with the answer that its receiver remembers, so that it does not run again. */
 async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
   const { group } = from
   const page = await outboxes.sends(group, from.after)

@@ -114,12 +114,10 @@ const STALL_MS = 200
  */
 export class PauseDetector {
   readonly #resumed: () => void
-  /** Stops the detector. */
   readonly stop: () => void
   #steadyAt = steadyMs()
   #wallAt = wallMs()
 
-  /** @param resumed called when the process resumes */
   constructor(resumed: () => void) {
     this.#resumed = resumed
     this.stop = every(HEARTBEAT_MS, () => this.check())

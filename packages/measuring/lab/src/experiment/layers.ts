@@ -70,7 +70,6 @@ export class LayerReader {
     return layer
   }
 
-  /** Reads the value of one field. */
   value(path: string, field: Field<unknown>, { value, line }: Entry): LayerValue | undefined {
     const written = scalarText(value)
     const refuse = (what: string, wrong: string) => {

@@ -6,6 +6,8 @@
 //   object          the object that it gets or puts. Undefined if it seeks only nodes
 //   answerer, hops  the responsible node that it has reached in the fewest hops, and their number, which is -1 if it has reached none
 //   found           the nodes that the protocol has declared as its result. If undefined, the lookup is judged by the nodes that it has met
+//   isRequest       it is a lookup or a get of the workload, or a part of one
+//   farthest        the greatest distance from the key at which a node counts as an answer. In Chord, `owner` may name the node that is sought instead
 import { type LookupRow, rounded, type WantedRow } from '../rows.ts'
 import type { Host } from './host.ts'
 import type { LookupState } from './lookup.ts'
@@ -194,7 +196,10 @@ export class Judge {
     recorder.lookup(own === undefined ? row : { ...row, own })
   }
 
-  /** Why a lookup has missed a node, if its steps do not show that. */
+  /**
+   * Why a lookup has missed a node, if its steps do not show that. `displaced`: the node holds the object, but others are responsible for the key now.
+   * `successors`, in Chord: the nearest node reached (`last`) has an outdated list: its first successor is wrong, or it precedes the key and still missed.
+   */
   #causeOfMiss(lookup: LookupState, host: Host): Pick<WantedRow, 'cause'> {
     const { members, settings } = this.#world
     const { key, object, origin, visited } = lookup

@@ -61,8 +61,11 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   // R writes no cell above the names of the rows.
   const columns = first.cells.slice(first.cells.length - rest.length).map(hostOf)
   const names = rest.map(({ cells }) => hostOf(cells[0]))
-  // A symmetric matrix without names also has its first row equal to its first column. Its top left cell tells it apart: that is like the rest of its
-  // diagonal.
+  // Names above and beside a matrix (`hasBothNames`) make its first row and column equal, but so does symmetry. The top left cell tells the two apart.
+  // An empty cell counts as a time, like every unmeasured one. test/matrix.test.ts has more forms.
+  //   `host,a,b`, `,a,b`, `,0,1`      names: the corner is a text, or is empty in front of names
+  //   `,17,23` above `17,0,40`        names: the corner is empty, unlike the rest of the diagonal
+  //   `,40,90` above `40,,70`         times: the corner is like the rest of the diagonal, as it is in `0,40,90`
   const [corner] = first.cells
   const hasCorner = !isTime(corner) || (corner === '' && (areNames(columns) || rest[0]?.cells[1] !== ''))
   const hasBothNames =
@@ -70,6 +73,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
     new Set(columns).size === rest.length &&
     columns.every((name) => name !== '' && names.includes(name)) &&
     (hasCorner || first.cells.length < width)
+  // Names on one side only, above (a header) or beside (an index), show as one row or column more than a square has.
   const hasHeader = hasBothNames || (lines.length === width + 1 && areNames(first.cells))
   const rows = hasHeader ? rest : lines
   const hasIndex = hasBothNames || (width === rows.length + 1 && areNames(rows.map(({ cells }) => cells[0])))
@@ -78,7 +82,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   const isSquare = table.every(({ cells }) => cells.length === size)
   const hasZeroDiagonal = table.every(({ cells }, at) => !(Number(cells[at]) > 0))
   const isNumeric = table.every(({ cells }) => cells.every(isTime))
-  // A short list of pairs may be square by chance.
+  // Pairs may be square by chance, as `1,2,40` `1,3,90` `2,3,70` are. So what may be pairs is a matrix only with both names, or if its times look like one.
   const mayBePairs = width === 3 || first.cells.some((cell) => TIME.test(cell))
   if (mayBePairs && !hasBothNames && !(isSquare && isNumeric && (hasZeroDiagonal || isSymmetric(table))))
     return undefined

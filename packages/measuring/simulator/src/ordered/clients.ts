@@ -93,6 +93,7 @@ export class OrderedClient extends PlannedClient {
     this.#attempt(call, sent, step.node, 0)
   }
 
+  /** The id for retries. A client with `markEvery` numbers its ordered calls in a session, and gives no id to one without retries or a signature. */
   #idFor({ id, step }: Call): string | undefined {
     const { markEvery } = this.own
     if (markEvery === undefined || !isOrdered(step.key)) return id

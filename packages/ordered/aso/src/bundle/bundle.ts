@@ -138,6 +138,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const sections = sectionsOf(portable, program)
   for (const message of sloppyWarnings(program, sections, fileName)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
+  // Marks are inserted calls that tell the engine what waits for what, and which code is cleanup. Under later rules a workflow declares its cleanup.
+  // `hasStacks`: the engine lacks DisposableStack, so the workflow gets disposable.js, and the preludes that define the symbols of `using`.
   const isMarked = isWorkflow && rules === RULES.standards
   const hasStacks = isWorkflow && plain.includes('DisposableStack')
   const text = isMarked ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
@@ -154,6 +156,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     treeShaking: true,
     sourcemap: 'external'
   })
+  // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a class read other instances.
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)

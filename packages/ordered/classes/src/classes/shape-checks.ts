@@ -106,6 +106,7 @@ export class ShapeChecks {
 /** Guesses the instances' versions from the class's record, for groups that have not counted them by version, as while a node runs release 0.3.0. */
 function presumedVersions(record: ClassRecord): readonly ClassVersion[] {
   const { versions, stable, percent, state, failures, round } = record
+  // `stable` is the version outside a canary, and otherwise the latest. After a sweep without failures, no instance has an earlier one.
   const current = versions.filter(({ version }) => version >= stable)
   if (state === 'current' && failures.length === 0) return current
   // A further round of the sweep follows an import or a recovery, which may bring any version.

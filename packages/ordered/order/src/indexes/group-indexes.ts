@@ -99,7 +99,7 @@ export interface Slot {
 interface Checked {
   /** In bytes. */
   readonly growth: number
-  /** The write needs a claim to these keys (claims.ts). */
+  /** The keys that it adds to unique indexes. The write has to claim them first, which asks all groups (claims.ts). */
   readonly newKeys: readonly NewKeys[]
   /** The most that it adds to an entry of the log. */
   readonly size?: EntrySize
@@ -291,6 +291,7 @@ export class GroupIndexes {
       if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call')) continue
       const version = parseStub(after?.code?.source)?.version ?? 0
       const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
+      // Only the versions of the class that declare the index are bound by it.
       if (declared === undefined) continue
       const reason =
         is.failure ??

@@ -333,8 +333,10 @@ export class Store {
   }
 
   /**
-   * Checks the storage limits. @param isOwn one of Halley's own objects, which may use its group's share at a full node, so that a class can still
-   * be removed
+   * Checks the storage limits, and if they hold, charges the growth. A limit applies to a counter's sum over this group and the node's others (`elsewhere`).
+   * @param growths the added bytes by counter: `KEYS.usage` counts all objects, and the same key with an owning node's id counts those of that node
+   * @param freed the same, but negative, for an object that is about to be replaced
+   * @param isOwn one of Halley's own objects, which may use its group's share at a full node, so that a class can still be removed
    */
   #limitFailure(
     growths: ReadonlyMap<string, number>,

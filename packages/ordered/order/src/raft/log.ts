@@ -270,7 +270,7 @@ export class Log {
   /**
    * Replaces a range of the state by a piece of a snapshot. The state must have no write in flight. Returns the key up to which it got, which
    * is short of the piece's end if the range held very many keys, or undefined if it has reached the end of the state.
-   * @param mayGrow false on a full disk: a key then keeps its value unless the new one is shorter
+   * @param mayGrow false on a full disk: a key then keeps its value unless the new one is shorter, and the caller has to make another pass
    */
   replace(after: string, pairs: readonly Pair[], isLast: boolean, mayGrow = true): string | undefined {
     let upTo = isLast ? undefined : (pairs.at(-1)?.[0] ?? after)

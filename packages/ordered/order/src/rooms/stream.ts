@@ -130,5 +130,6 @@ function bytesOf(entry: RoomEntry): number {
   const bytes = ITEM_BYTES + entry.key.length
   if (entry.type !== 'event') return bytes + (entry.type === 'left' ? (entry.message?.length ?? 0) : 0)
   const { name, value, to, except } = entry
+  // `to` and `except` list ids of connections, each of 16 characters and a byte for its length.
   return bytes + name.length + value.length + 17 * ((to?.length ?? 0) + (except?.length ?? 0))
 }
