@@ -69,6 +69,7 @@ function servicesOf(interpreter: Interpreter): Services {
       turn = { ...asked, draws: 0 }
       const pause = runTurn(interpreter, turn, charge)
       turn = undefined
+      // Where the turn has paused, or else the steps that this event has left for further entries of the journal.
       return pause ?? host.handler?.run?.meter.sliceSteps ?? null
     },
     beginEntry: (isReplay) => host.handler?.run?.meter.beginEntry(isReplay) === true

@@ -101,6 +101,7 @@ export class Attempts {
     return reply && withCappedTime(reply)
   }
 
+  /** Discards a handler that is suspended in this thread. The request has the type `drop`, for which the machine runs no code. */
   drop(request: MachineRequest): void {
     this.#machine.run(request)
   }

@@ -1,6 +1,9 @@
 // Encodes jobs (handler runs) into a worker's ring buffer (ring.ts), and decodes them in the worker. Source code and sets of limits repeat,
 // so each is sent once and then referred to by a number. The sending side decides which of them the worker keeps, so both sides always
 // agree.
+//
+// A job's record has its numbers (JOB), and its frame: the encoded object and event. Further events of the object (`following`) are appended to the
+// frame. `chain` is the id of a suspended handler, and `cache` has the heap that an object keeps between events. ../machine/outcome.ts has all fields.
 
 import { LRUCache } from 'lru-cache'
 import type { Limits } from '../limits.ts'
@@ -103,6 +106,7 @@ export class JobSender extends RingWriter<JobParcel> {
       }
       this.post(parcel, cache?.heap && [cache.heap.buffer])
     }
+    // The heap was transferred, not copied. If the request runs again, it begins with a fresh one.
     if (cache !== undefined) cache.heap = undefined
     const { at, numbers } = this
     numbers[at + JOB.code] = code.number

@@ -2,6 +2,9 @@
 //
 // A job goes to the worker that has its code loaded, unless another one has much less to do. If a worker is lost, the job that it was
 // running fails, and its other jobs run again elsewhere. That is safe because an invocation is a pure function of its request.
+//
+// A slot supervises one worker, and `ahead` is its backlog in microseconds. `fairness` is the key by which jobs take turns in the queue. An image is a
+// snapshot of the heap with the code loaded. A chain is a suspended handler: only its worker can resume or drop it, so such a job is "pinned" there.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineRequest } from '../machine/outcome.ts'
 import { FairQueue } from './fair-queue.ts'

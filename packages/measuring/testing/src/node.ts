@@ -155,6 +155,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         .answer) as OrderedParts['ask']
   const askInBackground = askWith('waitInBackground')
 
+  // Builds `node.ordered`. `arrivals` checks imported objects against their classes, and `raising` lets an import raise the revisions first.
+  // This and `classes` need each other, which works because the callbacks run only later.
   const orderedWith = (wait: Wait) =>
     orderedApi({
       clientWith: (mark) => clientOf(mark, undefined, wait),

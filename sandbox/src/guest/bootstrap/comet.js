@@ -58,6 +58,8 @@ const noReads = () => {
   )
 }
 
+// The symbols are for the code that is bundled with a class (packages/ordered/aso/src/guest). `uncounted` checks arguments on an allowance of its own,
+// `room` reaches a room's connections as rows, and `replaceCaller` hides parts of the caller from a query function. Only some bundles have `reads`.
 /** @type {Comet & { __proto__: null }} */
 const api = {
   __proto__: null,

@@ -67,7 +67,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   readonly #peers: Peers
   readonly #peerKeys: Table
   readonly #completions: Completions
-  /** The clients that have lately completed a download. A session's first total is 1 after a completion, and 0 after a new start. */
+  /**
+   * The clients that have lately completed a download, each with a session (sessions.ts). Its `to[0]` is 1 after a completion, and 0 after a new start,
+   * which `start` counts. `raise` adds the increase to the swarm's count, only once even if two gateways see it. `write` adds nothing.
+   */
   readonly #downloads: Sessions
 
   constructor(ledger: Ledger) {

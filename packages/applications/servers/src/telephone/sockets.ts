@@ -53,7 +53,6 @@ export class Sockets {
   /** `10.0.0.1:5060`, where others reach this program. */
   self = ''
 
-  /** @param receive called with each parsed message */
   constructor({ server, stopping, host }: Binding, receive: (message: Message, from: Party) => void) {
     this.#server = server
     this.#receive = receive

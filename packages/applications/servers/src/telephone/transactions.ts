@@ -35,9 +35,8 @@ export interface ServerTransaction {
   readonly respond: (response: Message) => void
   /** The last response, which a retransmitted request gets again. */
   last?: Message
-  /** Whether the caller has cancelled the request. */
+  /** The caller's CANCEL sets this, and calls `onCancel`. */
   isCancelled?: boolean
-  /** Called when the caller cancels. */
   onCancel?: Cancel
 }
 

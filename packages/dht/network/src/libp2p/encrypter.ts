@@ -55,6 +55,7 @@ export function encrypter(components: Components): ConnectionEncrypter {
         if (material.length === 0) keys = derived
         return derived
       })
+      // A `Layer` passes writes on to `raw`, but yields only what its `onData` is given. So the stream that Noise builds on it never gets a message.
       const [bytes, handshake] = [byteStream(raw), new Layer(raw)]
       const [secured] = await Promise.all([
         handshaker[end](handshake, options),

@@ -19,6 +19,9 @@
 //
 // Failing disks. If the disk fails while it forgets a copy, the copy may be gone anyway, which only the next start would show. Until
 // the disk has stored that copy again, no node is told that it is durable here.
+//
+// The index. Each copy has a row, filed under its N, which anti-entropy's hash trees sum up (`trees`). They learn the row before and after each store.
+// `trees.storage` enforces the quotas: `admit` reserves the bytes that a change adds (its growth), until `release` at the end of its store.
 import {
   type Actor,
   actorOfStart,
@@ -411,6 +414,7 @@ export class Replica {
     // Computing a row takes a hash, so it is skipped if the row stays the same and the index has been read.
     const before =
       entry.disowned?.row ?? (changesRow || !trees.ready ? this.#indexRowOf(key, durable) : undefined)
+    // `after === before` leaves the index as it is. A disowned copy that nothing replaces loses its row.
     const after = changesRow ? this.#indexRowOf(key, copy) : entry.disowned === undefined ? before : undefined
     const timers = timerChangeOf(self, key, durable, copy)
     entry.storing = {

@@ -277,6 +277,7 @@ export class Coordinator {
     const checked = this.#checked.get(turn)
     this.#checked.delete(turn)
     const now = this.#init.now()
+    // From here on the get may write, so it needs the check for duplicates that `fromPeer` has skipped. A duplicate ends without a response.
     if (checked !== undefined && !outcome.ok && 'peer' in requester) {
       if (!this.#isDuplicate(requester.peer, requester.rpc))
         return this.#beginForPeer(turn, checked.request, checked.caller)

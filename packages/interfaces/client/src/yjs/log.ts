@@ -327,6 +327,7 @@ export class Log {
   /** Merges runs of entries that fit into one part. Larger entries stay as they are. */
   #merge(): void {
     const state = this.#state
+    // What this event may have changed and read so far. A round reads its listing, with up to INLINE_BYTES for each entry, and loads at most one part's worth.
     let [rows, bytes] = [0, 0]
     while (state.fresh > 0 && rows <= EVENT_ROWS / 2 && bytes <= EVENT_BYTES / 3) {
       const listed = entriesAfter(state.compacted, FRESH)

@@ -4,6 +4,9 @@
 //
 //   update   CLIENTS, then for each: STRUCTS, CLIENT, CLOCK, and that many structs. The delete set follows
 //   struct   a byte of flags and its kind; the ids of its origins, or else its parent and its key; its content
+//
+// A struct's origin and right origin are its left and right neighbours when it was inserted. Its length is how far it advances its client's clock. The
+// update is stored in parts of PART_BYTES, which are loaded on demand. A long text is cut into pieces of half that size.
 import { joined, PART_BYTES } from './protocol.ts'
 
 /** Where reading continues. It can be stored. */

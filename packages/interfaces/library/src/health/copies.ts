@@ -1,5 +1,8 @@
 // Reports under-replication: the missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes
 // with the other replicas (dht/replication/src/repair/count-copies.ts).
+//
+// A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys were listed one by one. `unknown` is the share of the
+// keys that could not be compared, from 0 to 1. `lacking` names the live homes that lack copies, and `lacksHomes` says that some copies have no live home.
 import { setTimeout } from 'node:timers/promises'
 import { defined, type Millis, showDuration } from '@halley/model'
 import type { CopyCount } from '@halley/request-path'

@@ -1,5 +1,8 @@
 // The schema of an experiment file: a table of the fields that describe the network and its workload. The parser's error messages and the
 // list in docs/reference/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
+//
+// A `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed` says enough. A layer is what one place of the file sets: the top
+// level, a variant, a value of a sweep, or a phase. In `per`, `Peer` stands for a user's protocol that extends no built-in one.
 import {
   joinWithOr,
   type Outcome,

@@ -46,7 +46,6 @@ export const acknowledged: Checker = (story, plan) => {
 function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Operation, dot: Dot) => boolean {
   const lateAttempts = overtaken(story)
   const verdicts = new Map<string, boolean>()
-  /** All operations of a key. Any of them may have superseded another one. */
   const byKey = Map.groupBy(story.operations, ({ request }) => request.key)
   return isSafe
 
@@ -88,9 +87,10 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     if (request.op === 'get') return program === 'once'
     if (request.op === 'delete') {
       const meant = request.context === undefined ? mayFollow(by, write, dot) : covers(request.context)
-      // If vectors drop entries, the tombstone may not cover the write any more.
+      // A tombstone has to cover the write (its "burial"), unless this run prunes entries of vectors, so that it may not cover it any more.
       return meant && (tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, plan))
     }
+    // A COLLECTING program adds each put to its state, so no put replaces another. No get of `failing` succeeds, so its tags cannot be seen.
     if (request.op !== 'put' || (program !== undefined && COLLECTING.has(program))) return false
     if (request.context === undefined || !covers(request.context)) return false
     if (program !== 'failing' && !tags.hadSeen(by.client, key, tag, by.askedAt)) return false

@@ -123,6 +123,7 @@ class HintTracker {
   // purged its tombstone. This also holds if newer versions have reached the copy since, because those are delivered by their own writes.
   #isOld(node: NodeId, key: Key, kept: ObjectRecord, at: Millis): boolean {
     const { graceMs } = this.#plan.world.node
+    // The later of the node's own clock and AHEAD, which no clock is ahead of unless a fault has set it.
     const now = Math.max(...[AHEAD, this.#clocks.get(node) ?? AHEAD].map((clock) => readingOf(clock, at)))
     const isOld = ({ siblings }: ObjectRecord): boolean =>
       siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
@@ -148,6 +149,7 @@ class HintTracker {
     return (isUnaware ? this.#plan.world.node.quorum : quorumOf(this.#plan, key)).n
   }
 
+  /** Whether the node's disk covers the vector. A damaged copy is excused, and so are entries that this run may have pruned (`remembered`). */
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
     if (this.#story.damages.has(`${node} ${key}`)) return true
     const { context } = this.#disks.of(`${node} ${key}`)

@@ -79,7 +79,7 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
   agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
-  // The clients whose names begin with `z` are those of aftermath.ts, which make the last requests.
+  // The callback names a watcher that has not seen the last write. The last requests are those of aftermath.ts, whose clients' names begin with `z`.
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
@@ -149,6 +149,8 @@ const FORMED_MS: Millis = FOUNDING_MS + 4_000
 /** If one node or one link fails, and nothing else, all other nodes serve every request at its first attempt. */
 function checkAvailable({ faults, founders, world, nodes }: Plan, history: readonly Call[]): Violation[] {
   const { links, disk, node } = world
+  // The check is skipped if messages or stores fail or stall at random, if there are several faults, or if the fault strikes within 3 s of the first
+  // request, while the groups may still be forming. With a fault, it also needs groups of three, and at most one node that is not spared.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
   const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)

@@ -3,7 +3,7 @@
 // A slot is one build of an index in one group, and a position is the key of an entry in it. An answer's `ready` counts the groups whose build is complete:
 // a page or a count means nothing unless all are. `unindexed` counts the instances that the index cannot hold. If the request has the key's `types`, it
 // includes those with a value of another type, which the slot's census knows. An unfinished count names its remaining groups as `rest`, and may name a
-// position in the first of them as `resume`.
+// position in the first of them as `resume`. A span is the positions between `after` and `before`; `spans` are the parts of it that a page wants.
 
 import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
 import { type ClassVersion, type Span, unlessInvalid } from '@halley/model'
@@ -177,6 +177,7 @@ function counted(
     })
     const isMixed = types !== undefined && source.slot.census.mistyped(types) > 0
     const after = at === 0 ? resume : undefined
+    // The stored total cannot serve if the group is counted in part already, or has entries that may have expired or are of another type.
     if (isWhole && after === undefined && source.slot.totals.expiring === 0 && !isMixed)
       count += source.slot.totals.entries
     else if (read >= COUNTED.least) return unfinished()

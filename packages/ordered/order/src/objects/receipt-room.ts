@@ -88,7 +88,7 @@ export class ReceiptRoom {
     this.#current.bySource.set(source, (this.#current.bySource.get(source) ?? 0) + bytes)
   }
 
-  /** Frees bytes of the current generation, because a page is replaced. @param charges who was charged for them, as far as that is known */
+  /** Frees bytes of the current generation, when sessions.ts overwrites responses that their sender has received. @param charges who paid for them, if known */
   release(bytes: number, charges: readonly (readonly [Source, number])[]): void {
     const { bySource } = this.#current
     this.#current.bytes = Math.max(0, this.#current.bytes - bytes)
@@ -117,6 +117,7 @@ export class ReceiptRoom {
     return Math.max(RESERVED_BYTES, this.#parts.options.storageBytes / this.#parts.groups)
   }
 
+  /** What the node's other groups leave of its limit, by their stored counts. */
   get #allowedHere(): number {
     const { elsewhere, options } = this.#parts
     const allowed = options.storageBytes

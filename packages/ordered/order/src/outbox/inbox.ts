@@ -9,6 +9,9 @@
 //
 // No record expires by time. Each delivery carries the floor of the senders' group: the serial number below which that group has all its
 // answers. A record that lies below the floor is removed, and the floor is stored instead.
+//
+// A letter is one message of a delivery. An obstacle is a transient ("passing") failure: it ends the batch unrecorded, and the senders' group tries again.
+// `transport.findClass` gives the version that the receiver should run. If it is also given a letter, it answers that call of a query function instead.
 import {
   bareKey,
   classOfSender,
@@ -170,6 +173,7 @@ export class Inbox {
       store.append(record({ error: errorOf(argument) }))
       return this.#continue(batch)
     }
+    // `conclude` adds an answer unless the failure is transient. It is not called if the event is discarded, which leaves RETIRING as the obstacle.
     const before = answers.length
     let obstacle: Failure = RETIRING
     begin({

@@ -75,7 +75,9 @@ export async function* changesAt(
   terminal: Terminal
 ): AsyncGenerator<Change, never, void> {
   const nodes = failover?.nodes ?? nodesOf(named)
+  // The id of the last state, which the next node then does not send again.
   let lastEvent: string | undefined
+  // Whether any address has proved right: by an event, or by an error that a wrong address would not cause.
   let hasAnswered = false
   let hasWarned = false
   let silenceMs = FIRST_STATE_MS

@@ -147,7 +147,6 @@ export class Job {
    */
   run(effect: RunEffect, asked: Invocation | Resumption): FinishedInput | Promise<FinishedInput> {
     const since = steadyMs()
-    // A "chain" is a handler that is suspended until its network calls are answered.
     const invocation = 'chain' in asked ? asked.invocation : asked
     const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
     const found = evaluateJob(this.#parts.sandbox, asked, later, this.#facts)

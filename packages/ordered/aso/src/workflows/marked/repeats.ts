@@ -114,7 +114,10 @@ export function pausesIn(node: Node, retries: readonly Node[], repeats: boolean,
   )
 }
 
-/** Whether the expression may name a state. Counters, and the items of a list, do not. @param path the state's variable; the default matches none */
+/**
+ * Whether the expression may name a state, as `'refund'`, `State.Refund` and `next[state]` do. `tries + 1`, `items[at]` and `state.next` do not.
+ * @param path the state's variable; the default matches none
+ */
 function isName(node: Node, path = '.'): boolean {
   if (node.type === 'ConditionalExpression')
     return isName(node.consequent, path) || isName(node.alternate, path)
@@ -191,7 +194,8 @@ export function machineOf(loop: Loop): Machine | undefined {
       [...choices, ...reducers].some((outer) => isWithin(wait, outer))
     // If the state chooses every step, or every one in a `try`, the whole body is one branch.
     if ((guarded.length > 0 ? guarded : waits).every(isChosen)) return { path, turns, branches: [loop.body] }
-    // Some steps are begun in every state. Those count as new work, and not as compensation.
+    // Some steps are begun in every state. Those count as new work, and not as compensation. So the branches are only the outermost `if` and `switch`
+    // statements on the state that begin before a turn.
     const branches = choices.filter(
       (choice) =>
         choice.type !== 'ConditionalExpression' &&
