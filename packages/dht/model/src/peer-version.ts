@@ -24,11 +24,11 @@ export const FORMS = {
   ordered: 14,
   /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
   fields: 36,
-  /** The messages `lock` and `unlock`, a `record` with `early`, and the tags 2 to 4 of a caller. This is the level of release 0.5.0. */
-  locks: 37
+  /** All that release 0.5.0 has added, such as the messages `lock` and `unlock`, a `record` with `early`, and the tags 2 to 4 of a caller. */
+  release05: 37
 } as const
 
-export const OWN_FORMS: number = FORMS.locks
+export const OWN_FORMS: number = FORMS.release05
 
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }

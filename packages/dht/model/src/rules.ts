@@ -27,7 +27,7 @@ export function nameOfRules(rules: number): string {
 
 /** The latest revision that nodes of this protocol level have. */
 export function rulesOfLevel(level: number): number {
-  if (level >= FORMS.locks) return RULES.declaredCleanup
+  if (level >= FORMS.release05) return RULES.declaredCleanup
   return level >= FORMS.fields ? RULES.standards : RULES.first
 }
 

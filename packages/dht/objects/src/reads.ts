@@ -57,7 +57,7 @@ interface Wait {
 /** How many timed-out reads are remembered (`#silentAt`). */
 const SILENT = 1_024
 
-/** Retries of a call wait outside the mailbox until the call has ended. They enter the mailbox within this time. */
+/** Retries of a call wait outside the mailbox until the call has ended. They enter it within this time, and then count as having queued behind it. */
 const ATTEMPTS_MS = 500
 
 export class Reads {
@@ -105,7 +105,8 @@ export class Reads {
     if ('code' in result) return this.#end(wait, result)
     const reading = wait.turn.reading as Reading
     const { request, caller } = wait.turn
-    // A room's connection tracks what its join has read, so that access is checked again when that changes. The same holds for those checks (emits).
+    // A watcher, and a room's connection, follow what the handler has read. A connection's event is a plain 'call', its 'join', or an 'emit',
+    // which is how its access is checked again (ordered/classes/src/rooms/access.ts).
     const { event = 'call' } = caller.connection ?? {}
     if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
     reading.usage = addUsage(reading.usage, usageOfRead(response))

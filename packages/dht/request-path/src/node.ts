@@ -168,7 +168,7 @@ export class Node {
         options,
         isDown: (node) => this.isDown(node),
         isFresh: init.uptime === undefined,
-        readsEarly: (node) => this.peers.versions.reads(node, FORMS.locks),
+        readsEarly: (node) => this.peers.versions.reads(node, FORMS.release05),
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
       })
@@ -219,9 +219,9 @@ export class Node {
       },
       limits: digestOfLimits(options),
       isDown: (node: NodeId) => this.isDown(node),
-      lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.locks),
+      lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.release05),
       // A node that has announced no version yet does not count as earlier. That is safe, because it is sent no tagged fields at all.
-      isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.locks) < FORMS.locks,
+      isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.release05) < FORMS.release05,
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),
@@ -333,6 +333,7 @@ export class Node {
     if (this.#startedAt === undefined) {
       this.#startedAt = now
       this.peers.versions.started(now)
+      // The responses that this node had kept for retries were lost with its last process.
       this.#coordinator.repeats.missedUntil(now)
     }
     this.#now = now
@@ -347,6 +348,7 @@ export class Node {
     for (let at = 0; at < effects.length; at++) {
       const effect = effects[at] as Effect
       if (effect.type !== 'sandbox.invoke') continue
+      // Calls that are queued behind this one go to the sandbox with it, as a batch. They are known only now, at the end of the step.
       const behind = this.#objects.behind(effect.turn)
       if (behind !== undefined) effects[at] = { ...effect, behind }
     }
@@ -518,6 +520,7 @@ export class Node {
       case 'owned.validated':
         return replication.validated(input.id, input.verdict, now)
       case 'sandbox.finished':
+        // The outcomes of a batch are discarded if one of its handlers has read damaged rows.
         return input.behind === undefined || this.#ordered.isBatchSound(input.turn)
           ? this.#objects.finished(input.turn, input.outcome, now, input.behind)
           : this.#objects.unfinished(input.turn, now)

@@ -20,7 +20,7 @@ function beside(forms: number): (input: Input) => Message[] {
 
 for (const [forms, fields] of [
   [FORMS.fields, []],
-  [FORMS.locks, ['isInDoubt', 'quorum']]
+  [FORMS.release05, ['isInDoubt', 'quorum']]
 ] as const)
   it(`a coordinator of level ${forms} gets ${fields.length} new fields of a caller`, () => {
     const step = beside(forms)
@@ -35,7 +35,7 @@ for (const [forms, fields] of [
 
 for (const [forms, mark] of [
   [FORMS.fields, undefined],
-  [FORMS.locks, '']
+  [FORMS.release05, '']
 ] as const)
   it(`an origin of level ${forms} gets ${mark === undefined ? 'no' : 'the'} mark of a decline`, () => {
     const step = beside(forms)

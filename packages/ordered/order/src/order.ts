@@ -496,7 +496,7 @@ export class Order {
   #inform(node: NodeId, mayWait = false): void {
     const { self, allowances, placement } = this.#init
     if (node === self || allowances === undefined || this.#informed.get(node)) return
-    if (!placement.versions.reads(node, FORMS.locks)) return
+    if (!placement.versions.reads(node, FORMS.release05)) return
     this.#informed.set(node, true)
     this.#unsent.add(node, { type: 'allows', group: 0, epoch: 0, allowances }, mayWait)
   }

@@ -208,7 +208,7 @@ export const QUESTIONS = {
   /** Deletes dead letters. */
   discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count', changesSends: true },
   /** How many messages the group's instances have taken (outbox/traffic.ts). */
-  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: FORMS.locks, isExport: true }
+  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: FORMS.release05, isExport: true }
 } as const satisfies Record<string, Declaration>
 
 /** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */

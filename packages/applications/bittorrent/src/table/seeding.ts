@@ -2,6 +2,7 @@
 // session (sessions.ts) that is named by the user's key and the torrent. So two clients that seed at the same time, or one with two
 // addresses, earn each second once. The session's first total is the second up to which time was credited, and its other total counts downloads.
 //
+// A session is a step of two totals, `from` one report `to` the next. `raise` credits that increase to the user, whereas `write` only stores a session.
 // The same table also stores each client's last report as a session. There the first total is the report's time in milliseconds, and `at`
 // holds the flags SEEDS and HAS_COMPLETED.
 import type { Report } from '../swarms.ts'

@@ -4,12 +4,12 @@
 // A replica is one of the first N nodes of the key's list that are up. Its records are always merged. Any other node may hold an
 // acknowledged write too, as a former home or stand-in, so its record is judged by what it would do to the live versions with code:
 //
-//   verdict    the record                                                       is merged
-//   ─────────  ───────────────────────────────────────────────────────────────  ─────────────────────────────────────────────────────────
-//   unguarded  finds no such version                                            only by a home, once it has read the other homes
-//   proved     names the incarnation of each one that it supersedes, or of one  if the sender stores, or once did; and it is not late
-//   beside     supersedes none, and adds an object of its own                   as `unguarded`, if a partition can explain that object
-//   forged     supersedes one without naming its incarnation                    never
+//   verdict    the record                                            for example                     is merged
+//   ─────────  ────────────────────────────────────────────────────  ──────────────────────────────  ───────────────────────────────────────────────────
+//   unguarded  finds no such version                                 an import under a free key      only by a home, once it has read the other homes
+//   proved     is not forged, and names the incarnation of one       a stand-in delivers an update   if the sender has ever stored, and it is not late
+//   beside     supersedes none, and adds an object of its own        a put made during a partition   as `unguarded`, if a partition can explain it
+//   forged     supersedes one without naming its incarnation         a visitor imports over a guard  never
 //
 // The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the object
 // has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (tenures.ts).

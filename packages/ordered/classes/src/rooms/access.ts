@@ -32,7 +32,7 @@ export interface Grounds {
 }
 
 export class Access {
-  /** What the latest run of `onJoin` has read. */
+  /** What the latest run of `onJoin` has read. rooms.ts sets this during each join and each check. */
   reads: readonly SeenRead[] = []
   readonly #parts: RoomParts
   readonly #connection: Connection
@@ -123,7 +123,7 @@ export class Access {
   /** Ends the connection after a failed check. Changed info or an outage leaves the client its grace period. A refusal by `onJoin` does not. */
   #leaveAfter({ code, details }: HalleyError): void {
     const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
-    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.locks
+    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.release05
     this.#connection.leave(isRefused && isUnderstood ? 'refused' : 'expired')
   }
 

@@ -1,4 +1,5 @@
 // The wire formats of an object's rows and of a range of rows, for listings, exports and imports (../questions.ts).
+// A room's connections are stored beside its rows, and are exported with them. A connection's name is the letter of its table, followed by its id.
 import { isConnectionId, isConnectionName, ROW_BYTES, type RowPosition } from '@halley/class-model'
 import { justBefore, KEY_BYTES, ROWS_TABLE, WireError } from '@halley/model'
 import { bytes, type Codec, checked, DEFAULT_FALSE, latin1, list, merged, struct } from './codec.ts'

@@ -92,7 +92,7 @@ export async function bringBack(
   await checkRoom(linesOf(wanted, first), retries)
   await checkImport(linesOf(wanted, first), contents, retries, options)
   const { action } = wanted
-  const whileHeld = (await levelOf(retries)) >= FORMS.locks
+  const whileHeld = (await levelOf(retries)) >= FORMS.release05
   if (!whileHeld)
     warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
   const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {

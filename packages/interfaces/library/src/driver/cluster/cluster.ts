@@ -96,8 +96,8 @@ export async function clusterOptions(init: ClusterInit) {
     keep,
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
     hasGroups: () => hasOrder(storage),
-    // `FORMS.locks` stands for release 0.5.0 here. The greeting of an earlier one cannot say that it reclaims a node.
-    cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.locks,
+    // `FORMS.release05` stands for release 0.5.0 here. The greeting of an earlier one cannot say that it reclaims a node.
+    cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.release05,
     isOpen: isOpen && settings.placement === 'xor',
     known: others,
     probe: PROBE,
