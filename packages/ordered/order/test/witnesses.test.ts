@@ -118,6 +118,20 @@ test('it cannot recover a group in a partition, as a member can', () => {
   assert.equal(answerIn(cluster.request('d', GET)), 'v')
 })
 
+test('nor can a former member, such as the creator of the group', () => {
+  const cluster = new Cluster({}, [...'abcd'])
+  cluster.isOpen = true
+  cluster.listOf = () => [...'bcda']
+  assert.ok(cluster.request('a', PUT).ok)
+  cluster.pass(30_000)
+  for (const node of 'bc') cluster.stop(node)
+  cluster.pass(60_000)
+  cluster.at('a', (core) => core.recover(() => {}))
+  cluster.pass(30_000)
+  assert.ok(cluster.sent.some(({ from, message }) => from === 'a' && message.type === 'recover'))
+  assert.ok(!cluster.sent.some(({ from, message }) => from === 'd' && message.epoch > 0))
+})
+
 test('while all members are down, it takes a modified node near the group to begin it again', () => {
   const outcomeOf = (list: string, modified: NodeId[]) => {
     const cluster = new Cluster({}, [...'abcdex'])

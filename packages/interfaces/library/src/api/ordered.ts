@@ -112,7 +112,7 @@ export function orderedApi({
     void recovered()
     throw new HalleyError(
       'NO_MAJORITY',
-      'some groups still have no leader; "halley health" names them. Recover again; on an open network, at a member of each, or at a node named by --allow-export'
+      'some groups still have no leader; "halley health" names them. On an open network, a group refuses to be recovered except by a surviving member, or by a node that every --allow-export names. Otherwise recover again'
     )
   }
 

@@ -43,7 +43,7 @@ const INQUIRY_MS = 30_000
 /** Nodes that are believed in one group: more than any has members. */
 const BELIEVED = 64
 
-/** A node may deliver a group's messages for this long after the witnesses have named it. */
+/** A node may speak for a group, and deliver its messages, for this long after the witnesses have named it. */
 const LATELY_MS = 600_000
 
 /** The most pairs of a group and such a node that are remembered. */
@@ -51,8 +51,8 @@ const SENDERS = 4_096
 
 export class Witnesses {
   readonly #init: WitnessesInit
-  /** By group: the nodes that have passed the witnesses' verdict, or that a believed leader has named (`led`). */
-  readonly #believed = new Map<number, LruMap<NodeId, true>>()
+  /** By group: the nodes that have passed the witnesses' verdict, or that a believed leader has named (`led`), and until when that counts. */
+  readonly #believed = new Map<number, LruMap<NodeId, Millis>>()
   /** By group and node: when the node last passed the verdict in `wasMember`. */
   readonly #namedAt = new LruMap<string, Millis>(SENDERS)
   /** By group, the least recently used first: its preference list, once that is found, and what the witnesses on it have said. */
@@ -63,17 +63,20 @@ export class Witnesses {
   }
 
   believes(group: number, node: NodeId): boolean {
-    const member = this.#init.memberOf(group)
+    const { memberOf, now } = this.#init
+    const member = memberOf(group)
     if (member !== undefined) {
       const { leaderId, leader, log } = member
+      // The log now says who the members are. A former one, such as the group's creator, must not be believed again when the leader is lost.
+      if (leaderId !== undefined) this.#believed.delete(group)
       if (leaderId !== undefined && nodeOf(leaderId) === node) return true
       const members = leader?.followers.keys() ?? allVoters(log.configuration.members)
       for (const other of members) if (nodeOf(other) === node) return true
       if (leaderId !== undefined) return false
     }
-    if (this.#believed.get(group)?.get(node) === true) return true
+    if (now() < (this.#believed.get(group)?.get(node) ?? Number.NEGATIVE_INFINITY)) return true
     if (!this.#isNamed(group, node)) return false
-    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, true)
+    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, now() + LATELY_MS)
     return true
   }
 
@@ -93,8 +96,8 @@ export class Witnesses {
 
   /** A node that is believed has said that it leads the group. Nodes that are no longer its members are no longer believed. */
   led(group: number, leader: NodeId, status: GroupStatus): void {
-    const believed = new LruMap<NodeId, true>(BELIEVED)
-    for (const node of [leader, ...namedIn(status)]) believed.set(node, true)
+    const believed = new LruMap<NodeId, Millis>(BELIEVED)
+    for (const node of [leader, ...namedIn(status)]) believed.set(node, this.#init.now() + LATELY_MS)
     this.#believed.set(group, believed)
   }
 
