@@ -114,7 +114,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'direct',
     what: 'lets a handler have side effects on the direct way',
-    caughtBy: 1,
+    caughtBy: 'overtaken-across-a-restart.txt',
     file: 'dht/request-path/src/request/coordinator.ts',
     find: "{ ...request, restriction: 'no-side-effects' }",
     replace: 'request'
@@ -138,7 +138,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'checked',
     what: 'accepts a checked get although the second home knows more',
-    caughtBy: 98,
+    caughtBy: 461,
     file: 'dht/request-path/src/request/checked-read.ts',
     find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
     replace: 'true'
@@ -248,14 +248,14 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'forgets the first answer of a read',
-    caughtBy: 5,
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/replication/src/coordinate/quorum-read.ts',
     find: 'merged = mergeToFit(merged, record)',
     replace: 'merged = record'
   },
   {
     what: 'answers a read with a copy that is not durable',
-    caughtBy: 52,
+    caughtBy: 168,
     file: 'dht/replication/src/replica/replica.ts',
     find: 'else reader.onCopy(entry.durable)',
     replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
@@ -339,7 +339,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'gives permission to write twice',
-    caughtBy: 392,
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/request-path/src/request/origin.ts',
     find: "if (route === undefined || route.state === 'permitted' || route.asked !== by) return false",
     replace: 'if (route === undefined || route.asked !== by) return false'
@@ -608,7 +608,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'drops its copy before the last home has answered',
-    caughtBy: 5,
+    caughtBy: 'given-while-a-witness-slept.txt',
     file: 'dht/replication/src/repair/vouching.ts',
     find: '< homes.length) return',
     replace: '!== Math.max(1, homes.length - 1)) return'
@@ -884,7 +884,7 @@ const LEASES: readonly Mutation[] = [
   },
   {
     what: 'does not send the homes what only a leased copy knows',
-    caughtBy: 57,
+    caughtBy: 685,
     file: 'dht/replication/src/repair/leftovers.ts',
     find: 'this.#isProtected(key) && !leases.isAhead(key)',
     replace: '(this.#isProtected(key) || leases.isAhead(key))'
@@ -903,7 +903,7 @@ const LEASES: readonly Mutation[] = [
 export const RAFT: readonly Mutation[] = [
   {
     what: 'votes for a shorter log',
-    caughtBy: 1,
+    caughtBy: 'paused-leader-with-waiting-reads.txt',
     file: 'ordered/order/src/raft/raft.ts',
     find: 'isFree && !isBehind(last, this.log.last)',
     replace: 'isFree'
