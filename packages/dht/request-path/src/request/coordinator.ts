@@ -71,11 +71,6 @@ const SAME_LIMITS: Failure = {
   message: 'this node has the same limits as the one that has refused the request'
 }
 
-const NOT_ITS_NODE: Failure = {
-  code: 'CALLER_UNPROVEN',
-  message: 'the request names a calling object, but came from a node that is far from the key of that object'
-}
-
 const LOOKUP_FAILED: Failure = {
   code: 'NO_REPLICA',
   message: 'this node has found no node near the calling object; try again'
@@ -164,7 +159,7 @@ export class Coordinator {
       if (cached.includes(id)) return proceed()
       replication.shared.preferences.findAnew(object, (list) => {
         if (list.includes(id)) proceed()
-        else this.respond(turn, { ok: false, failure: list.length > 0 ? NOT_ITS_NODE : LOOKUP_FAILED })
+        else this.respond(turn, { ok: false, failure: list.length > 0 ? tooFar(id) : LOOKUP_FAILED })
       })
     })
   }
@@ -363,6 +358,11 @@ function quorumFailure(quorum: Quorum | undefined): Failure | undefined {
 function redirectTo(first: NodeId): Failure {
   const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
   return { code: 'NO_REPLICA', message, details: { decides: first } }
+}
+
+function tooFar(node: NodeId): Failure {
+  const message = `the request names a calling object, but came from ${node}, which is far from that object's key`
+  return { code: 'CALLER_UNPROVEN', message }
 }
 
 /** The channel proves who `from` is. A request that names another caller is refused. */
