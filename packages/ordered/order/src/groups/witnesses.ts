@@ -8,6 +8,7 @@
 // has to name the sender, since a real leader has followers. A message that arrives before the verdict is dropped, and its sender retries.
 //
 // If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
+// For ten minutes after this node has first learned of the groups, it takes any node for a possible creator (../order.ts).
 import { getOrInsert, LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
