@@ -64,7 +64,7 @@ const BITTORRENT_COUNTS = {
     'internal errors while a packet or a connection was served, which was dropped. The log has the error: please report it'
 } as const
 
-export type BittorrentCount = keyof typeof BITTORRENT_COUNTS
+type BittorrentCount = keyof typeof BITTORRENT_COUNTS
 
 /** A client that can cause a fault must not be able to fill the log. */
 const REPORT_MS = 10_000

@@ -1,4 +1,6 @@
 // A map that creates a missing value on first use, as Python's defaultdict does.
+import { getOrInsert } from '@halley/model'
+
 export class DefaultMap<K, V> extends Map<K, V> {
   readonly #create: (key: K) => V
 
@@ -9,10 +11,6 @@ export class DefaultMap<K, V> extends Map<K, V> {
 
   /** The key's value, which is created if there is none. `get` creates nothing. */
   of(key: K): V {
-    const known = this.get(key)
-    if (known !== undefined) return known
-    const created = this.#create(key)
-    this.set(key, created)
-    return created
+    return getOrInsert<K, V>(this, key, () => this.#create(key))
   }
 }

@@ -150,7 +150,7 @@ const FORMED_MS: Millis = FOUNDING_MS + 4_000
 function checkAvailable({ faults, founders, world, nodes }: Plan, history: readonly Call[]): Violation[] {
   const { links, disk, node } = world
   // The check is skipped if messages or stores fail or stall at random, if there are several faults, or if the fault strikes within 3 s of the first
-  // request, while the groups may still be forming. With a fault, it also needs groups of three, and at most one node that is not spared.
+  // request, while the groups may still be forming, or if `copiesSlowly`. With a fault, it also needs groups of three, and at most one node that is not spared.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
   const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
