@@ -1,6 +1,6 @@
 // The version that a node announces to a peer when they connect: its release, and its protocol level.
 //
-//   halley/0.5.0 forms/37
+//   halley/0.6.0 forms/38
 //
 // A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
 // once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER,
@@ -25,10 +25,12 @@ export const FORMS = {
   /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
   fields: 36,
   /** All that release 0.5.0 has added, such as the messages `lock` and `unlock`, a `record` with `early`, and the tags 2 to 4 of a caller. */
-  release05: 37
+  release05: 37,
+  /** All that release 0.6.0 has added (docs/internals/wire.md). */
+  release06: 38
 } as const
 
-export const OWN_FORMS: number = FORMS.release05
+export const OWN_FORMS: number = FORMS.release06
 
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }
