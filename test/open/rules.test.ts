@@ -6,7 +6,7 @@ import { classCode, counterCode, MERGING } from '../support/class-code.ts'
 
 const IDS = [...'abcdefghijkl']
 
-const player = (key = "'score'") =>
+const player = (key = "'score'", members = '') =>
   classCode(`import { indexes, query } from 'halley-dht/object'
     export default class Player {
       score = 0
@@ -14,6 +14,7 @@ const player = (key = "'score'") =>
       static indexes = indexes({ best: { key: [${key}] } })
       static async top() { return (await query(Player, 'best', { reverse: true, limit: 1 })).items[0].id }
       win(points: number) { this.score += points }
+      ${members}
     }`)
 
 async function withPlayers({ nodes }: TestNetwork): Promise<readonly [TestNode, TestNode]> {
@@ -102,6 +103,40 @@ test('a node that allowExport names runs queries, and only it retires a replaced
   named.restart()
   await network.until(isRetired, '5m')
   assert.equal((await named.classes.callQuery('player', 'top')).value, 'l')
+})
+
+test('a node that allowQuery names reads and watches indexes, and has no other right', async () => {
+  await using network = await createTestNetwork({ open: true, allowQuery: ['n1'], story: false })
+  const [other, named] = await withPlayers(network)
+  await assert.rejects(other.classes.callQuery('player', 'top'), {
+    code: 'NOT_A_HOME',
+    message: /--allow-query/
+  })
+  await using watch = named.classes.watchQuery('player', 'top')
+  assert.deepEqual((await watch.next()).value, { value: 'l' })
+  await other.classes.call('player', 'a', 'win', [100])
+  assert.deepEqual((await watch.next()).value, { value: 'a' })
+
+  const visible = (await named.classes.instances('player')).instances.map(({ id }) => id)
+  const key = `player/${IDS.find((id) => !visible.includes(id))}`
+  await assert.rejects(named.ordered.exportOne(key), { code: 'NOT_A_HOME' })
+  await assert.rejects(named.ordered.cancel(key), { code: 'NOT_A_HOME' })
+  const { versions } = (await named.ordered.exportOne(`player/${visible[0]}`)).objects[0]!
+  await assert.rejects(named.ordered.import(key, versions), { code: 'REFUSED' })
+})
+
+test('with only allowQuery, a query fails until an upgrade of indexed fields has ended', async () => {
+  await using network = await createTestNetwork({ open: true, allowQuery: ['*'], story: false })
+  const [{ classes }] = await withPlayers(network)
+  const code = await player("'score', 'level'", 'onUpgrade() { this.score *= -1 }')
+  assert.doesNotMatch((await classes.deploy('player', { code, percent: 50 })).warnings!.join(), /NOT_A_HOME/)
+  await assert.rejects(classes.callQuery('player', 'top'), {
+    code: 'INDEX_BUILDING',
+    message: /may not copy/
+  })
+  await classes.deploy('player', { code })
+  await network.until(async () => (await classes.list())[0]?.versions.at(-1)?.isIndexed === true, '5m')
+  for (const node of network.nodes) assert.equal((await node.classes.callQuery('player', 'top')).value, 'a')
 })
 
 test('the nodes take turns to upgrade and to remove the instances that only they can list', async () => {

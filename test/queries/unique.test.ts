@@ -244,10 +244,10 @@ test('beside a member of 0.3.0 the deploy is refused, and no call takes a key', 
   await set('a', { email: 'x' })
 })
 
-test('an open network needs --allow-export, as for queries', async (t) => {
+test('an open network needs --allow-query, as for queries', async (t) => {
   const closed = await start(t, UNIQUE, '', { nodes: 6, open: true })
   assert.match(closed.warnings.join(), /calls that take a unique key fail with NOT_A_HOME/)
-  await assert.rejects(closed.set('a', { email: 'x' }), { code: 'NOT_A_HOME', message: /--allow-export/ })
-  const { race } = await start(t, UNIQUE, '', { nodes: 6, open: true, allowExport: ['*'] })
+  await assert.rejects(closed.set('a', { email: 'x' }), { code: 'NOT_A_HOME', message: /--allow-query/ })
+  const { race } = await start(t, UNIQUE, '', { nodes: 6, open: true, allowQuery: ['*'] })
   assert.deepEqual(await race(ids(6), { email: 'x' }), { won: 1, UNIQUE_TAKEN: 5 })
 })

@@ -345,7 +345,7 @@ export const FAILURES = {
     means:
       'a node without a secret lists, shows and takes copies only among [their homes](../operate/trust.md#what-a-peer-gets)',
     advice:
-      'Give the cluster a secret, or start its nodes with `--allow-export` and the id of the node that was asked.'
+      'Give the cluster a secret, or give its nodes the id of the node that was asked: in `--allow-query` for indexes, and otherwise in `--allow-export`.'
   },
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',

@@ -109,7 +109,13 @@ export const NODE_OPTIONS = {
     flag: '--allow-export <id>',
     type: 'list',
     default: 'none; with a secret or on loopback all nodes may, whatever is listed',
-    text: 'id of a node that may list, read and replace all copies of this one, as exports, imports and counts of instances need; * for all'
+    text: 'id of a trusted node, which may list, read and replace all copies of this one, as exports, imports and counts of instances need; * trusts every stranger'
+  },
+  allowQuery: {
+    flag: '--allow-query <id>',
+    type: 'list',
+    default: 'the nodes that may export',
+    text: 'id of a node that may read the entries of all indexes, as queries and unique keys need; * for all'
   },
   placement: {
     flag: '--placement <name>',

@@ -13,8 +13,15 @@ export interface PeerRules {
   readonly isOpenNetwork?: boolean
   /** These nodes may list, read and replace all copies nevertheless. `*` stands for all nodes. */
   readonly exporters?: readonly NodeId[]
+  /** These nodes may read the entries of all indexes, and get no other right. `*` stands for all nodes. */
+  readonly queriers?: readonly NodeId[]
 }
 
 export function mayExport({ isOpenNetwork, exporters = [] }: PeerRules, peer: NodeId): boolean {
   return isOpenNetwork !== true || exporters.includes(peer) || exporters.includes('*')
+}
+
+export function mayQuery(rules: PeerRules, peer: NodeId): boolean {
+  const { queriers = [] } = rules
+  return mayExport(rules, peer) || queriers.includes(peer) || queriers.includes('*')
 }

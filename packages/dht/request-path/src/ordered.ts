@@ -15,6 +15,7 @@ import {
   type Key,
   type Millis,
   mayExport,
+  mayQuery,
   type NodeId,
   orderedKey,
   type ReadTarget,
@@ -111,6 +112,7 @@ export class Ordered {
       allowances: allowancesOf(init.options),
       prove: (request, caller) => proofs.prove(request, caller),
       mayExport: (node) => mayExport(init.options, node),
+      mayQuery: (node) => mayQuery(init.options, node),
       run: (event) => {
         const turn = nextTurn()
         this.#events.set(turn, event)

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { EVERYWHERE, encodeValue, type Message, type ObjectRecord } from '@halley/model'
+import { classCode } from '../../../../test/support/class-code.ts'
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import type { CreateNodeOptions, HalleyNode } from '../src/index.ts'
+import { withoutMistakes } from '../src/start/mistakes.ts'
 
 const OPEN = { listen: ['/dns4/localhost/tcp/0'] }
 const ALONE = { n: 1, r: 1, w: 1 }
@@ -96,6 +98,32 @@ test('an import through a stranger takes a free key, but replaces a guarded obje
     }
     assert.equal((await home.node.get(guarded)).value, 'theirs')
   }
+})
+
+test('the right to query opens the indexes of a home, and none of its copies', async (t) => {
+  const [home, stranger] = (await started(t, 2, { ...OPEN, ...ALONE, allowQuery: ['*'] })) as [
+    ModifiedNode,
+    ModifiedNode
+  ]
+  const code = await classCode(`import { indexes } from 'halley-dht/object'
+    export default class Lot { price = 0; static indexes = indexes({ all: { key: ['price'] } }); bid() { this.price++ } }`)
+  await home.node.classes.deploy('lot', { code })
+  await home.node.classes.call('lot', 'one', 'bid')
+  for (const { node } of [home, stranger]) assert.equal(await node.classes.count('lot', 'all'), 1)
+  const [key = ''] = await keysAt(1, home)
+  await home.node.set(key, 1)
+  assert.deepEqual(await exportedKeys(stranger.node), { keys: [], silent: [home.node.id] })
+})
+
+test('a node without a secret warns if it lets everybody export', () => {
+  const warningsOf = (options: CreateNodeOptions): string => {
+    const messages: string[] = []
+    withoutMistakes({ ...options, log: ({ message }) => messages.push(message) })
+    return messages.join()
+  }
+  assert.match(warningsOf({ allowExport: ['*'] }), /any stranger .* replace all its objects.* --allow-query/)
+  assert.equal(warningsOf({ allowExport: ['*'], secrets: ['a secret of the cluster'] }), '')
+  assert.equal(warningsOf({ allowExport: ['one'], allowQuery: ['*'] }), '')
 })
 
 test('homes repair each other, and an export works where it is allowed, with a secret, and on loopback', async (t) => {

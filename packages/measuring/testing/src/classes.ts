@@ -45,7 +45,7 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
     self: id,
     readByAll: () => simulation.readByAll(id),
     isPrivate: trust.isPrivate,
-    ...(!trust.isPrivate && { open: { limits, exporters: trust.exporters } }),
+    ...(!trust.isPrivate && { open: { limits, exporters: trust.exporters, queriers: trust.queriers } }),
     cache: {
       read: (name) => cached.get(name),
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))

@@ -67,8 +67,10 @@ export interface TestNetworkOptions {
    * With `open`: the probation of nodes that join later, as `tuning.probationMs`. Real nodes have 600,000. Default: 0, which is none.
    */
   readonly probationMs?: number
-  /** With `open`: names of the nodes that may list and read all copies, as with `halley start --allow-export`; * for all. Default: none. */
+  /** With `open`: names of the nodes that may list, read and replace all copies, as with `halley start --allow-export`; * for all. Default: none. */
   readonly allowExport?: readonly string[]
+  /** With `open`: names of the nodes that may read all indexes, as with `halley start --allow-query`; * for all. Default: those of `allowExport`. */
+  readonly allowQuery?: readonly string[]
   /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
   readonly latencyMs?: number | ((from: string, to: string) => number)
   /**
@@ -176,10 +178,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const ownHandlers = new Map<string, Handlers>()
   const handlersOf = (id: string): Handlers => ownHandlers.get(id) ?? defaultHandlers
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
-  const { open = false, allowExport = [] } = options
+  const { open = false } = options
   const probationMs = options.probationMs ? checkDuration(options.probationMs) : 0
-  const exporters = allowExport.map((name) => (name === '*' ? name : known('allowExport', name, names)))
-  const trust = { isPrivate: !open, limitsCopies: open, isOpenNetwork: open, exporters }
+  const namedIn = (option: 'allowExport' | 'allowQuery') =>
+    (options[option] ?? []).map((name) => (name === '*' ? name : known(option, name, names)))
+  const [exporters, queriers] = [namedIn('allowExport'), namedIn('allowQuery')]
+  const trust = { isPrivate: !open, limitsCopies: open, isOpenNetwork: open, exporters, queriers }
   const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
@@ -337,7 +341,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
   ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
-  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true, open: true, allowExport: true },
+  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true },
+  ...{ open: true, allowExport: true, allowQuery: true },
   probationMs: true
 }
 

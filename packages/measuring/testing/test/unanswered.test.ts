@@ -29,7 +29,7 @@ function nodeOf(simulation: Simulation) {
     time,
     quorum: DEFAULT_QUORUM,
     limits: OBJECT_LIMITS,
-    trust: { isPrivate: true, limitsCopies: false, isOpenNetwork: false, exporters: [] },
+    trust: { isPrivate: true, limitsCopies: false, isOpenNetwork: false, exporters: [], queriers: [] },
     logs: new Logs(() => 0),
     evaluate: () => assert.fail('nothing runs here'),
     announce: () => {}

@@ -88,6 +88,8 @@ export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
   readonly allowances?: Allowances
   /** Default: all nodes may. */
   readonly mayExport?: NodeParts['mayExport']
+  /** Whether a node may read the indexes of groups of which it is no member. Default: only exporters may. */
+  readonly mayQuery?: (node: NodeId) => boolean
   /** The indexes that classes have, by this node's copy of the catalog. Default: it knows of none. */
   readonly indexes?: (() => IndexCatalog | undefined) | undefined
   /** Has the objects core run an event. */
@@ -507,7 +509,7 @@ export class Order {
    * Only a client's `request` from another node needs the last checks: that it is no duplicate message, and that its caller is genuine.
    */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
-    const { self, prove, mayExport } = this.#init
+    const { self, prove, mayExport, mayQuery = mayExport } = this.#init
     const { group: index, epoch, origin, id, query } = message
     const reply = (result: Result): void =>
       this.#send(from, { type: 'answer', group: index, epoch, origin, id, result })
@@ -520,9 +522,12 @@ export class Order {
       return
     }
     const { isExport, changesSends } = declarationOf(query.kind)
-    if ((isExport ?? changesSends) && !this.#mayList(from, origin, index)) return reply(failed(NOT_A_MEMBER))
-    if (query.kind === 'index')
-      return this.#indexServer.ask(from, query, (other) => this.#mayList(from, origin, other), reply)
+    if ((isExport ?? changesSends) && !this.#mayBypass(from, origin, index, mayExport))
+      return reply(failed(NOT_A_MEMBER))
+    if (query.kind === 'index') {
+      const mayRead = (other: number): boolean => this.#mayBypass(from, origin, other, mayQuery)
+      return mayRead(index) ? this.#indexServer.ask(from, query, mayRead, reply) : reply(failed(NO_QUERIES))
+    }
     // Only a member may pass a query on in the name of another node.
     const sender = from === origin || group.reconfiguration?.isMember(from) ? origin : from
     // A gateway speaks only for its own connections, and a node only for the outboxes of its own groups.
@@ -546,13 +551,12 @@ export class Order {
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)
   }
 
-  /** Whether a query may bypass the handlers. Members and exporters may. If a member passes the query on, its origin has to be one of these. */
-  #mayList(from: NodeId, origin: NodeId, group: number): boolean {
-    const { self, mayExport } = this.#init
-    if (from === self || (from === origin && mayExport(from))) return true
+  /** Whether a query may bypass the handlers. Members may, and nodes that have the right. If a member passes the query on, its origin has to be one of these. */
+  #mayBypass(from: NodeId, origin: NodeId, group: number, hasRight: (node: NodeId) => boolean): boolean {
+    if (from === this.#init.self || (from === origin && hasRight(from))) return true
     const isMember = (node: NodeId): boolean =>
       this.#members?.groupOf(group)?.reconfiguration?.isMember(node) === true
-    return isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
+    return isMember(from) ? isMember(origin) || hasRight(origin) : hasRight(from)
   }
 
   #mayDeliver(node: NodeId, { group, letters }: Delivery): boolean {
@@ -658,6 +662,12 @@ const TOO_NEW: Failure = {
 const UNPROVEN: Failure = {
   code: 'CALLER_UNPROVEN',
   message: 'the request names another caller than the node that sent it'
+}
+
+const NO_QUERIES: Failure = {
+  code: 'NOT_A_HOME',
+  message:
+    'the leader of a group shows its indexes only to the members, and to the nodes that its --allow-query names'
 }
 
 const NOT_A_MEMBER: Failure = {

@@ -97,7 +97,8 @@ export const QUESTIONS = {
   request: { tag: 0, fields: REQUEST, result: 'response' },
   /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
   watch: { tag: 1, fields: struct({ key: ORDERED_KEY, revision: whole() }), result: 'presence' },
-  index: { tag: 16, fields: INDEX_REQUEST, result: 'indexed', isExport: true },
+  /** Only members and the nodes that may query can ask it (`mayQuery` in order.ts). */
+  index: { tag: 16, fields: INDEX_REQUEST, result: 'indexed' },
 
   // ── from the leaders of other groups (outbox/inbox.ts) ──
 

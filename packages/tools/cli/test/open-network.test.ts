@@ -33,7 +33,7 @@ test('a deploy warns of its index, and the listings succeed with what the node c
     })
   const file = join(temporaryFolder(t), 'player.ts')
   await writeFile(file, player())
-  assert.match((await halley('deploy', file)).err, /^warning: .*queries of indexes fail.*--allow-export/m)
+  assert.match((await halley('deploy', file)).err, /^warning: .*queries of indexes fail.*--allow-query/m)
   // Finds an instance whose group has its only member at the other node.
   let id = 0
   await eventually(async () => {

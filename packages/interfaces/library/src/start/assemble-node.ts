@@ -252,7 +252,9 @@ function createClients(
       secret: randomBytes(32).toString('hex')
     },
     isPrivate: trust.isPrivate === true,
-    ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
+    ...(!trust.isPrivate && {
+      open: { limits: settings.limits, exporters: trust.exporters, queriers: trust.queriers }
+    }),
     rooms: {
       ask: (group, query) => ask({ ...query, group }),
       groups: () => node.groups,

@@ -20,6 +20,7 @@ export interface DeclaredOptions {
   readonly secretOptional?: boolean
   /** Id of a node that may list, read and replace all copies of this one, as exports, imports and counts of instances need; * for all. A list. Default: none; with a secret or on loopback all nodes may, whatever is listed. */
   readonly allowExport?: readonly string[]
+  readonly allowQuery?: readonly string[]
   /** How keys are assigned to nodes: by distance in an open overlay, or in a ring of known members; the same at all nodes. `xor` or `ring`. Default: xor. */
   readonly placement?: string
   /** Take part without storing: serve requests, but be the home of no object; not in a ring. Default: false. */

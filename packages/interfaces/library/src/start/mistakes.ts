@@ -1,10 +1,11 @@
-// Finds mistakes in the options of createNode that no type checker has caught: unknown names, and values of the wrong type.
+// Finds mistakes in the options of createNode that no type checker has caught: unknown names, values of the wrong type, and trust in everybody.
 // They are warnings, because earlier releases of Halley started in spite of them.
+
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS, type OptionTable } from '@halley/model'
 import { type OptionNames, optionWarnings, type Protection, warnOnce } from '@halley/model/spelling'
 import type { DeclaredOptions } from './declared-options.ts'
-import type { CreateNodeOptions } from './options.ts'
+import { type CreateNodeOptions, idsIn, isClosed } from './options.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
@@ -58,6 +59,9 @@ const REVOKED: Protection = {
   danger: 'the node accepts the signatures of these keys; list them in "revokedKeys"'
 }
 
+const TRUSTS_EVERYBODY =
+  'the * in --allow-export (allowExport) lets any stranger who reaches this node read and replace all its objects, whatever their handlers say, and speak for any Raft group. List only your own nodes there; indexes and unique keys need only --allow-query (allowQuery)'
+
 /** Returns the options with values of the wrong type converted. Each mistake goes to the option `log`, or without it to the console. */
 export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
   const warnings = optionWarnings('createNode', given, KNOWN, missingProtections(given))
@@ -76,6 +80,7 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
     correct(name, 'true or false', isMoot ? (value) => value === true : switchOf)
   }
   for (const name of NUMBERS) correct(name, 'a number from 0', numberOf)
+  if (idsIn(options.allowExport).includes('*') && !isClosed(options)) warnings.push(TRUSTS_EVERYBODY)
   const { log } = given
   if (typeof log !== 'function') warn(warnings)
   else for (const message of warnings) log({ at: wallMs(), level: 'warn', event: 'option-mistaken', message })

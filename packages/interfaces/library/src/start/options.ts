@@ -124,7 +124,7 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
 }
 
 /** Whether other nodes need the cluster's secret. */
-function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): boolean {
+export function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): boolean {
   return secrets.length > 0 && !secretOptional
 }
 
@@ -144,8 +144,12 @@ export function trustOf(
   remembered: readonly string[]
 ): Required<PeerRules> & Pick<NodeOptions, 'isPrivate'> {
   const isOpenNetwork = !isPrivate(options, remembered)
-  const exporters = [options.allowExport ?? []].flat().map((id) => id.trim())
-  return { isPrivate: !isOpenNetwork, limitsCopies: !isClosed(options), isOpenNetwork, exporters }
+  const [exporters, queriers] = [idsIn(options.allowExport), idsIn(options.allowQuery)]
+  return { isPrivate: !isOpenNetwork, limitsCopies: !isClosed(options), isOpenNetwork, exporters, queriers }
+}
+
+export function idsIn(option: readonly string[] | undefined): string[] {
+  return [option ?? []].flat().map((id) => id.trim())
 }
 
 /** Whether only programs on this machine can use the address. A WebSocket on loopback is also reached by a proxy, and by any web page. */

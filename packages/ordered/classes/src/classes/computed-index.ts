@@ -55,6 +55,8 @@ export interface Computed extends Correction {
   readonly failing: Obstacle | undefined
   /** Set if instances of a later version are left out. */
   readonly later: Misfit | undefined
+  /** Some groups do not let this node list their instances, as on an open network. */
+  readonly isRefused?: boolean
 }
 
 /** Computes the rows of the instances among these objects, unless they are `known` and still valid. */
@@ -131,10 +133,10 @@ export class ComputedIndex {
     const listing = ++this.#listings
     let answeredAt = steady()
     let [instances, bytes] = [0, 0]
-    let [isSlow, isComplete] = [false, true]
+    let [isSlow, isRefused] = [false, false]
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
-      const computed = { ...computedFrom(rows.map(({ row }) => row).toArray()), isProvisional }
+      const computed = { ...computedFrom(rows.map(({ row }) => row).toArray()), isProvisional, isRefused }
       answer(computed)
       answeredAt = steady()
       this.#provisional = isSlow ? computed : undefined
@@ -148,8 +150,8 @@ export class ComputedIndex {
         instances++
         bytes += ROW_BYTES + row.bytes
       }
-      isComplete &&= silent.length === 0 && bytes <= LISTING.bytes
-      if (bytes > LISTING.bytes || next === undefined) break
+      isRefused ||= silent.length > 0
+      if (isRefused || bytes > LISTING.bytes || next === undefined) break
       if (isSlow && this.#isIdle) return
       if (instances < LARGE_CLASS.instances || steady() - answeredAt < LISTING.waitMs) continue
       if (this.#provisional === undefined)
@@ -158,7 +160,7 @@ export class ComputedIndex {
       publish(true)
     }
     for (const [id, kept] of this.#rows) if (kept.listing < listing) this.#rows.delete(id)
-    publish(isSlow || !isComplete)
+    publish(isSlow || bytes > LISTING.bytes)
   }
 }
 

@@ -13,7 +13,7 @@
 //   correction   how the result has to differ from the stored index: the whole index as computed here, or the entries to leave out
 //   obstacle     a misfit that keeps the reader from answering
 import { type IndexDefinition, Indexer } from '@halley/class-model'
-import { errorOf, HalleyError } from '@halley/local-client'
+import { errorOf, HalleyError, unlessFails } from '@halley/local-client'
 import {
   type ClassVersion,
   type EncodedValue,
@@ -57,6 +57,9 @@ const CACHED = { copies: 10_000, bytes: 64 * 1024 * 1024 }
 
 /** Instances that are fetched at a time. */
 const CONCURRENCY = 64
+
+/** Copies show whole instances, so the right to query does not cover them. */
+const NO_COPIES = 'this node may read indexes, but may not copy instances to upgrade them'
 
 interface Instance {
   readonly id: string
@@ -128,6 +131,7 @@ export class IndexCopies {
       return known
     }
     const computed = await this.#computed(reading)
+    if (computed.isRefused) return { misfit: NO_COPIES, version: reader.version }
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
     // Two obstacles: `later` if some instances have a later version that the reader cannot read, and `failing` if the upgrade fails for most.
     const { later, failing, isProvisional } = computed
@@ -172,8 +176,18 @@ export class IndexCopies {
     const { findOrdered } = this.#parts
     if (!findOrdered) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot fetch instances')
     const found: ScannedPage['objects'][] = []
-    for (let at = 0; at < keys.length; at += CONCURRENCY)
-      found.push(...(await Promise.all(keys.slice(at, at + CONCURRENCY).map(findOrdered))))
+    for (let at = 0; at < keys.length; at += CONCURRENCY) {
+      const some = await unlessFails(
+        'NOT_A_HOME',
+        Promise.all(keys.slice(at, at + CONCURRENCY).map(findOrdered))
+      )
+      if (some === undefined)
+        throw new HalleyError(
+          'INDEX_BUILDING',
+          `the class ${className} has outdated instances, and ${NO_COPIES}`
+        )
+      found.push(...some)
+    }
     return instancesIn(className, found.flat())
   }
 

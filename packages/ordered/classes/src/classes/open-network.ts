@@ -31,14 +31,15 @@ export function openWarnings(
     warnings.push(
       `on an open network a call may use only ${limits}; test the class with createTestNetwork({ open: true })`
     )
-  if (Object.values(indexes).some(({ unique }) => unique) && !open.exporters.includes('*'))
+  if (Object.keys(indexes).length > 0 && !open.exporters.includes('*') && !open.queriers?.includes('*')) {
+    // Any node may come to lead a group, and then has to check unique keys.
+    const [failing, named] = Object.values(indexes).some(({ unique }) => unique)
+      ? ['queries of indexes and calls that take a unique key', "'*'"]
+      : ['queries of indexes', "and the ids of the nodes that take queries, or '*'"]
     warnings.push(
-      "on an open network with more nodes than copies, queries of indexes and calls that take a unique key fail with NOT_A_HOME; give the cluster a secret, or start every node with --allow-export '*'"
+      `on an open network with more nodes than copies, ${failing} fail with NOT_A_HOME; give the cluster a secret, or start every node with --allow-query ${named}. Those nodes can then read all indexed fields`
     )
-  else if (Object.keys(indexes).length > 0 && !open.exporters.includes('*'))
-    warnings.push(
-      "on an open network with more nodes than copies, queries of indexes fail with NOT_A_HOME; give the cluster a secret, or start every node with --allow-export and the ids of the nodes that take queries, or '*'"
-    )
+  }
   if (ordered && mentionsCache(code))
     warnings.push(
       'comet.cached keeps nothing on an open network, so each call loads the value again; a cache needs a cluster with a secret'

@@ -157,7 +157,7 @@ function namesOf(indexes: readonly NewKeys[]): string[] {
 function refusalIn(answer: IndexAnswer | Failure, { name, fields }: NewKeys): Failure | undefined {
   const details = { index: name }
   if ('code' in answer) {
-    const message = `the index ${name} is unique, and on an open network only nodes with --allow-export may check that. Nothing was changed`
+    const message = `the index ${name} is unique, and on an open network checking that needs --allow-query '*' at every node. Nothing was changed`
     return answer.code === 'NOT_A_HOME' ? { code: answer.code, message, details } : undefined
   }
   const message = `another instance has the same ${fields.join(' and ')}, and the index ${name} is unique. Nothing was changed`

@@ -83,7 +83,7 @@ const FLAG_GROUPS = {
   Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
   Replication: 'n r w groups placement weight zone strict rejoin repair-percent',
   HTTP: 'http tls allow-origin page-options webhooks',
-  Security: 'secret tokens jwt operator-key revoke allow-export',
+  Security: 'secret tokens jwt operator-key revoke allow-query allow-export',
   'Storage and backups': 'storage backup check-every compact moved refill',
   'Limits and budgets': 'max min-interval handler-percent object owner',
   BitTorrent: 'bittorrent tracker pkarr announce-rate'
