@@ -264,7 +264,13 @@ class Libp2pNetwork implements Network {
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
-      if (!connection.direct) onBytesOf(connection, () => events.onRelayed?.(peer))
+      const delayed = (): void => events.onDelayed?.(peer)
+      if (!connection.direct) onBytesOf(connection, delayed)
+      else if (this.#presence.hasParted(peer)) {
+        // A request waits for this connection, which on a long route takes more time than a peer has for an answer.
+        delayed()
+        setTimeout(onBytesOf(connection, delayed), tuning.dialTimeoutMs).unref()
+      }
       if (connection.direction === 'outbound' && isDirect(connection))
         this.#dialledAt.set(connection, connection.remoteAddr.decapsulateCode(CODE_P2P).toString())
     })

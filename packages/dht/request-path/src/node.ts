@@ -229,6 +229,7 @@ export class Node {
     }
     const origin = new Origin({
       ...parts,
+      hasParted: (node) => this.peers.hasParted(node),
       isJoining: () => this.standing?.isJoining === true,
       serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
       answer: (id, response) => this.#answered(id, response)
@@ -465,6 +466,9 @@ export class Node {
       case 'peer.parted':
         this.standing?.disconnected(input.peer)
         return this.peers.parted(input.peer, now)
+      case 'peer.sighted':
+        this.standing?.declared(input.peer, true)
+        return this.peers.parted(input.peer, now, input.version)
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
       case 'peer.delayed':

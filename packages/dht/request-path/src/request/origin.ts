@@ -55,6 +55,7 @@ export interface OriginInit
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
+  readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
   readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
   readonly answer: (id: number, response: ClientResponse) => void
@@ -183,6 +184,7 @@ export class Origin {
       knowsOnlyHomes: options.isVisitor && options.placement === 'xor',
       hints,
       isDown: replication.shared.isDown,
+      hasParted: init.hasParted,
       fastest: (homes) => this.#checks.fastest(homes),
       checkable: 0
     }
@@ -349,14 +351,15 @@ export class Origin {
   }
 
   // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
-  // write siblings.
+  // write siblings. A ping is not worth a new connection either.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route
     if (state !== 'asking' || asked === undefined || !this.#pinged.has(asked)) return
     for (const home of list.slice(0, options.quorum.n)) {
       const isNext = home !== self && !tried.has(home) && !this.#view.isDown(home)
-      if (isNext && !replication.shared.rpcs.isPrompt(home)) this.#ping(route, home)
+      if (isNext && !this.#view.hasParted?.(home) && !replication.shared.rpcs.isPrompt(home))
+        this.#ping(route, home)
     }
   }
 
