@@ -9,8 +9,10 @@ import { DEFAULT_QUORUM } from './quorum.ts'
 export type Bounds = readonly [min: number, max: number]
 
 type OptionType =
-  /** A `name` has no spaces. A `duration` is in milliseconds, and its flag takes text such as `90s`. */
-  | { readonly type: 'switch' | 'text' | 'name' | 'list' | 'duration' }
+  /** A `name` has no spaces. */
+  | { readonly type: 'switch' | 'text' | 'name' | 'list' }
+  /** In milliseconds. Its flag takes text such as `90s`. */
+  | { readonly type: 'duration'; readonly mayBeZero?: true }
   | { readonly type: 'choice'; readonly choices: readonly string[] }
   /** An integer. If it may be 0, the flag spells that `off`. */
   | { readonly type: 'number'; readonly range: Bounds }
@@ -245,7 +247,7 @@ export const LIMIT_OPTIONS = {
 const CPU_PER_MINUTE: Bounds = [1, 64 * 60_000]
 const DISK_BYTES: Bounds = [1, 999_999_999_999_999]
 
-/** The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library takes any integer from 1. */
+/** The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library takes any integer from 1, or from 0 with `mayBeZero`. */
 export const TUNING_OPTIONS = {
   orderedGroups: {
     flag: '--groups <number>',
@@ -274,6 +276,14 @@ export const TUNING_OPTIONS = {
     type: 'duration',
     default: 7 * 24 * 3_600_000,
     text: 'time in which each stored copy is read once, to find and replace damaged ones'
+  },
+  outageMs: {
+    flag: '--outage-wait <duration>',
+    type: 'duration',
+    mayBeZero: true,
+    // Long enough for an operator to bring machines back. After that, their objects count as lost.
+    default: 24 * 3_600_000,
+    text: 'time for which a key whose homes have all stopped is refused, and not reported as free; the same at all nodes'
   },
   objectCpuMs: {
     flag: '--object-cpu <ms>',

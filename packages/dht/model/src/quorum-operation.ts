@@ -21,6 +21,8 @@ export interface ReadScope {
    * one after all. Any other request needs the answers of R homes.
    */
   readonly maybeNew: boolean
+  /** With `maybeNew`: the put is a `set`, which has to find every version that a running node holds. */
+  readonly replaces?: true
   /** Ask only R of the homes, as long as their answers are equal. */
   readonly narrow?: boolean
   /** The request goes to the coordinator if this node declines it. */

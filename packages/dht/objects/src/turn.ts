@@ -31,7 +31,6 @@ import {
 import { bringsCode } from './budgets/price.ts'
 import type { Spender, Trigger } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
-import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
 import { asHeirOf, localFor } from './rivals.ts'
@@ -280,12 +279,21 @@ const SCOPE_OF_CALLS: ReadScope = { everyone: false, maybeNew: false, narrow: tr
  */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'call' && !everyone && !isForWatcher(request)) return SCOPE_OF_CALLS
-  const maybeNew = request.op === 'put' && request.update !== true && conditionsOf(request) === undefined
-  if (request.op === 'put' && request.quorum !== undefined)
-    return { everyone, maybeNew, quorum: request.quorum }
-  const scope = { everyone, maybeNew, narrow: !isBackground(request) }
+  if (request.op === 'put') return scopeOfPut(request, everyone)
+  const scope = { everyone, maybeNew: false, narrow: !isBackground(request) }
   if (isForWatcher(request)) return { ...scope, shared: true }
   return request.op === 'get' && request.restriction !== undefined ? { ...scope, mayDecline: true } : scope
+}
+
+function scopeOfPut(request: PutRequest, everyone: boolean): ReadScope {
+  const { over, conditions, pin, update, quorum } = request
+  const isPlainSet = over === 'set' && (conditions?.match ?? conditions?.noneMatch ?? pin) === undefined
+  const maybeNew = update !== true && (conditions === undefined || isPlainSet)
+  const scope =
+    quorum === undefined
+      ? { everyone, maybeNew, narrow: !isBackground(request) }
+      : { everyone, maybeNew, quorum }
+  return isPlainSet ? { ...scope, replaces: true } : scope
 }
 
 /**

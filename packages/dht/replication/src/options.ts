@@ -49,9 +49,8 @@ const DEFAULTS = {
   // Longer than a restart or a pause takes, and much shorter than the overlay remembers nodes that are gone.
   /** Milliseconds for which a home has to be down before the next node counts as a home instead. */
   standInAfterMs: 10_000,
-  // Long enough for an operator to bring machines back. After that, their objects count as lost.
-  /** Milliseconds for which the keys of homes that went away together are not reported as free. */
-  outageMs: 24 * 3_600_000,
+  /** Milliseconds for which the keys of homes that went away together are not reported as free. With 0, the node never waits for them. */
+  outageMs: TUNING_OPTIONS.outageMs.default as number,
   /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
   exchangeEveryMs: 10_000,
   /** Pieces of background work at a time, while there are no requests. */

@@ -18,6 +18,7 @@ interface Setting {
   readonly beyond?: string
   readonly everyone?: boolean
   readonly maybeNew?: boolean
+  readonly replaces?: boolean
   readonly strict?: boolean
   /** The homes in the order in which a narrow read asks them. */
   readonly narrow?: string
@@ -33,6 +34,7 @@ function reading({
   beyond = '',
   everyone = false,
   maybeNew = false,
+  replaces = false,
   strict = false,
   narrow
 }: Setting = {}): {
@@ -57,6 +59,7 @@ function reading({
     around: () => [...list, ...beyond],
     everyone,
     maybeNew,
+    replaces,
     ...order
   })
   const asks = machine.start().join('')
@@ -203,6 +206,16 @@ describe('quorum read: the object seems not to exist', () => {
   it('believes fallbacks if it is for a put, which writes beside whatever there is', () => {
     const { hear } = reading({ down: 'AB', maybeNew: true })
     assert.deepEqual(hear('C says {}', 'D says {}', 'E says {}'), ['reading', 'reading', 'settled'])
+  })
+
+  it('seeks the former homes for a set, and then goes ahead unless a copy is withheld', () => {
+    for (const isWithheld of [false, true]) {
+      const { machine, hear } = reading({ list: 'ABCDEFGH', fresh: 'ABCDE', maybeNew: true, replaces: true })
+      hear(...[...'ABCDE'].map((node) => `${node} says {}`))
+      assert.ok(machine.asks('H'))
+      for (const node of 'FGH') machine.unanswered(node, isWithheld)
+      assert.equal(machine.phase, isWithheld ? 'failed' : 'settled')
+    }
   })
 
   it('counts the answer of a fallback that knows the object', () => {

@@ -113,6 +113,7 @@ test('what a node cannot start with is refused with a code', async () => {
   await assert.rejects(createNode({ placement: 'ring', zone: 'two words' }), { code: 'PLACEMENT_INVALID' })
   await assert.rejects(createNode({ tuning: { partitions: 100 } }), { code: 'TUNING_INVALID' })
   await assert.rejects(createNode({ tuning: { replicaTimeoutMs: -1 } }), { code: 'TUNING_INVALID' })
-  await start({ data: join(folder, 'held') })
+  await assert.rejects(createNode({ tuning: { outageMs: -1 } }), { message: /at least 0/ })
+  await start({ data: join(folder, 'held'), tuning: { outageMs: 0 } })
   await assert.rejects(createNode({ data: join(folder, 'held') }), { code: 'FOLDER_IN_USE' })
 })

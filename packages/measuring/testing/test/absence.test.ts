@@ -45,11 +45,23 @@ async function withoutHomes(network: TestNetwork) {
 test('a private cluster waits for lost homes too, and names the one command that ends the wait', async () => {
   await using network = await stored(7, false)
   const { node, key } = await withoutHomes(network)
-  await assert.rejects(node.set(key, 'mine'), { code: UNKNOWN, message: /halley recover/ })
+  await assert.rejects(node.get(key), { code: UNKNOWN, message: /halley recover/ })
   await node.ordered.recover()
   await network.advance('1s')
   await Promise.all([key, ...FREE].map((key) => node.put(key, { value: key, ifAbsent: true })))
 })
+
+for (const open of [true, false])
+  test(`a set goes ahead without the homes, unless it has a condition, and loses nothing, with open: ${open}`, async () => {
+    await using network = await stored(7, open)
+    const { node, key, homes } = await withoutHomes(network)
+    for (const condition of [{ ifAbsent: true }, { update: true }, { pin: '0'.repeat(64) }])
+      await assert.rejects(node.set(key, 'mine', condition), { code: UNKNOWN })
+    await Promise.all([key, ...FREE].map((key) => node.set(key, 'mine')))
+    for (const home of homes) home.restart()
+    await network.advance('2m')
+    assert.deepEqual((await node.get(key))?.values.toSorted(), [key, 'mine'])
+  })
 
 for (const [open, nodes] of [
   [true, 7],

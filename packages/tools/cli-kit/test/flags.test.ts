@@ -32,3 +32,11 @@ test('each flag sets its own option, and only within its bounds', () => {
     }
   }
 })
+
+test('only a duration that may be zero takes 0, however it is written', () => {
+  for (const zero of ['0', '0s', '0 ms', '"0h"', 'Off']) {
+    assert.deepEqual(parse('--outage-wait', zero), { placement: 'xor', outageMs: 0 })
+    assert.throws(() => parse('--check-every', zero), { code: 'commander.invalidArgument' })
+  }
+  assert.deepEqual(parse('--outage-wait', '0.5s'), { placement: 'xor', outageMs: 500 })
+})

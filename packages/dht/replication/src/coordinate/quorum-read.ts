@@ -13,7 +13,7 @@
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm its absence, because fallbacks may know
 // nothing of an object that exists. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the
 // object may be on its way to its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a
-// sibling of whatever exists.
+// sibling of whatever exists. Nor does a `set`, but it searches as far as a get does, and fails if a copy is withheld.
 //
 // New homes. A node is "new" for ten minutes, while its keys may still be at the "former homes" that it has displaced. It is a "latecomer" if it is known to be
 // new, and does not merely seem so to a node that has just started. An "early" node came before anything was stored, and so displaced nobody. If a key has new
@@ -56,6 +56,8 @@ export interface ReadPlan {
   readonly strict: boolean
   /** Fallbacks suffice to say that there is no object. */
   readonly maybeNew: boolean
+  /** Even so, the read has to find the object if a running node holds it. */
+  readonly replaces?: boolean | undefined
   /** The request goes to the coordinator if this node declines it. */
   readonly mayDecline?: boolean | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
@@ -181,8 +183,9 @@ export class QuorumRead {
 
   /** Whether no node knew the object, but too few homes answered to conclude that it does not exist. */
   get isUnsure(): boolean {
+    const { maybeNew, replaces = false } = this.#plan
     return (
-      !this.#plan.maybeNew &&
+      (!maybeNew || (replaces && this.isWithheld)) &&
       this.#answers.size > 0 &&
       this.#isUnknown &&
       this.#confirmations < this.#quorum.r
@@ -298,8 +301,8 @@ export class QuorumRead {
   // If many nodes have joined, a widened read goes on to the last former home, or to the end of the list and the former homes beyond it. Only its answer
   // tells whether a node is early, so the read doubles its reach in each round.
   #askFormerHomes(): NodeId[] {
-    const { list, standings, maybeNew, isDown } = this.#plan
-    if (!this.isWidened || maybeNew || this.phase !== 'reading' || !this.#isUnknown) return []
+    const { list, standings, maybeNew, replaces, isDown } = this.#plan
+    if (!this.isWidened || (maybeNew && !replaces) || this.phase !== 'reading' || !this.#isUnknown) return []
     const toAsk: NodeId[] = []
     while (this.#displaced === undefined && !this.#reachesFormerHomes) {
       const before = this.#reach

@@ -188,7 +188,7 @@ export class Reads {
   #located(read: Read, list: PreferenceList, isNarrow: boolean): void {
     if (read.isOver) return
     const { self, options, replica, standings, isDown, now } = this.#init
-    const { everyone, maybeNew, mayDecline, quorum = options.quorum } = read.scope
+    const { everyone, maybeNew, replaces, mayDecline, quorum = options.quorum } = read.scope
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
       const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
       const behind = this.#init.behind(read.key)
@@ -212,6 +212,7 @@ export class Reads {
       around: () => this.#init.around(read.key),
       everyone,
       maybeNew,
+      replaces,
       mayDecline,
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })

@@ -9,10 +9,12 @@ import {
   OBJECT_LIMITS,
   type ObjectLimits,
   type OptionRow,
+  type OptionTable,
   optionFault,
   type PeerRules,
   parseQuorum,
-  RING_PARTITIONS
+  RING_PARTITIONS,
+  TUNING_OPTIONS
 } from '@halley/model'
 import {
   type PrivateKey,
@@ -100,9 +102,11 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   const { n, r, w, tuning = {} } = options
   for (const [name, value] of Object.entries(tuning)) {
     const isKnown = typeof NODE_DEFAULTS[name as keyof NodeOptions] === 'number'
-    if (!isKnown || typeof value !== 'number' || !Number.isInteger(value) || value < 1) {
+    const row = (TUNING_OPTIONS as OptionTable)[name]
+    const least = row?.type === 'duration' && row.mayBeZero ? 0 : 1
+    if (!isKnown || typeof value !== 'number' || !Number.isInteger(value) || value < least) {
       throw badTuning(
-        `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least 1`
+        `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least ${least}`
       )
     }
   }

@@ -5,7 +5,8 @@ import {
   type OptionRow,
   type OptionTable,
   parseDuration,
-  TTL_MS
+  TTL_MS,
+  trimPasted
 } from '@halley/model'
 import { Option } from 'commander'
 import { collectValues, durationArgument, integerArgument, tokenArgument } from './arguments.ts'
@@ -61,8 +62,12 @@ export function flagOf(row: OptionRow, table: OptionTable, unset = row.default):
       return flag(`${row.text}; repeatable`).argParser(collectValues)
     case 'choice':
       return new Option(row.flag, row.text).choices(row.choices).default(row.default)
-    case 'duration':
-      return flag(row.text, `1ms to ${asTyped(TTL_MS)}`, asTyped(Number(unset))).argParser(millisArgument)
+    case 'duration': {
+      const allowed = `${row.mayBeZero ? '0s' : '1ms'} to ${asTyped(TTL_MS)}`
+      return flag(row.text, allowed, asTyped(Number(unset))).argParser((text) =>
+        row.mayBeZero && /^(0+\s*[a-z]*|off)$/i.test(trimPasted(text)) ? 0 : millisArgument(text)
+      )
+    }
     case 'number': {
       const [min, max] = row.range
       // A range that begins at 0 describes a limit that can be switched off. On the command line, that 0 is written `off`.
