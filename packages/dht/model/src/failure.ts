@@ -10,7 +10,7 @@ export const FAILURES = {
   // the network
   READ_QUORUM_UNMET: {
     means:
-      'fewer than R of the nodes that hold the object answered, or those that answered cannot tell whether it exists; details: need, got',
+      'fewer than R of the nodes that hold the object answered, or those that answered cannot tell whether it exists; details: need, got, and if all homes have stopped: missing (how many), nodes (their ids), waitMs (the longest wait)',
     advice:
       '`halley peers` shows which nodes are down. If all homes of the key are gone for good, `halley recover` frees it. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
   },

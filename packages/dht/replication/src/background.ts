@@ -197,7 +197,7 @@ export class Background {
       roles,
       senders,
       doubted: (key) => this.#quarantine.doubted(key),
-      doubtsAbsence: (key) => init.standings.isStranded === true || this.outages.doubts(key),
+      missingFor: (key) => this.outages.missingFor(key),
       since: () => this.#absence.since
     })
     this.#exchanges = new Exchanges({

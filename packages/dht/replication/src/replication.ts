@@ -192,7 +192,7 @@ export class Replication {
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
       // From the background, a read learns whether a key may exist at missing nodes, and which nodes may no longer change it (coordinate/reads.ts).
-      doubtsAbsence: (key) => this.#background.outages.doubts(key),
+      missingFor: (key) => this.#background.outages.missingFor(key),
       isLate: (node, key, known) => this.#background.senders.isLate(node, key, known),
       around: (key) => this.#background.homeRanges.around(key),
       behind: (key) => this.#writes.lateCopies.of(key),

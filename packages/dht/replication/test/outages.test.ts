@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { DEFAULT_QUORUM, type Message, positionOf } from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { notice } from '../src/repair/inheritance.ts'
+import { readMissingHomes } from '../src/repair/missing-homes.ts'
 import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.ts'
 
 const DAY = 24 * 3_600_000
@@ -15,15 +16,17 @@ class Observer {
   /** What the node has written to its disk. */
   readonly stores: (StoredOutages | undefined)[] = []
   readonly outages: Outages
+  readonly options
   readonly #shift: number
   #now = 0
 
   constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
+    this.options = { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: !isPrivate }
     this.outages = new Outages({
       standings: TRUSTED_MEMBERS,
       self,
-      options: { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: !isPrivate },
+      options: this.options,
       stored,
       isCatchingUp: () => this.isCatchingUp,
       now: () => this.#now,
@@ -48,7 +51,7 @@ class Observer {
   }
 
   get doubts(): boolean {
-    return this.outages.doubts('key')
+    return this.outages.missingFor('key') !== undefined
   }
 }
 
@@ -211,7 +214,7 @@ test('the new homes of a deserted region doubt, although the old ones were too f
   )
   assert.equal(node().sees(far).sees(far, DAY).doubts, false)
   const freed = node().sees(far)
-  assert.ok(freed.outages.missing > 0)
+  assert.equal(freed.outages.missing?.count, 3)
   freed.outages.giveUp()
   assert.equal(freed.sees(far).doubts, false)
 })
@@ -226,4 +229,36 @@ test('a private cluster waits only if one of the missing homes has a data folder
     assert.equal(node.outages.stored?.homes.length, 5 - volatile.length)
     assert.equal(node.sees('DE').doubts, doubts)
   }
+})
+
+test('a node names the homes that it waits for and the end of the wait, also after a restart', () => {
+  const { outages } = spread('D', 'ABCDE').sees('DE')
+  const missing = { count: 3, nodes: [...'ABC'], until: 5_000 + DAY }
+  assert.deepEqual(outages.missingFor('key'), missing)
+  assert.deepEqual(outages.missing?.nodes.toSorted(), missing.nodes)
+  assert.deepEqual(new Observer('D', 'DE', outages.stored, 29).outages.missingFor('key'), missing)
+  const restarted = new Observer('A', 'ABC', new Observer('A', 'ABCDE').outages.stored)
+  assert.deepEqual(restarted.outages.missingFor('key'), { count: 2, nodes: [...'DE'], until: 600_000 })
+})
+
+test('a node reports no missing homes if each key still has one', () => {
+  assert.equal(spread('B', 'ABCDEFG').sees('BCEG').outages.missing, undefined)
+})
+
+test('with a wait of 0, no outage, restart or claim puts a key in doubt', () => {
+  const heir = spread('A', 'A').sees('AB', 0)
+  heir.outages.receive('B', claim())
+  const { stored } = new Observer('A', 'ABCDE').outages
+  for (const node of [heir, new Observer('D', 'ABCDE').sees('DE'), new Observer('A', 'ABC', stored)]) {
+    assert.equal(node.doubts, true)
+    node.options.outageMs = 0
+    assert.deepEqual([node.doubts, node.outages.missing], [false, undefined])
+  }
+})
+
+test("of a peer's account of missing homes, only numbers and ids are passed on", () => {
+  const details = { missing: 3, nodes: 'A \u001b[2J B', waitMs: 5 }
+  assert.deepEqual(readMissingHomes(details, 1), { count: 3, nodes: [...'AB'], until: 6 })
+  for (const odd of [undefined, { ...details, missing: 0.5 }, { ...details, waitMs: 'soon' }])
+    assert.equal(readMissingHomes(odd, 1), undefined)
 })

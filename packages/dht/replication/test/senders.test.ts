@@ -13,7 +13,7 @@ import {
 } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
-import { HOMES_MISSING } from '../src/repair/inheritance.ts'
+import { HOMES_MISSING } from '../src/repair/missing-homes.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const KEY = 'k'

@@ -8,7 +8,8 @@ export {
   type StoredVersions
 } from '@halley/membership'
 export * from '@halley/order'
-export type { Collected, Collection, CopyCount, HintsState, Verdict } from '@halley/replication'
+export type { Collected, Collection, CopyCount, HintsState, MissingHomes, Verdict } from '@halley/replication'
+export { describeWait } from '@halley/replication'
 export { NODE_COUNTS, type NodeCount } from './counts.ts'
 export type { Effect } from './effects.ts'
 export { InputQueue } from './input-queue.ts'

@@ -50,6 +50,7 @@ import {
   type ComparisonState,
   type HintsState,
   LEFT_NOTICE,
+  type MissingHomes,
   Replication,
   type ReplicationEffect,
   type ReplicationInit,
@@ -403,8 +404,8 @@ export class Node {
     return this.#ordered.order.groups
   }
 
-  /** The number of missing homes that may have the only copy of a key, and so keep this node from answering "not found". */
-  get missingHomes(): number {
+  /** The missing homes that may have the only copy of a key, and so keep this node from answering "not found". */
+  get missingHomes(): MissingHomes | undefined {
     return this.#replication.background(this.#now).outages.missing
   }
 

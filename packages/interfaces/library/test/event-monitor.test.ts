@@ -170,3 +170,14 @@ test('nodes of the other IP version are reported as long as nobody relays to the
   assert.match([...watched.watch.warnings.values()].join(), /cannot reach nodes that have only IPv6/)
   assert.deepEqual(watched.see({}, 60), ['ip-version-reachable'])
 })
+
+test('refused keys are reported with the missing nodes, the end of the wait, and the command that ends it', () => {
+  const watched = new Watched()
+  const missingHomes = { count: 3, nodes: ['X', 'Y'], until: Date.UTC(2100, 0) }
+  assert.deepEqual(watched.see({ missingHomes }, 60), ['keys-refused'])
+  assert.match(
+    [...watched.watch.warnings.values()].join(),
+    /until 2100-01-01.*X, Y and 1 more.*halley recover/
+  )
+  assert.deepEqual(watched.see({}, 60), ['keys-served'])
+})

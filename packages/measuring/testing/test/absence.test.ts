@@ -60,7 +60,7 @@ for (const open of [true, false])
     await Promise.all([key, ...FREE].map((key) => node.set(key, 'mine')))
     for (const home of homes) home.restart()
     await network.advance('2m')
-    assert.deepEqual((await node.get(key))?.values.toSorted(), [key, 'mine'])
+    assert.deepEqual((await node.get(key))?.siblings?.map(({ value }) => value).sort(), [key, 'mine'])
   })
 
 for (const [open, nodes] of [
@@ -80,7 +80,12 @@ for (const [open, nodes] of [
       assert.deepEqual(await answers(present[0]!, KEYS), [UNKNOWN, 'found'])
       assert.deepEqual(await answers(present[0]!, FREE), [UNKNOWN, 'not found'])
     }
-    await assert.rejects(present[1]!.put(key, { value: 'mine', ifAbsent: true }), { code: UNKNOWN })
+    const refused = present[1]!.put(key, { value: 'mine', ifAbsent: true })
+    for (const { id } of homes)
+      await assert.rejects(refused, {
+        code: UNKNOWN,
+        message: new RegExp(`\\b${id}\\b.*halley recover.* 24 h`)
+      })
     homes[0]!.restart()
     for (let seconds = 0; seconds < 70; seconds += 5) {
       assert.notDeepEqual(await answers(present[0]!, [key]), ['not found'])

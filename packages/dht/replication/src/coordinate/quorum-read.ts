@@ -32,7 +32,8 @@ import {
   ownQuorum,
   type Quorum,
   REPLICAS,
-  sameRecord
+  sameRecord,
+  someOf
 } from '@halley/model'
 import { Fallbacks, type PreferenceList, type Standings } from '../preference-lists.ts'
 
@@ -192,6 +193,22 @@ export class QuorumRead {
     )
   }
 
+  /** What keeps the read from confirming the absence, apart from a doubt, and what ends that. */
+  get whyUnsure(): string {
+    const { list, leaving, isJoining } = this.#plan
+    const { n, r, w } = this.#quorum
+    if (isJoining) return 'the coordinator has just joined, and waits until it has reached its neighbours'
+    if (leaving.length >= w)
+      return `it may be on its way from ${someOf(leaving)}. The wait ends with their handover`
+    const homes = new Set([...list.slice(0, n), ...(this.#formerHomes ?? [])])
+    const silent = [...homes].filter((node) => !this.#answers.has(node))
+    const awaited =
+      silent.length === 0
+        ? ''
+        : `. The read needs answers from ${someOf(silent)}, or from nodes that replace them`
+    return `${r} of its homes have to confirm that it does not exist, and ${this.#confirmations} answered${awaited}`
+  }
+
   asks(node: NodeId): boolean {
     return this.#asked.has(node)
   }
@@ -219,11 +236,14 @@ export class QuorumRead {
 
   /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
   get #confirmations(): number {
-    const { standings, leaving, isJoining } = this.#plan
+    const { leaving, isJoining } = this.#plan
     if (isJoining || this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
-    const former = this.#homesWithout((node) => standings.isLatecomer(node) && !this.early.has(node))
-    const confirming = former?.filter((node) => this.#answers.has(node))
+    const confirming = this.#formerHomes?.filter((node) => this.#answers.has(node))
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
+  }
+
+  get #formerHomes(): NodeId[] | undefined {
+    return this.#homesWithout((node) => this.#plan.standings.isLatecomer(node) && !this.early.has(node))
   }
 
   /** Whether N of the nodes within reach are old, are early, or may yet say so. Only in its first round does the read wait for latecomers to say that. */

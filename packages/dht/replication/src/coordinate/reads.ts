@@ -34,7 +34,7 @@ import {
 } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
-import { HOMES_MISSING } from '../repair/inheritance.ts'
+import { HOMES_MISSING, homesMissing, type MissingHomes, readMissingHomes } from '../repair/missing-homes.ts'
 import type { Copy } from '../replica/copy.ts'
 import { QuorumRead } from './quorum-read.ts'
 import { DEFAULT_LATE_MS, Hedging, ResponseTimes } from './response-times.ts'
@@ -49,8 +49,8 @@ export interface ReadsInit extends Parts {
   readonly around: (key: Key) => readonly NodeId[]
   /** Whether the node has lost its right to change the known object (replica/senders.ts). */
   readonly isLate: (node: NodeId, key: Key, known: ObjectRecord) => boolean
-  /** Whether the key may exist at nodes that this one misses. */
-  readonly doubtsAbsence: (key: Key) => boolean
+  /** The missing nodes at which the key may exist. */
+  readonly missingFor: (key: Key) => MissingHomes | undefined
 }
 
 /** The versions that were durable at the request's origin (`by`), read after the request had begun. */
@@ -73,6 +73,8 @@ interface Read {
   list: PreferenceList
   /** This node's own copy. It is read even if this node is not a home, for its replica-local state. */
   here?: Copy
+  /** Of the nodes that doubt the object's absence, what the one with the longest wait has said. */
+  missing?: MissingHomes
   /** The objects core has its answer. */
   isAnswered: boolean
   /** Whether slow homes have had their second chance. */
@@ -260,8 +262,10 @@ export class Reads {
             this.#responseTimes.answered(node, now() - since)
             const code = this.#hasNoSay(read, node) ? undefined : failure?.code
             read.screening?.failed(node, code === 'NOT_A_HOME')
-            if (code === HOMES_MISSING.code) this.#doubted(read, node)
-            else this.#unanswered(read, node, code === 'NOT_A_HOME')
+            if (code === HOMES_MISSING.code) {
+              this.#doubted(read, readMissingHomes(failure?.details, this.#init.wall()))
+              this.#answered(read, node, EMPTY_RECORD)
+            } else this.#unanswered(read, node, code === 'NOT_A_HOME')
             this.#release(read)
           }
         },
@@ -300,15 +304,17 @@ export class Reads {
 
   #answered(read: Read, node: NodeId, record: ObjectRecord, isFull = false): void {
     if (read.isOver || read.quorumRead === undefined) return
-    const { self, doubtsAbsence } = this.#init
-    if (node === self && isEmptyRecord(record) && doubtsAbsence(read.key)) read.quorumRead.isDoubted = true
+    const { self, missingFor } = this.#init
+    const missing = node === self && isEmptyRecord(record) ? missingFor(read.key) : undefined
+    if (missing !== undefined) this.#doubted(read, missing)
     this.#ask(read, read.quorumRead.answered(node, record, isFull))
     this.#advance(read)
   }
 
-  #doubted(read: Read, node: NodeId): void {
+  #doubted(read: Read, missing: MissingHomes | undefined): void {
     if (read.quorumRead !== undefined) read.quorumRead.isDoubted = true
-    this.#answered(read, node, EMPTY_RECORD)
+    if (missing !== undefined && missing.until > (read.missing?.until ?? Number.NEGATIVE_INFINITY))
+      read.missing = missing
   }
 
   #unanswered(read: Read, node: NodeId, isWithheld: boolean): void {
@@ -357,18 +363,23 @@ export class Reads {
     this.#init.emit({ type: 'reconciled', turn, reconciled })
   }
 
-  #fail({ turn, list }: Read, quorumRead: QuorumRead): void {
+  #fail(read: Read, quorumRead: QuorumRead): void {
     const { counts, emit } = this.#init
     counts.add('readQuorumsUnmet')
+    const { message, details: cause } = this.#causeOf(read, quorumRead)
+    const details = { ...quorumRead.count, ...cause, ...(quorumRead.isWithheld && { withheld: 1 }) }
+    emit({ type: 'unread', turn: read.turn, failure: { code: 'READ_QUORUM_UNMET', message, details } })
+  }
+
+  #causeOf({ list, missing }: Read, quorumRead: QuorumRead): Omit<Failure, 'code'> {
     const { need, got } = quorumRead.count
-    const unconfirmed = quorumRead.isDoubted
-      ? HOMES_MISSING.message
-      : `no node that answered knows the object; ${need} of its homes have to confirm that it does not exist, and ${got} answered`
-    const message = quorumRead.isUnsure
-      ? unconfirmed
-      : `the read needs ${need} replicas to answer; ${got} of the ${list.length} nodes responsible did`
-    const details = { need, got, ...(quorumRead.isWithheld && { withheld: 1 }) }
-    emit({ type: 'unread', turn, failure: { code: 'READ_QUORUM_UNMET', message, details } })
+    if (!quorumRead.isUnsure)
+      return {
+        message: `the read needs ${need} replicas to answer; ${got} of the ${list.length} nodes responsible did`
+      }
+    if (missing !== undefined) return homesMissing(missing, this.#init.wall())
+    if (quorumRead.isDoubted) return HOMES_MISSING
+    return { message: `no node that answered knows the object; ${quorumRead.whyUnsure}` }
   }
 
   // Read repair (Dynamo, section 5): the homes that answered are sent what they lack. Fallbacks are not: they hold copies for homes that

@@ -25,6 +25,7 @@ import {
 } from '@halley/model'
 import type { Standings } from '../preference-lists.ts'
 import { XorRanges } from './home-ranges.ts'
+import { HOMES_MISSING, readIds, writeIds } from './missing-homes.ts'
 
 /** The first 32 bits of a node's position. They also serve as its name here. */
 export type Word = number
@@ -36,6 +37,8 @@ export interface Doubt {
   /** When the missing nodes ceased to be the homes, by the wall clock. */
   readonly at: Millis
   readonly missing: readonly Word[]
+  /** The id of each missing node, if it is known. Only messages for people use them. */
+  readonly ids: readonly (NodeId | undefined)[]
   readonly spans: readonly Span[]
 }
 
@@ -68,13 +71,6 @@ export interface InheritanceInit {
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly send: (to: NodeId, message: Message) => void
-}
-
-/** A node's answer to a read of a key in doubt, of which it has no copy. */
-export const HOMES_MISSING: Failure = {
-  code: 'READ_QUORUM_UNMET',
-  message:
-    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. Start one of them, or run "halley recover" if they are gone for good'
 }
 
 /**
@@ -150,9 +146,9 @@ export class Inheritance {
     this.#passAt ??= this.#init.now() + SETTLING_MS
   }
 
-  /** Whether the key is in a claim that came before this node knew enough neighbours to judge it. */
-  suspects(key: Key): boolean {
-    return this.#claims.some(({ doubt, isJudged }) => !isJudged && covers(doubt.spans, key))
+  /** The claims that came before this node knew enough neighbours to judge them. They hold until it does. */
+  get unjudged(): Doubt[] {
+    return this.#claims.flatMap(({ doubt, isJudged }) => (isJudged ? [] : doubt))
   }
 
   /**
@@ -204,10 +200,10 @@ export class Inheritance {
     const texts = latest.map((doubt) => JSON.stringify(doubt))
     for (const [id, heir] of this.#heirs) {
       if (now() - heir.cameAt < settledMs) continue
-      for (const [index, { at, missing, spans }] of latest.entries()) {
+      for (const [index, { at, missing, ids, spans }] of latest.entries()) {
         if (heir.told.includes(texts[index] as string)) continue
         const details = { ageMs: wall() - at, homes: missing.join(' '), keys: spans.flat().join(' ') }
-        send(id, notice('doubt', details))
+        send(id, notice('doubt', { ...details, nodes: writeIds(ids) }))
       }
       heir.told = texts
     }
@@ -247,7 +243,7 @@ function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined
   if (!(ageMs >= 0) || ![...missing, ...bounds].every(Number.isSafeInteger)) return undefined
   if (!isAscending || bounds.length % 2 > 0 || bounds.length > 2 * SPANS) return undefined
   const spans = bounds.flatMap((from, at): Span[] => (at % 2 > 0 ? [] : [[from, bounds[at + 1] as number]]))
-  return { at: wall - ageMs, missing, spans }
+  return { at: wall - ageMs, missing, ids: readIds(details?.nodes), spans }
 }
 
 // ── spans ──

@@ -47,7 +47,6 @@ import {
   covers,
   DOUBTS_OF_A_NODE,
   type Doubt,
-  HOMES_MISSING,
   Inheritance,
   type InheritanceInit,
   notice,
@@ -59,6 +58,7 @@ import {
   union,
   type Word
 } from './inheritance.ts'
+import { HOMES_MISSING, type MissingHomes } from './missing-homes.ts'
 
 type Fate = 'stayed' | 'missing' | 'returned' | 'replaced'
 
@@ -66,6 +66,8 @@ type Fate = 'stayed' | 'missing' | 'returned' | 'replaced'
 export interface StoredOutages {
   readonly homes: readonly Word[]
   readonly machines: readonly (readonly [Word, string])[]
+  /** Absent before 0.6.0. */
+  readonly ids?: readonly (readonly [Word, NodeId])[]
   readonly views: readonly {
     readonly at: Millis
     readonly isOpen: boolean
@@ -98,8 +100,8 @@ interface View {
   readonly missing: Set<Word>
   /** When the view closes at the earliest. Undefined once it is closed. */
   closesAt: Millis | undefined
-  /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
-  readonly waryUntil?: Millis
+  /** Whether the node stopped while the view was open. */
+  readonly wasInterrupted?: boolean
   /** Whether the view was open at the last change of neighbours. Then `#follow` has to check only the nodes that have gone since. */
   isFollowing?: boolean
   /** Whether this node had met all its neighbours when the view began. Any node outside the view has then come later, and cannot advise. */
@@ -109,6 +111,12 @@ interface View {
   readonly teller?: NodeId
   /** The last result of `#doubtOf`, and the missing homes that it was computed for. */
   doubt?: { readonly of: string; readonly doubt: Doubt }
+}
+
+/** One reason to refuse keys: the homes that are awaited, and until when by the wall clock. A deserted bucket has no known homes. */
+interface Wait {
+  readonly homes: readonly Word[]
+  readonly until: Millis
 }
 
 /** A view has at most this many nodes, the nearest to this node. That is enough, because reads come here only for keys near this node. */
@@ -159,8 +167,9 @@ export class Outages {
   #present: readonly Placed[] | undefined
   /** The names (words) of the nodes of recent views. They are remembered because a node is no neighbour any more when its `left` notice arrives. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
-  /** The machines of the nodes in the views. */
+  /** The machines and the ids of the nodes in the views. */
   readonly #machines: Map<Word, string>
+  readonly #ids: Map<Word, NodeId>
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
   readonly #goneAt = new LruMap<Word, Millis>(4 * VIEW_NODES)
@@ -170,6 +179,7 @@ export class Outages {
   #deserted = new Map<number, Millis>()
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
+  #restartedAt: Millis = 0
   /** Since when this node has been "in touch": a home that sees other homes, and is past the doubts of its restart. */
   #inTouchAt: Millis | undefined
   /** When an operator last gave the missing homes up, by the wall clock. */
@@ -181,6 +191,7 @@ export class Outages {
   constructor(init: OutagesInit) {
     this.#init = init
     this.#machines = new Map(init.stored?.machines)
+    this.#ids = new Map(init.stored?.ids)
     this.#inheritance = new Inheritance({
       ...init,
       isRestarted: init.stored !== undefined,
@@ -225,9 +236,11 @@ export class Outages {
     const gone = before?.filter(({ word }) => !up.has(word)).map(({ word }) => word) ?? []
     for (const word of gone) this.#goneAt.set(word, now())
     for (const view of this.#views) this.#follow(view, up, gone)
-    for (const word of this.#machines.keys())
-      if (!this.#views.some(({ homes }) => homes.has(word))) this.#machines.delete(word)
-    for (const { word, machine } of near) this.#machines.set(word, machine)
+    this.#forgetUnused()
+    for (const { id, word, machine } of near) {
+      this.#machines.set(word, machine)
+      this.#ids.set(word, id)
+    }
     this.#findDeserted(own, present)
     this.#noteInTouch()
     for (const { id, word } of arrivals.filter((node) => near.indexOf(node) < ADVISERS))
@@ -237,31 +250,67 @@ export class Outages {
     this.#store()
   }
 
-  /** Whether an object under this key may exist at nodes that are missing. Checks the restart, then neighbours' unjudged claims, then each view. */
-  doubts(key: Key): boolean {
-    const { n } = this.#quorum
-    const listOf = ({ homes }: View): Word[] =>
-      nearestTo(positionOf(key).high, [...homes.keys()], (word) => word)
-    const restart = this.#isRestarting ? this.#restart : undefined
-    const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
-    if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= this.#enoughMissing)
-      return true
-    if (this.#inheritance.suspects(key) || this.#isDeserted(key)) return true
-    return this.#views.some((view) => {
-      if (view.spans !== undefined && !covers(view.spans, key)) return false
-      const isMissing = (word: Word): boolean => view.homes.get(word) === 'missing'
-      if (this.#isWary(view) && listOf(view).slice(0, n).filter(isMissing).length >= this.#enoughMissing)
-        return true
-      if (!this.#isOutage(view)) return false
-      const list = listOf(view)
-      const machine = this.#machines.get(list[0] as Word)
-      // The nearest node on another machine than the first home. If it is not among the first N, it has an extra copy.
-      const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
-      // A returned node that is no longer a home of the key has yet to hand over its copy.
-      const isAwaited = (word: Word): boolean =>
-        isMissing(word) || (returning(view).includes(word) && !this.#isHomeOf(key, word))
-      return list.every((word, at) => (at >= n && at !== elsewhere) || isAwaited(word))
+  #forgetUnused(): void {
+    const near = new Set(this.#homes)
+    for (const facts of [this.#machines, this.#ids])
+      for (const word of facts.keys())
+        if (!near.has(word) && !this.#views.some(({ homes }) => homes.has(word))) facts.delete(word)
+  }
+
+  /** The missing nodes at which an object under this key may exist. Undefined if the key is not in doubt. */
+  missingFor(key: Key): MissingHomes | undefined {
+    const claims = this.#inheritance.unjudged.filter(({ spans }) => covers(spans, key))
+    return this.#summarize([
+      ...claims.map(({ at, missing }) => this.#waitSince(at, missing)),
+      ...this.#desertedWaits((bucket) => this.#standsIn(bucket, key)),
+      ...this.#views.flatMap((view) => this.#waitFor(key, view) ?? [])
+    ])
+  }
+
+  /** The missing nodes that put some key in doubt. Undefined if there are none. */
+  get missing(): MissingHomes | undefined {
+    const waits = this.#views.flatMap((view) => {
+      const homes = [...view.missing, ...returning(view)].sort()
+      if (this.#isOutage(view) && this.#doubtOf(view, homes).spans.length > 0)
+        return this.#waitSince(view.at, homes)
+      return this.#isWary(view) ? { homes, until: this.#waryUntil(view) } : []
     })
+    return this.#summarize([...waits, ...this.#desertedWaits(() => true)])
+  }
+
+  #waitFor(key: Key, view: View): Wait | undefined {
+    if (!this.#isDoubtful(view) || (view.spans !== undefined && !covers(view.spans, key))) return undefined
+    const { n } = this.#quorum
+    const list = nearestTo(positionOf(key).high, [...view.homes.keys()], (word) => word)
+    const machine = this.#machines.get(list[0] as Word)
+    // The nearest node on another machine than the first home. If it is not among the first N, it has an extra copy.
+    const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
+    const holders = list.filter((_, at) => at < n || at === elsewhere)
+    // A returned node that is no longer a home of the key has yet to hand over its copy.
+    const isAwaited = (word: Word): boolean =>
+      view.missing.has(word) || (returning(view).includes(word) && !this.#isHomeOf(key, word))
+    if (this.#isOutage(view) && holders.every(isAwaited)) return this.#waitSince(view.at, holders)
+    const homes = list
+      .slice(0, view === this.#restart ? REPLICAS : n)
+      .filter((word) => view.missing.has(word))
+    if (!this.#isWary(view) || homes.length < this.#enoughMissing) return undefined
+    return { homes, until: this.#waryUntil(view) }
+  }
+
+  #waitSince(at: Millis, homes: readonly Word[]): Wait {
+    return { homes, until: at + this.#init.options.outageMs }
+  }
+
+  /** Merges the waits that have not run out. A deserted bucket counts as N homes. */
+  #summarize(all: readonly Wait[]): MissingHomes | undefined {
+    const waits = all.filter(({ until }) => this.#init.wall() < until)
+    if (waits.length === 0) return undefined
+    const words = [...new Set(waits.flatMap(({ homes }) => homes))]
+    return {
+      count: words.length + this.#quorum.n * waits.filter(({ homes }) => homes.length === 0).length,
+      nodes: words.flatMap((word) => this.#ids.get(word) ?? []),
+      until: Math.max(...waits.map(({ until }) => until))
+    }
   }
 
   /** A node's bucket is the number of leading bits that it shares with this node. Only buckets beyond the CROWD nearest nodes can be deserted. */
@@ -275,27 +324,21 @@ export class Outages {
       if (!filled.has(bucket)) this.#deserted.set(bucket, before.get(bucket) ?? this.#init.wall())
   }
 
-  get #desertedBuckets(): number[] {
-    const since = Math.max(this.#givenUpAt, this.#init.wall() - this.#init.options.outageMs)
-    return [...this.#deserted].flatMap(([bucket, at]) => (at > since ? bucket : []))
+  #desertedWaits(isWanted: (bucket: number) => boolean): Wait[] {
+    return [...this.#deserted].flatMap(([bucket, at]) =>
+      at > this.#givenUpAt && isWanted(bucket) ? this.#waitSince(at, []) : []
+    )
   }
 
-  #isDeserted(key: Key): boolean {
+  /** Whether the key lies in the bucket, and this node is one of its homes. */
+  #standsIn(bucket: number, key: Key): boolean {
     const own = this.#words.peek(this.#init.self)
-    if (this.#deserted.size === 0 || own === undefined) return false
-    return this.#desertedBuckets.includes(Math.clz32(own ^ positionOf(key).high)) && this.#isHomeOf(key, own)
+    return own !== undefined && Math.clz32(own ^ positionOf(key).high) === bucket && this.#isHomeOf(key, own)
   }
 
   #isHomeOf(key: Key, word: Word): boolean {
     const nearest = nearestTo(positionOf(key).high, this.#present ?? [], (node) => node.word)
     return nearest.slice(0, this.#quorum.n).some((node) => node.word === word)
-  }
-
-  /** How many nodes are missing in the views that may put keys in doubt. A deserted bucket counts as N. */
-  get missing(): number {
-    const doubtful = this.#views.filter((view) => this.#isDoubtful(view))
-    const known = new Set(doubtful.flatMap(({ missing }) => [...missing])).size
-    return known + this.#quorum.n * this.#desertedBuckets.length
   }
 
   /** This node's cluster has joined another one. @param wasYoung it had only just been founded, so that its nodes are newcomers there */
@@ -349,11 +392,12 @@ export class Outages {
     return {
       homes: this.#durable(this.#homes),
       machines: [...this.#machines],
+      ids: [...this.#ids],
       views: this.#views
         .filter((view) => this.#durable([...view.missing]).length > 0)
         .map((view) => ({
           at: view.at,
-          isOpen: view.closesAt !== undefined || this.#isWary(view),
+          isOpen: view.closesAt !== undefined || (view !== this.#restart && this.#isWary(view)),
           homes: [...view.homes],
           ...(view.spans && { spans: view.spans })
         }))
@@ -388,7 +432,8 @@ export class Outages {
   #restore(closesAt: Millis): void {
     const { stored } = this.#init
     if (stored === undefined) return
-    const interrupted = { closesAt, waryUntil: this.#init.now() + RESTART_MS }
+    this.#restartedAt = this.#init.now()
+    const interrupted = { closesAt, wasInterrupted: true }
     for (const { isOpen, homes, ...view } of stored.views)
       this.#views.push({ ...view, ...fatesOf(homes), closesAt: undefined, ...(isOpen && interrupted) })
     const fates = fatesOf(stored.homes.map((word) => [word, 'missing']))
@@ -456,25 +501,26 @@ export class Outages {
     return r + w > n ? w : n
   }
 
+  /** Whether W missing nodes of the view are enough for a doubt, because this node has restarted. */
   #isWary(view: View): boolean {
-    const { now, options } = this.#init
-    const isRecent =
-      now() < (view.waryUntil ?? Number.NEGATIVE_INFINITY) && this.#ageOf(view) < options.outageMs
-    return isRecent && view.missing.size >= this.#enoughMissing
+    if (view !== this.#restart && !view.wasInterrupted) return false
+    return view.missing.size >= this.#enoughMissing && this.#init.wall() < this.#waryUntil(view)
+  }
+
+  /** By the wall clock. */
+  #waryUntil({ at }: View): Millis {
+    const { now, wall, options } = this.#init
+    return Math.min(wall() - (now() - this.#restartedAt) + RESTART_MS, at + options.outageMs)
   }
 
   /** Whether the view may put some key in doubt. */
   #isDoubtful(view: View): boolean {
-    return this.#isOutage(view) || this.#isWary(view) || (view === this.#restart && this.#isRestarting)
+    return this.#isOutage(view) || this.#isWary(view)
   }
 
   /** Whether the special case "Restart" (see the top) still applies. Once it does not, this drops `#restart`, so it never applies again. */
   get #isRestarting(): boolean {
-    const { outageMs } = this.#init.options
-    const view = this.#restart
-    if (view === undefined) return false
-    if (view.missing.size < this.#enoughMissing || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
-      this.#restart = undefined
+    if (this.#restart !== undefined && !this.#isWary(this.#restart)) this.#restart = undefined
     return this.#restart !== undefined
   }
 
@@ -523,7 +569,8 @@ export class Outages {
 
   /** The keys whose homes in the view are all among the missing ones. */
   #doubtOf(view: View, missing: readonly Word[]): Doubt {
-    if (view.spans !== undefined) return { at: view.at, missing, spans: view.spans }
+    const ids = missing.map((word) => this.#ids.get(word))
+    if (view.spans !== undefined) return { at: view.at, missing, ids, spans: view.spans }
     const of = `${missing} ${view.homes.size}`
     if (view.doubt?.of === of) return view.doubt.doubt
     const nodes = [...view.homes.keys()].map((word) => {
@@ -532,7 +579,7 @@ export class Outages {
     const isMissing = (id: NodeId): boolean => missing.includes(Number(id))
     const ranges = rangesAmong(this.#init.self, nodes).find(this.#quorum.n, (homes) => homes.some(isMissing))
     const spans = spansOf(ranges.filter(({ homes }) => homes.every(isMissing))).slice(0, SPANS)
-    view.doubt = { of, doubt: { at: view.at, missing, spans } }
+    view.doubt = { of, doubt: { at: view.at, missing, ids, spans } }
     return view.doubt.doubt
   }
 
@@ -547,7 +594,7 @@ export class Outages {
   }
 
   /** Keeps a neighbour's doubt as an inherited view, or adds its keys to the view of the same outage. */
-  #inherit({ at, missing, spans }: Doubt, teller: NodeId): void {
+  #inherit({ at, missing, ids, spans }: Doubt, teller: NodeId): void {
     if (spans.length === 0 || at <= this.#givenUpAt) return
     const inherited = this.#views.filter((view) => view.spans !== undefined && this.#isOutage(view))
     for (const view of inherited) {
@@ -564,6 +611,11 @@ export class Outages {
     this.#follow(view, new Set(this.#present?.map(({ word }) => word)), [])
     if (!this.#isOutage(view)) return
     this.#views = [...this.#views.filter((one) => one.spans === undefined), ...inherited, view]
+    for (const [index, word] of missing.entries()) {
+      const id = this.#ids.get(word) ?? ids[index]
+      if (id !== undefined) this.#ids.set(word, id)
+    }
+    this.#forgetUnused()
     this.#inheritance.wake()
     this.#store()
   }

@@ -17,7 +17,7 @@ import {
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
-import { HOMES_MISSING } from '../repair/inheritance.ts'
+import { HOMES_MISSING, homesMissing, type MissingHomes } from '../repair/missing-homes.ts'
 import { BackgroundQueue, type ThrottleInit } from '../throttle.ts'
 import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
@@ -32,8 +32,8 @@ export interface ServingInit extends BackgroundParts, Pick<ThrottleInit, 'inFlig
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
-  /** Whether the key may exist at nodes that are missing (see repair/outages.ts). */
-  readonly doubtsAbsence: (key: Key) => boolean
+  /** The missing nodes at which the key may exist (see repair/outages.ts). */
+  readonly missingFor: (key: Key) => MissingHomes | undefined
   /** When this database was created, the node returned from its latest long absence, or it last had no room for a copy. */
   readonly since: () => Millis
 }
@@ -112,8 +112,12 @@ export class Serving {
 
   /** Why this node does not confirm that there is no object. A visiting node may have handed its copy over. */
   #whyUnconfirmed(key: Key, isBackground = false): Failure | undefined {
-    if (this.#init.isVisitor()) return CLOSED
-    return !isBackground && this.#init.doubtsAbsence(key) ? HOMES_MISSING : undefined
+    const { isVisitor, standings, missingFor, wall } = this.#init
+    if (isVisitor()) return CLOSED
+    if (isBackground) return undefined
+    if (standings.isStranded) return HOMES_MISSING
+    const missing = missingFor(key)
+    return missing && homesMissing(missing, wall())
   }
 
   #admit(from: NodeId, message: Rpc<'write'>): void {

@@ -4,12 +4,11 @@
 // A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys were listed one by one. `unknown` is the share of the
 // keys that could not be compared, from 0 to 1. `lacking` names the live homes that lack copies, and `lacksHomes` says that some copies have no live home.
 import { setTimeout } from 'node:timers/promises'
-import { defined, type Millis, showDuration } from '@halley/model'
+import { defined, MAX_NAMED, type Millis, showDuration } from '@halley/model'
 import type { CopyCount } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import { steadyNow } from '../driver/clock.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
-import { MAX_NAMED } from './names.ts'
 import type { Refusals } from './refusals.ts'
 
 /** Missing copies are counted again after this long, so that writes in flight are not reported. A lazy copy waits half a second. */

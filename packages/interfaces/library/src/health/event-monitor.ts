@@ -2,13 +2,14 @@
 // nodes join and leave, and when copies are repaired. It takes a snapshot of the node every two seconds, and logs what has changed. A
 // lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
 
+import { wallMs } from '@halley/clock'
 import { COUNTERS, type CounterName, TROUBLE } from '@halley/local-client'
-import { type Millis, type Quorum, showDuration } from '@halley/model'
+import { type Millis, type Quorum, showDuration, someOf } from '@halley/model'
+import { describeWait, type MissingHomes } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import { DebouncedCondition } from './condition.ts'
 import { copiesText } from './copies.ts'
 import type { DiskRefusal } from './disk-health.ts'
-import { someOf } from './names.ts'
 
 /** One line in the log of a node. */
 export interface LogEvent {
@@ -53,6 +54,8 @@ export interface Snapshot {
   readonly storageUsed?: number
   /** Whether the cluster has ordered objects, and admits nodes without a secret. */
   readonly isExposed?: boolean
+  /** The nodes that may have the only copies of some keys, which are therefore refused. */
+  readonly missingHomes?: MissingHomes | undefined
   /** The IP version of nodes that this one cannot reach, because it has only the other. */
   readonly cutOffFrom?: string | undefined
 }
@@ -139,6 +142,7 @@ export class EventMonitor {
     this.#checkDisk(snapshot, now)
     this.#checkStorage(snapshot, now)
     this.#checkQuorums(snapshot, now)
+    this.#checkHomes(snapshot, now)
     this.#checkGroups(snapshot, now)
     this.#checkClock(snapshot, now)
     this.#checkCopies(snapshot, now)
@@ -296,6 +300,20 @@ export class EventMonitor {
     })
   }
 
+  #checkHomes(snapshot: Snapshot, now: Millis): void {
+    this.#track('homes', snapshot.missingHomes !== undefined, STARTUP_MS, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'keys-refused',
+        message: refusedKeys(snapshot) ?? '',
+        remedy:
+          'Start these nodes. Recover only if they are gone for good, because anybody can then take their keys',
+        details: { ...snapshot.missingHomes }
+      }),
+      ends: (lasted) => ({ event: 'keys-served', message: `no keys are refused any more, after ${lasted}` })
+    })
+  }
+
   #checkClock({ clockAheadMs }: Snapshot, now: Millis): void {
     const side = clockAheadMs > 0 ? 'ahead of' : 'behind'
     this.#track('clock', clockAheadMs !== 0, 0, now, {
@@ -399,6 +417,13 @@ export class EventMonitor {
     this.#countersAtBegin.set(name, this.#counters ?? {})
     this.#log(entry)
   }
+}
+
+/** A message if this node refuses keys whose homes are missing. */
+export function refusedKeys({ missingHomes }: Snapshot): string | undefined {
+  if (missingHomes === undefined) return undefined
+  const until = new Date(missingHomes.until).toJSON()
+  return `some keys are refused until ${until}, because their only copies may be at ${describeWait(missingHomes, wallMs())}`
 }
 
 type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>

@@ -1,6 +1,7 @@
 // Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
+
+import { someOf } from '@halley/model'
 import type { GroupMember, GroupView } from '@halley/request-path'
-import { someOf } from './names.ts'
 
 export interface GroupsVerdict {
   /** `all 16 groups of ordered objects have all their members` */

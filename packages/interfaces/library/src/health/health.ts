@@ -8,7 +8,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import { type Counters, HalleyError } from '@halley/local-client'
-import { bareKey, type Millis, type Quorum } from '@halley/model'
+import { bareKey, MAX_NAMED, type Millis, type Quorum, someOf } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
 import type { GroupView, Node } from '@halley/request-path'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
@@ -22,12 +22,12 @@ import {
   type LogEvent,
   quorumShortage,
   quorumShortageWithoutOne,
+  refusedKeys,
   type Snapshot,
   type UntimedEvent
 } from './event-monitor.ts'
 import { judgeGroups } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
-import { MAX_NAMED, someOf } from './names.ts'
 import { Refusals } from './refusals.ts'
 
 const CHECK_MS = 2_000
@@ -160,9 +160,9 @@ export class Health {
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       diskRefusal(snapshot)
     ]
-    // The monitor's warnings about copies and groups are left out, because the results above are newer.
+    // The monitor's warnings about copies, homes and groups are left out, because the results above are newer.
     const warnings = [...this.#monitor.warnings].flatMap(([name, warning]) =>
-      name === 'copies' || name === 'groups' ? [] : [warning]
+      ['copies', 'homes', 'groups'].includes(name) ? [] : [warning]
     )
     const hasOnlyOrdered = copies.objects === 0 && isFullyReplicated(copies)
     return {
@@ -170,7 +170,7 @@ export class Health {
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: warnings.concat(verdict?.warning ?? [], this.#otherWarnings())
+      warnings: warnings.concat(refusedKeys(snapshot) ?? [], verdict?.warning ?? [], this.#otherWarnings())
     }
   }
 
@@ -253,6 +253,7 @@ export class Health {
       clockAheadMs: -node.clockAhead(steadyNow(), wallMs()),
       counters: { ...counters.all(), ...node.counts },
       copies: copies.last,
+      missingHomes: node.missingHomes,
       leaderless: node.leaderless,
       unavailable: this.#groups.unavailable,
       isExposed: node.groups !== undefined && isOpen(network),

@@ -230,7 +230,7 @@ function createClients(
     importing: (...step) => classes().arrivals.importing(...step),
     raising: { wall: wallMs, mayRaise: () => true },
     recovered: () => classes().arrivals.recovered(),
-    missingHomes: () => node.missingHomes,
+    missingHomes: () => node.missingHomes?.count ?? 0,
     groups: () => node.groups
   })
   const proofs = new Proofs(settings.quorum, wallMs, verifier)
