@@ -5,7 +5,6 @@ export {
   CLUSTER_NAME_CHARACTERS,
   FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
-  isYoung,
   type StoredCluster
 } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'

@@ -506,8 +506,8 @@ class Libp2pNetwork implements Network {
     return this.#gate.view()
   }
 
-  outdatedPeers(): string[] {
-    return this.#gate.outdatedPeers()
+  refusedPeers(): string[] {
+    return this.#gate.refusedPeers()
   }
 
   get cutOffFrom(): ReachView['cutOffFrom'] {

@@ -71,8 +71,8 @@ export interface Network {
   /** The cluster of this node. Absent for a network in memory. */
   cluster?(): ClusterView
 
-  /** A sentence for each peer that was lately refused as too old. Absent for a network in memory. */
-  outdatedPeers?(): string[]
+  /** A sentence for each peer that was lately refused as too old, or as a node of another cluster. Absent for a network in memory. */
+  refusedPeers?(): string[]
 
   /** Whether others can dial this node, and what it relays. Absent for a network in memory. */
   reach?(): ReachView

@@ -113,89 +113,32 @@ describe('a cluster', () => {
     assert.deepEqual(empty, [b.network.self])
   })
 
-  const GROUPS = { hasGroups: () => true }
-  for (const [what, options, more, rejoins] of [
+  const DATA = { isEmpty: () => false }
+  for (const [what, atFounder, atNewcomer, rejoins] of [
     ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, {}, true],
-    ['also if only they have Raft groups', {}, GROUPS, true],
-    ['or if both sides have', GROUPS, {}, true],
-    ['nor if their cluster has another name', {}, { name: 'new' }, false]
+    ['but not if it has data', DATA, {}, false],
+    ['nor if a newcomer has', {}, DATA, false],
+    ['nor if their cluster has another name', { name: 'new' }, { name: 'new' }, false]
   ] as const)
     it(what, async () => {
       const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
       const joining = { bootstrap: listen }
-      const first = await start([], options, { listen })
-      const before = await start([], options, joining)
+      const first = await start([], DATA, { listen })
+      const before = await start([], DATA, joining)
       await connected(first, before)
       await Promise.all([first.network.stop(), before.network.stop()])
-      const again = await start([], { ...options, ...more }, { listen })
-      const newcomer = await start([], { ...options, ...more }, joining)
+      const again = await start([], atFounder, { listen })
+      const newcomer = await start([], atNewcomer, joining)
       await connected(again, newcomer)
 
-      const old = await start([], { ...options, kept: before.kept() }, joining)
+      const old = await start([], { ...DATA, kept: before.kept() }, joining)
       if (rejoins) await connected(again, newcomer, old)
       else await old.recorder.until('the refusal', () => old.recorder.clashes.length > 0)
       assert.deepEqual(
         [again, newcomer, old].map((node) => idOf(node) === idOf(first)),
         [rejoins, rejoins, true]
       )
-      const yields = options === GROUPS
-      assert.deepEqual(
-        [again, newcomer, old].map((node) => node.kept().abandoned !== undefined),
-        [yields, yields, false]
-      )
     })
-
-  const HOUR = 3_600_000
-  for (const [what, ageMs, claims] of [
-    ['a younger cluster that has met at its address', HOUR / 2, { foundedAt: Date.now() }],
-    ['a cluster that claims to be older, after its first hour', HOUR, { foundedAt: 1 }],
-    ['a node that claims to have left it, after its first hour', HOUR, { abandoned: 'own' }]
-  ] as const)
-    it(`does not give up its Raft groups for ${what}`, async () => {
-      const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
-      const kept = { id: 'own', former: [], isShared: true, foundedAt: Date.now() - ageMs }
-      const founder = await start([], { ...GROUPS, kept: { ...kept, isFounder: true } }, { listen })
-      const other = { id: 'other', former: [], isShared: true, metAt: listen, ...claims }
-      await refused('cluster', await start([], { ...GROUPS, kept: other }, { bootstrap: listen }), founder)
-    })
-
-  for (const claims of [{ foundedAt: 1 }, { abandoned: 'own' }])
-    it(`gives up its Raft groups for two strangers that claim ${Object.keys(claims)}, but not for one`, async () => {
-      const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
-      const founder = await start([], GROUPS, { listen })
-      const [a, b] = [await start([founder], GROUPS), await start([founder], GROUPS)]
-      await connected(founder, a, b)
-      const said = 'abandoned' in claims ? { abandoned: idOf(founder) as string } : claims
-      const kept = { id: 'other', former: [], isShared: true, metAt: listen, ...said }
-      const stranger = await start(
-        [],
-        { ...GROUPS, kept },
-        { bootstrap: [...listen, ...a.network.addresses()] }
-      )
-      await refused('cluster', stranger, founder)
-      await refused('cluster', stranger, a)
-      await start([], { ...GROUPS, kept }, { bootstrap: listen })
-      await until(() => [founder, a, b].every((node) => idOf(node) === 'other'), 'all to yield')
-    })
-
-  it('does not become young again by adopting the id of a peer', async () => {
-    const own = await start([], { kept: { id: 'own', former: [], isShared: true, foundedAt: 1 } })
-    const other = await start([own], {
-      kept: { id: 'other', former: ['own'], isShared: true, foundedAt: Date.now() }
-    })
-    await connected(own, other)
-    await until(() => idOf(own) === 'other', 'the new id')
-    assert.equal(own.kept().foundedAt, 1)
-  })
-
-  it('that was just founded joins an older release that dials it', async () => {
-    const [a, founder] = [await start(), await start([], { cannotReclaim: () => true })]
-    const [b, newcomer] = [await start([a]), await start([founder])]
-    await Promise.all([connected(a, b), connected(founder, newcomer)])
-    await b.network.stop()
-    await connected(await start([founder], { kept: b.kept() }), founder, newcomer)
-    assert.deepEqual([founder, newcomer].map(idOf), [idOf(a), idOf(a)])
-  })
 
   it('does not take back a bootstrap node that was moved to another cluster', async () => {
     const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
@@ -283,7 +226,7 @@ describe('an outdated node', () => {
       const [old, current] = dialler === 'old' ? [second, first] : [first, second]
       await current.recorder.until('the refusal', () => current.recorder.clashes.length > 0)
       const reason = new RegExp(`^refused the node ${old.network.self} at /ip4/127.0.0.1.*: it runs old$`)
-      assert.match(current.network.outdatedPeers?.().join() ?? '', reason)
+      assert.match(current.network.refusedPeers?.().join() ?? '', reason)
       assert.equal(
         current.recorder.misfit !== undefined,
         dialler === 'new',
@@ -304,7 +247,7 @@ describe('an outdated node', () => {
     await current.recorder.until('the refusal', () => current.recorder.misfit !== undefined)
     await old.network.stop()
     await connected(current, await startNew([], same))
-    assert.deepEqual([current.recorder.misfit, current.network.outdatedPeers?.()], [undefined, []])
+    assert.deepEqual([current.recorder.misfit, current.network.refusedPeers?.()], [undefined, []])
   })
 
   it('without a handshake is refused too, unlike a libp2p peer that is no Halley node', async (t) => {

@@ -114,16 +114,13 @@ export type Input =
    * `membership.departed`.
    */
   | { readonly type: 'membership.leave'; readonly id: number; readonly member: NodeId }
-  /** The node has adopted the id of another cluster. `wasYoung`: its own had only just been founded. */
-  | { readonly type: 'cluster.rejoined'; readonly wasYoung: boolean }
+  /** The node has adopted the id of another cluster. `wasEmpty`: it held no data. */
+  | { readonly type: 'cluster.rejoined'; readonly wasEmpty: boolean }
   /** Answers `order.write`: all of it is durable, or none. */
   | { readonly type: 'order.written' }
   | { readonly type: 'order.unwritten' }
   /** What the network knows about which node founded the cluster. It comes at the start and after each change. */
   | ({ readonly type: 'order.creationFacts' } & CreationFacts)
-  /** The node gives up its groups, to rejoin an older cluster. `order.reopen` follows when they are off the disk. */
-  | { readonly type: 'order.abandon' }
-  | { readonly type: 'order.reopen' }
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }

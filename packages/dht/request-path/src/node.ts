@@ -478,7 +478,7 @@ export class Node {
         this.#clusterMismatch = input.reason
         return this.standing?.outvoted(input.outvotedBy)
       case 'cluster.rejoined':
-        return replication.background(now).outages.rejoined(input.wasYoung)
+        return replication.background(now).outages.rejoined(input.wasEmpty)
       case 'placement.found':
         return replication.located(input.key, input.list, now)
       case 'placement.changed':

@@ -28,7 +28,7 @@ test('newcomers with another quorum stay visitors, however short their probation
   for (const newcomer of newcomers) assert.equal(newcomer.status().role, 'probation')
 })
 
-test('a bootstrap node without its folder rejoins its network, with what a newcomer has written meanwhile', async (t) => {
+test('a bootstrap node without its folder rejoins its network, with a newcomer', async (t) => {
   const [address, data] = [[`/dns4/localhost/tcp/${await freePort()}`], temporaryFolder(t)]
   const first = await start(t, { listen: address, data: temporaryFolder(t) })
   const before = await start(t, { bootstrap: address, data })
@@ -36,10 +36,11 @@ test('a bootstrap node without its folder rejoins its network, with what a newco
   await Promise.all([first.stop(), before.stop()])
   await start(t, { listen: address })
   const newcomer = await start(t, { bootstrap: address })
-  await eventually(() => newcomer.set('new', 2))
+  await until(() => newcomer.status().peers === 1)
 
   const old = await start(t, { bootstrap: address, data })
   await eventually(async () => assert.equal((await newcomer.get('old')).value, 1))
+  await eventually(() => newcomer.set('new', 2))
   await eventually(async () => assert.equal((await old.get('new')).value, 2))
 })
 

@@ -40,7 +40,7 @@ import {
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
-import { ABANDONED_KEY, GROUP_SET, type GroupSet } from './disk/layout.ts'
+import type { GroupSet } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { type Allowances, PeerAllowances } from './groups/allowances.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
@@ -120,18 +120,16 @@ export class Order {
   readonly #creation: Creation
   readonly #indexServer: IndexServer
   readonly #background: Background
-  #witnesses: Witnesses
+  readonly #witnesses: Witnesses
   readonly #allowances: PeerAllowances
   /** The nodes that were told this one's allowances over their current connection. */
   readonly #informed = new LruMap<NodeId, true>(1_024)
-  /** Undefined after a refused write, and while the driver sets the groups aside. */
+  /** Undefined after a refused write. */
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #groupSet: GroupSet | undefined
   /** When another node told this one of the group set. */
   #learnedAt: Millis = Number.NEGATIVE_INFINITY
-  /** The id of the group set that this node has given up. Packets of that set may still arrive. */
-  #abandoned: string | undefined
   readonly #unsent = new Unsent()
   #ownMessages: GroupMessage[] = []
   readonly #queries = new RecentQueries()
@@ -163,22 +161,17 @@ export class Order {
     this.#indexServer = new IndexServer({ ...init, groups: () => this.#members, send: this.#send })
     this.#background = new Background(init.now)
     this.#allowances = new PeerAllowances(init.allowances ?? [])
-    this.#witnesses = this.#newWitnesses()
+    this.#witnesses = new Witnesses({
+      ...init,
+      memberOf: (group) => this.#members?.groupOf(group)?.raft,
+      mayBeCreator: (node) =>
+        node === this.creationFacts.creator || init.now() < this.#learnedAt + FORMING_MS,
+      ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
+    })
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({ router: this.#router, groupSet, onChange: init.onChange })
-    this.#abandoned = GROUP_SET.tryDecode(init.disk.read(ABANDONED_KEY))?.id
     this.#open()
-  }
-
-  #newWitnesses(): Witnesses {
-    return new Witnesses({
-      ...this.#init,
-      memberOf: (group) => this.#members?.groupOf(group)?.raft,
-      mayBeCreator: (node) =>
-        node === this.creationFacts.creator || this.#init.now() < this.#learnedAt + FORMING_MS,
-      ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
-    })
   }
 
   /** The number of groups, if this node knows of them. */
@@ -283,7 +276,6 @@ export class Order {
     if (packet === undefined) return this.counts.add('malformedNotes')
     const { groupSet, messages } = packet
     if (groupSet !== undefined) {
-      if (groupSet.id === this.#abandoned) return
       if (this.#groupSet === undefined) this.#learnedAt = this.#init.now()
       this.#members?.adopt(groupSet)
     }
@@ -325,29 +317,10 @@ export class Order {
   unwritten(): void {
     this.counts.add('storesRefused')
     this.#router.unwritten()
-    if (this.#members !== undefined) this.#close(this.#init.now() + REOPEN_MS)
-  }
-
-  /** The node's cluster has yielded to an older one. The node forgets its groups, and leaves the disk alone until `reopen`. */
-  abandon(): void {
-    this.#close(Number.POSITIVE_INFINITY)
-    this.#abandoned = this.#groupSet?.id
-    this.#groupSet = undefined
-    this.#ownMessages = []
-    this.#witnesses = this.#newWitnesses()
-    this.#router.abandoned()
-    this.#statusPoll.created()
-  }
-
-  /** The driver has taken the abandoned groups off the disk (`withoutGroupSet`). */
-  reopen(): void {
-    this.#open()
-  }
-
-  #close(reopenAt: Millis): void {
-    this.#members?.close()
+    if (this.#members === undefined) return
+    this.#members.close()
     this.#members = undefined
-    this.#reopenAt = reopenAt
+    this.#reopenAt = this.#init.now() + REOPEN_MS
   }
 
   deadline(): Deadline | undefined {

@@ -21,14 +21,14 @@
 // whatever order they start. It does the same when its role, home or visiting node, changes (membership/src/overlay/roles.ts).
 //
 // A founder is a node that was there when its cluster id was generated. If it founded that cluster only because it had lost its data folder, a node of its
-// former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts). If both sides have Raft groups, the founder's cluster "yields":
-// its nodes set their groups aside, and remember their id as `abandoned`. Only a young cluster, in its first hour, does that.
+// former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts). Clusters with data never merge in this way. So a node
+// greets the founders again after its first write, and a founder that learns of any data is a founder no longer.
 //
 // A node stores its cluster's `id`, the `former` ids that still count as this cluster, the `maker` that generated the id, and `isShared`: whether another node
 // has had the id too. In a greeting, `isFree` says that the node is willing to adopt the peer's id, and `abstains` that its quorum does not count in the vote.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { steadyMs, wallMs } from '@halley/clock'
+import { steadyMs } from '@halley/clock'
 import { isVisitorBy, type OwnRole } from '@halley/membership'
 import { defined, type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
@@ -48,7 +48,6 @@ import {
 } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 import {
-  asksToYield,
   type ClusterOptions,
   compareGreetings,
   explainMismatch,
@@ -58,13 +57,11 @@ import {
   type GreetingMismatch,
   hasOutdatedId,
   isSameCluster,
-  isYoung,
   type MismatchKind,
   type MismatchText,
   readGreeting,
   type StoredCluster,
-  showQuorum,
-  yieldsTo
+  showQuorum
 } from './greeting.ts'
 import { type Introduced, Introductions } from './introduction.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
@@ -96,8 +93,6 @@ const CLOSE_DELAY_MS = 1_000
 /** The minimum time that a new node waits to learn its cluster's id before it generates one. */
 const EXPECT_ID_MS = 1_000
 const POLL_MS = 100
-/** The nodes of a founder's former cluster redial it well within this time. */
-const REDIALLED_MS = 60_000
 
 /** The end of a handshake at which this node is: 0 if it has started the handshake, 1 if the peer has. The number is part of a proof (secret.ts). */
 type Side = 0 | 1
@@ -121,8 +116,6 @@ class PeerState {
   /** Whether the peer has been enrolled, that is, has shown that it is a node (see the top). */
   isParticipant = false
   isVisitor = false
-  /** Whether the peer's version of Halley cannot reclaim a founder. */
-  cannotReclaim = false
   /** Whether the peer takes this node for a visiting node. */
   seesVisitor = false
 
@@ -148,13 +141,11 @@ export class Gate {
   readonly #mismatches = new Map<string, ClusterClash & { readonly at: number }>()
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
-  /** The refused peers that have asked this node to yield to their cluster (greeting.ts). */
-  readonly #claimants = new Set<NodeId>()
   #stored: StoredCluster
-  /** The bootstrap addresses at which this node has met its cluster. They are saved with `#stored`, but held apart: a change of that restarts handshakes. */
+  /** These two are saved with `#stored`, but held apart: a change of that restarts handshakes. */
   #metAt: readonly string[]
+  #isFounder: boolean
   #founding: NodeJS.Timeout | undefined
-  #foundedAt = Number.NEGATIVE_INFINITY
   /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
   #lastWaiterAt = steadyMs()
@@ -181,8 +172,11 @@ export class Gate {
     this.#tuning = tuning
     this.#options = options
     this.#events = events
-    this.#stored = options.kept
-    this.#metAt = options.kept.metAt ?? []
+    const { metAt = [], isFounder = false, ...stored } = options.kept
+    this.#stored = stored
+    this.#metAt = metAt
+    this.#isFounder = isFounder
+    void options.firstWrite?.then(() => this.#declareData())
     this.#vote = options.quorum && new QuorumVote(this.#self, options.quorum, options.isOpen === true)
     this.#keys = (options.secrets ?? []).map(keyOf)
   }
@@ -250,7 +244,6 @@ export class Gate {
     const peerState = this.#stateOf(connection)
     const speaksHalley = protocols.includes(HALLEY_PROTOCOL)
     const outdated = speaksHalley ? this.#options.whyOutdated?.(agent) : undefined
-    peerState.cannotReclaim = this.#options.cannotReclaim?.(agent) === true
     peerState.speaksHalley.resolve(speaksHalley)
     if (outdated !== undefined) this.#refuseOutdated(connection, outdated)
     else if (!protocols.includes(HANDSHAKE_PROTOCOL)) this.#decideStranger(connection)
@@ -282,7 +275,7 @@ export class Gate {
     peerState.isParticipant = true
     this.#hasParticipant = true
     this.#refusal = undefined
-    this.#mismatches.delete(`${connection.remotePeer} version`)
+    for (const clash of ['version', 'cluster']) this.#mismatches.delete(`${connection.remotePeer} ${clash}`)
     const { greeting } = peerState
     if (greeting !== undefined) this.#agreeOnId(connection, greeting)
     this.#rememberAddressesOf(connection.remotePeer.toString())
@@ -342,10 +335,13 @@ export class Gate {
     })
   }
 
-  /** Why peers were lately refused as too old, unless they have been upgraded since. */
-  outdatedPeers(): string[] {
+  /** Why peers were lately refused as too old or as nodes of another cluster, unless they have been admitted since. */
+  refusedPeers(): string[] {
     this.#forgetOldMismatches()
-    return [...this.#mismatches.values()].flatMap(({ clash, reason }) => (clash === 'version' ? reason : []))
+    return [...this.#mismatches.values()].flatMap(({ clash, reason, remedy }) => {
+      if (clash === 'cluster') return `${reason}. ${remedy}`
+      return clash === 'version' ? reason : []
+    })
   }
 
   stop(): void {
@@ -382,10 +378,13 @@ export class Gate {
       const peer = connection.remotePeer.toString()
       const speaksHalley = await peerState.speaksHalley.promise
       if (peerState.verdict === false) return
+      const receive = () => exchange.receive((text) => [text, readGreeting(text)] as const)
+      // Whether this node reclaims the peer depends on the peer's greeting.
+      const first = side === 0 && this.#isAtFormerAddress(peer) ? await receive() : undefined
       const before = this.#stored
-      const own = this.#greeting(connection)
+      const own = this.#greeting(connection, first?.[1])
       const ownText = exchange.send(own)
-      const [otherText, other] = await exchange.receive((text) => [text, readGreeting(text)] as const)
+      const [otherText, other] = first ?? (await receive())
       const comparison = compareGreetings(own, other)
       peerState.seesVisitor = isVisitorBy(own, other)
       this.#noteRole(connection, isVisitorBy(other, own) || this.#isUnfitAsHome(peer, other))
@@ -408,6 +407,7 @@ export class Gate {
       // Neither node has a cluster id yet. The verdict stays open until one of them gets an id, and repeats the handshake.
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
+      if (speaksHalley && !other.isEmpty) this.#noteData()
       if (!this.#role.isDecided && own.role === 'newcomer') {
         // The vote comes before the role is set below. A node with the wrong quorum must stay a visiting node, however short its probation is.
         this.#vote?.joined(other.agreed)
@@ -416,7 +416,7 @@ export class Gate {
       this.#role.greeted(own, other)
       if (peerState.seesVisitor !== this.#role.isVisitor) this.#repeatHandshakes((one) => one === peerState)
       // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
-      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState, yieldsTo(own, other))
+      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
       // A new peer has no vote until `enrol`.
       if (peerState.isParticipant) this.#checkExclusion()
@@ -442,32 +442,26 @@ export class Gate {
     this.#events.onRole(connection)
   }
 
-  #greeting(connection: Connection): Greeting {
+  /** @param found the peer's greeting, if this node used to meet its own cluster at the peer's address */
+  #greeting(connection: Connection, found?: Greeting): Greeting {
     const { direction } = connection
     const peer = connection.remotePeer.toString()
-    const { name, placement, quorum, known, isEmpty, hasGroups } = this.#options
-    const { id, former, isShared, maker, isFounder, foundedAt, abandoned } = this.#stored
+    const { name, placement, quorum, known, isEmpty } = this.#options
+    const { id, former, isShared, maker } = this.#stored
     const { agreed, abstains = false } = this.#vote ?? {}
-    const reclaims = this.#addressesOf(peer).some((address) => this.#metAt.includes(address))
+    // A founder of 0.5.0 lets itself be reclaimed although it has data.
+    const reclaims = found !== undefined && (found.isEmpty || !found.isReclaimable)
     const founder = id === undefined ? this.#founder : undefined
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from Halley's first release has no id, and follows a node that it knew before.
     const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(peer)
-    // An older peer cannot send `reclaims`. It counts as reclaiming this node if it dials soon after this node has founded its cluster.
-    const isRedialled =
-      direction === 'inbound' &&
-      this.#stateOf(connection).cannotReclaim &&
-      steadyMs() - this.#foundedAt < REDIALLED_MS
     return {
       ...defined({ id }),
       former,
-      isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
-      ...(isFounder && { isReclaimable: true }),
-      ...(hasGroups?.() && { hasGroups: true }),
-      ...(this.#mayYieldTo(peer) && { mayYield: true }),
-      ...defined({ foundedAt, abandoned }),
+      isFree: isShared ? isFollowing : isJoining,
+      ...(this.#isFounder && isEmpty() && { isReclaimable: true }),
       ...(isEmpty() && { isEmpty: true }),
       ...(reclaims && { reclaims }),
       ...defined({ name }),
@@ -477,19 +471,6 @@ export class Gate {
       ...this.#role.claimFor(peer),
       nonce: randomBytes(16).toString('hex')
     }
-  }
-
-  /**
-   * Whether this node would give up its Raft groups if the peer asked for that. No single stranger may have that power. So the peer must know the secret,
-   * or be a bootstrap node, or as many peers must have asked as this node knows other nodes.
-   */
-  #mayYieldTo(peer: NodeId): boolean {
-    if (!isYoung(this.#stored, wallMs())) return false
-    if (this.#secret === 'required' || this.#addressesOf(peer).length > 0) return true
-    const others = new Set(this.#options.known)
-    for (const [{ remotePeer }, { isParticipant }] of this.#connections())
-      if (isParticipant) others.add(remotePeer.toString())
-    return this.#claimants.size + (this.#claimants.has(peer) ? 0 : 1) >= others.size
   }
 
   /** Resolves to whether the peer knows a secret that this node knows, too. */
@@ -518,9 +499,6 @@ export class Gate {
     const text = explainMismatch(clash, own, other, nameOf(connection))
     const mismatch = this.#reportMismatch(connection, clash, text)
     if (own.isFree || isSameCluster(own, other)) this.#noteRefusal(connection, mismatch)
-    // The set stops growing once it is large enough, because the next claimant is then admitted.
-    if (clash === 'cluster' && isYoung(this.#stored, wallMs()) && asksToYield(other, own))
-      this.#claimants.add(mismatch.peer)
     this.#disconnect(connection, side)
   }
 
@@ -556,9 +534,23 @@ export class Gate {
   #foundCluster(): void {
     clearInterval(this.#founding)
     if (this.#stored.id !== undefined || this.#stopped) return
-    this.#foundedAt = steadyMs()
-    const [id, foundedAt] = [randomBytes(8).toString('hex'), Math.round(wallMs())]
-    this.#store({ ...this.#stored, id, foundedAt, maker: this.#self, isFounder: true })
+    this.#isFounder = this.#options.isEmpty()
+    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self })
+  }
+
+  /** Tells the founders that this node is no longer empty, because they may hold none of the cluster's data themselves. */
+  #declareData(): void {
+    if (this.#stopped) return
+    this.#noteData()
+    this.#repeatHandshakes(
+      ({ verdict, greeting }) => verdict === undefined || greeting?.isReclaimable === true
+    )
+  }
+
+  #noteData(): void {
+    if (!this.#isFounder) return
+    this.#isFounder = false
+    this.#keep()
   }
 
   /**
@@ -584,29 +576,22 @@ export class Gate {
     return maker === this.#self ? undefined : maker
   }
 
-  /** Adopts a peer's cluster id, and repeats the handshake to announce that. @param yields the old id becomes `abandoned`, and no `former` one */
-  #adoptId(other: Greeting, from: PeerState, yields = false): void {
+  /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
+  #adoptId(other: Greeting, from: PeerState): void {
     const id = other.id as string
     clearInterval(this.#founding)
-    const { id: before, former, foundedAt: ownFounding = 0 } = this.#stored
-    const earlier = yields ? [] : before === undefined ? former : [before, ...former]
-    const abandoned = yields ? before : this.#stored.abandoned
-    // The earlier time counts, so that a peer cannot make this node's cluster young again. 0 means unknown, and so old.
-    const foundedAt = Math.min(
-      other.foundedAt ?? 0,
-      before === undefined ? Number.POSITIVE_INFINITY : ownFounding
-    )
+    const { id: before, former } = this.#stored
+    const earlier = before === undefined ? former : [before, ...former]
     const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
     // A node that has waited for this maker to generate the id is a founder too.
     const hasWaitedWithMaker =
       before === undefined && this.#founder !== this.#self && other.maker === this.#founder
+    this.#isFounder = hasWaitedWithMaker && other.isEmpty === true
     this.#store({
       id,
       former: others.slice(0, MAX_FORMER),
       isShared: true,
-      foundedAt,
-      ...defined({ abandoned, maker: this.#makerIn(other) }),
-      ...(hasWaitedWithMaker && { isFounder: true })
+      ...defined({ maker: this.#makerIn(other) })
     })
     this.#repeatHandshakes((peer) => peer === from)
   }
@@ -622,12 +607,20 @@ export class Gate {
   }
 
   #keep(): void {
-    this.#options.keep({ ...this.#stored, ...(this.#metAt.length > 0 && { metAt: this.#metAt }) })
+    this.#options.keep({
+      ...this.#stored,
+      ...(this.#isFounder && { isFounder: true }),
+      ...(this.#metAt.length > 0 && { metAt: this.#metAt })
+    })
   }
 
   /** The bootstrap addresses at which the peer has answered. */
   #addressesOf(peer: NodeId): string[] {
     return [...this.#bootstrapPeers].flatMap(([address, found]) => (found === peer ? address : []))
+  }
+
+  #isAtFormerAddress(peer: NodeId): boolean {
+    return this.#addressesOf(peer).some((address) => this.#metAt.includes(address))
   }
 
   /** The peer is a node of this cluster. If another node founds a cluster at its address, this one reclaims it (greeting.ts). */

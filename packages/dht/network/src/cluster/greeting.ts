@@ -5,16 +5,12 @@
 //   their ids                                              result
 //   equal, or one is an earlier id of the other's          one cluster
 //   one node has none, or was always alone with its id     that node adopts the other's id, if it wants to join
-//   one has founded its cluster at a bootstrap address     the founder has lost its folder. It adopts the other's id, and its
-//   where the other used to meet its own cluster           cluster follows
+//   one has founded its cluster at a bootstrap address     the founder has lost its folder. If its cluster has never stored anything,
+//   where the other used to meet its own cluster           it adopts the other's id, and its cluster follows
 //   neither has one                                        both wait until another node, or one of them, has one
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
-//
-// Two sets of Raft groups cannot be merged. So if the founder and the other node both have groups, the founder's cluster "yields": each of its nodes sets
-// its groups aside when it adopts the id. A peer can claim anything, so a cluster yields only in its first hour, only to an older one, and not on one stranger's word
-// (gate.ts).
 import type { RoleClaim } from '@halley/membership'
 import type { Mutable, QuorumSettings } from '@halley/model'
 
@@ -31,12 +27,8 @@ export interface StoredCluster {
   readonly isShared: boolean
   /** The node that generated the id. Undefined if that was a version which did not record it. */
   readonly maker?: string
-  /** Whether this node was there when the id was generated. */
+  /** Whether this node was there when the id was generated, and knows of no data in the cluster since. */
   readonly isFounder?: true
-  /** When the cluster was founded, by the wall clock. A peer can never make that later. Absent or 0: by a version that did not record it. */
-  readonly foundedAt?: number
-  /** The id that this node had before it yielded. That is no `former` id, because a node that still has it may have the groups too. */
-  readonly abandoned?: string
   /** The bootstrap addresses at which this node has met nodes of its cluster. */
   readonly metAt?: readonly string[]
 }
@@ -71,11 +63,9 @@ export interface ClusterOptions {
   readonly known: ReadonlySet<string>
   /** Whether the node has no objects. */
   readonly isEmpty: () => boolean
-  /** Whether the node knows of Raft groups. Default: no. */
-  readonly hasGroups?: () => boolean
-  /** Whether a node with this agent string is too old to say that it `reclaims` this one. Default: none is. */
-  readonly cannotReclaim?: (agent: string) => boolean
-  /** Stores what the node has to remember. If `abandoned` is new, the node must stop using its Raft groups before this returns. */
+  /** Resolves when the node ceases to be empty. Default: it never does. */
+  readonly firstWrite?: Promise<void>
+  /** Stores what the node has to remember. */
   readonly keep: (kept: StoredCluster) => void
 }
 
@@ -89,13 +79,6 @@ export interface Greeting extends RoleClaim {
   readonly isReclaimable?: true
   /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
   readonly reclaims?: true
-  /** Whether the node knows of Raft groups. Two sets of them cannot be merged. */
-  readonly hasGroups?: true
-  /** Whether the node would yield if this peer asked for that. */
-  readonly mayYield?: true
-  /** These two are as in `StoredCluster`. */
-  readonly foundedAt?: number
-  readonly abandoned?: string
   /** Whether the node has no objects. Absent up to 0.4.0. */
   readonly isEmpty?: true
   readonly name?: string
@@ -160,33 +143,7 @@ function shouldAdoptId(own: Greeting, other: Greeting): boolean {
 }
 
 function isFreeFor(node: Greeting, peer: Greeting): boolean {
-  const canMerge = !(node.hasGroups && peer.hasGroups)
-  return node.isFree || (isReclaimed(node, peer) && canMerge) || yieldsTo(node, peer)
-}
-
-function isReclaimed(node: Greeting, peer: Greeting): boolean {
-  return node.isReclaimable === true && peer.reclaims === true
-}
-
-/** Whether the node gives up its Raft groups to join the peer. */
-export function yieldsTo(node: Greeting, peer: Greeting): boolean {
-  return node.mayYield === true && asksToYield(peer, node)
-}
-
-/** Whether the peer reclaims the node as a founder although both have groups, or has itself yielded and left the node's cluster. */
-export function asksToYield(peer: Greeting, node: Greeting): boolean {
-  if (node.id === undefined) return false
-  if (peer.abandoned === node.id) return true
-  const isPeerOlder = (peer.foundedAt ?? 0) < (node.foundedAt ?? 0)
-  return isReclaimed(node, peer) && isPeerOlder && node.hasGroups === true && peer.hasGroups === true
-}
-
-/** Old nodes redial within seconds. The rest of this time is for those that were down together with the founder. */
-const YOUNG_MS = 3_600_000
-
-/** Whether the cluster may yield. It does so only once. */
-export function isYoung({ foundedAt = 0, abandoned }: StoredCluster, wall: number): boolean {
-  return abandoned === undefined && Math.abs(wall - foundedAt) < YOUNG_MS
+  return node.isFree || (node.isReclaimable === true && node.isEmpty === true && peer.reclaims === true)
 }
 
 function lacksSecret(node: Greeting, other: Greeting): boolean {
@@ -219,14 +176,9 @@ export function explainMismatch(
   const refused = `refused the node ${peer}`
   switch (clash) {
     case 'cluster':
-      if (isOffshoot(own, other) || isOffshoot(other, own))
-        return explained(
-          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects. They merge only in the new one's first hour, and if the old one is about as large`,
-          'Export what the new cluster has, start its nodes on empty data folders with --bootstrap and a node of the old one, and import it'
-        )
       return explained(
         `${refused}: it belongs to another cluster`,
-        'Correct --bootstrap at the node that has the wrong address. To move a node to another cluster, start it on an empty data folder'
+        'If the clusters should stay apart, correct --bootstrap at the node that has the wrong address. To join them, run "halley export" at one, start its nodes on empty data folders with --bootstrap and a node of the other, and run "halley import"'
       )
     case 'name':
       return explained(
@@ -249,11 +201,6 @@ export function explainMismatch(
         'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others. In an open network, a newcomer with another quorum also stores nothing'
       )
   }
-}
-
-/** Whether the node's cluster seems to have been founded by a node of the peer's that had lost its folder. */
-function isOffshoot(node: Greeting, peer: Greeting): boolean {
-  return isReclaimed(node, peer) || (node.id !== undefined && node.id === peer.abandoned)
 }
 
 /** @param peer the id and the address of the other node */
@@ -284,21 +231,13 @@ export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): st
 export const CLUSTER_NAME_CHARACTERS = 100
 const MAX_FORMER = 16
 /** The optional fields of a greeting that are names, and those that are either true or absent. */
-const NAMES = ['id', 'name', 'founder', 'maker', 'abandoned'] as const
-const FLAGS = [
-  'isReclaimable',
-  'reclaims',
-  'hasGroups',
-  'mayYield',
-  'isEmpty',
-  'isLate',
-  'isEstablished'
-] as const
+const NAMES = ['id', 'name', 'founder', 'maker'] as const
+const FLAGS = ['isReclaimable', 'reclaims', 'isEmpty', 'isLate', 'isEstablished'] as const
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, agreed, abstains, secret, role, foundedAt } = parsed
+  const { former, quorum, agreed, abstains, secret, role } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
   const greeting: Mutable<Greeting> = {
@@ -309,7 +248,6 @@ export function readGreeting(text: string): Greeting {
   }
   for (const field of NAMES) if (parsed[field] !== undefined) greeting[field] = readName(parsed[field])!
   for (const field of FLAGS) if (parsed[field] === true) greeting[field] = true
-  if (Number.isSafeInteger(foundedAt)) greeting.foundedAt = foundedAt as number
   if (isQuorum(quorum)) greeting.quorum = quorum
   if (isQuorum(agreed)) greeting.agreed = agreed
   if (typeof abstains === 'boolean') greeting.abstains = abstains

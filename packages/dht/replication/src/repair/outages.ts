@@ -341,11 +341,11 @@ export class Outages {
     return nearest.slice(0, this.#quorum.n).some((node) => node.word === word)
   }
 
-  /** This node's cluster has joined another one. @param wasYoung it had only just been founded, so that its nodes are newcomers there */
-  rejoined(wasYoung: boolean): void {
+  /** This node's cluster has joined another one. @param wasEmpty this node held no data, and so is a newcomer there */
+  rejoined(wasEmpty: boolean): void {
     this.#inTouchAt = undefined
     this.#noteInTouch()
-    if (wasYoung) this.#inheritance.arrive()
+    if (wasEmpty) this.#inheritance.arrive()
   }
 
   /** An operator says that the missing nodes are gone for good. */

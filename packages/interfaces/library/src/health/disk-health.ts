@@ -6,7 +6,7 @@
 //
 // Only a successful probe ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, there may be
 // no other writes at all.
-import { statfsSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import type { Timings } from '@halley/local-client'
@@ -30,6 +30,13 @@ const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
+/** Release 0.5.0 moved a node's Raft groups into such a folder when its cluster merged into an older one. */
+const SET_ASIDE = 'halley-set-aside-'
+
+function setAsideWarning(folder: string): string {
+  return `this node has rejoined an older cluster. The ordered objects and classes that it had until then are no longer served, and are kept in ${folder}. Move these folders of all nodes into one, and run "halley restore --if-absent" on it. Delete them if they are not needed`
+}
+
 /** Reports a full disk when only the reserve is left. Ordered objects stop growing then, although the storage has refused nothing yet. */
 function fullness(storage: Storage): DiskRefusal | undefined {
   const room = storage.room?.()
@@ -40,17 +47,28 @@ function fullness(storage: Storage): DiskRefusal | undefined {
 export class DiskHealth {
   readonly #folder: string | undefined
   readonly #timings: Timings
+  readonly #setAside: string[] = []
   /** Why the disk refuses writes. Undefined if it accepts them. */
   refusal: DiskRefusal | undefined
   #storage: Storage | undefined
   #probeAt: Millis = 0
   /** How often copies of objects were written or removed. */
   copiesWritten = 0
+  /** Called after each write, when it is durable, unless the storage has been closed meanwhile. */
+  onWritten: (() => void) | undefined
 
   /** @param folder the database's folder. Undefined if it is in memory */
   constructor(folder: string | undefined, timings: Timings) {
     this.#folder = folder
     this.#timings = timings
+    if (folder === undefined) return
+    for (const name of readdirSync(folder))
+      if (name.startsWith(SET_ASIDE)) this.#setAside.push(join(folder, name))
+  }
+
+  /** A sentence for each folder that was set aside, until the operator removes it. */
+  get warnings(): string[] {
+    return this.#setAside.filter(existsSync).map(setAsideWarning)
   }
 
   /** The size of the database, and the free space on its disk. Undefined if it is in memory. */
@@ -70,13 +88,20 @@ export class DiskHealth {
       const since = steadyMs()
       const writing = storage.write(changes)
       writing.then(
-        () => this.#timings.add('disk', 'commit', steadyMs() - since),
+        () => {
+          this.#timings.add('disk', 'commit', steadyMs() - since)
+          this.onWritten?.()
+        },
         // The caller gets the failure as well.
         (error: unknown) => this.#failed(error)
       )
       return writing
     }
-    return { ...storage, write }
+    const close = (): Promise<void> => {
+      this.onWritten = undefined
+      return storage.close()
+    }
+    return { ...storage, write, close }
   }
 
   /** Probes the disk if it refuses writes, or if the database has failed to grow (`room`). To be called every second or so. */

@@ -57,8 +57,6 @@ export class Health {
   provider: { readonly problem: string | undefined } | undefined
   /** The classes, whose unfinished migrations are warnings. */
   classes: { readonly warnings: readonly string[] } | undefined
-  /** The folders with Raft groups that were set aside, each of which is a warning. */
-  setAside: { readonly warnings: readonly string[] } | undefined
   readonly #monitor: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
@@ -102,9 +100,9 @@ export class Health {
 
   /** The warnings that do not come from the checks. */
   #otherWarnings(): string[] {
-    const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
-    const others = [this.setAside, this.classes].flatMap((part) => part?.warnings ?? [])
-    return [...this.#lossWarnings(), ...outdated].concat(this.provider?.problem ?? [], others)
+    const refused = this.#monitored?.network.refusedPeers?.().slice(0, MAX_NAMED) ?? []
+    const others = [this.disk, this.classes].flatMap((part) => part?.warnings ?? [])
+    return [...this.#lossWarnings(), ...refused].concat(this.provider?.problem ?? [], others)
   }
 
   #lossWarnings(): string[] {

@@ -4,7 +4,6 @@
 //   audience     the name of this cluster in the requests that users sign (../auth/audience.ts)
 //   standing     this node's role in the overlay: on probation, a home, leaving or visiting. Undefined in a ring
 //   electorate   the nodes whose majority has to agree before the Raft groups are created
-//   setAside     moves the Raft groups into a folder if this cluster meets an older one, and yields to it
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'
@@ -45,7 +44,6 @@ import {
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
-import { SetAside } from '../driver/disk/set-aside.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { Driver } from '../driver/driver.ts'
 import { randomDrops } from '../driver/handlers/cached.ts'
@@ -276,13 +274,9 @@ async function connect(
   closers: Closers
 ) {
   const { options, settings, audience, identity, health } = opened
-  const { storage, storedRing, addressBook, countHeld } = opened
+  const { storedRing, addressBook, countHeld } = opened
   const isJoining = (options.bootstrap ?? []).length > 0
   const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
-  const setAside = new SetAside(storage, options.data, health.log)
-  health.setAside = setAside
-  // The cores take no input before the driver has started.
-  const started = Promise.withResolvers<void>()
   const cluster = await clusterOptions({
     ...opened,
     self: identity.id,
@@ -291,14 +285,7 @@ async function connect(
       audience.kept = kept
       feed({ type: 'order.creationFacts', ...creationFactsOf(kept, identity.id, isJoining) })
     },
-    onRejoined: (wasYoung) => feed({ type: 'cluster.rejoined', wasYoung }),
-    onYielded: async (note) => {
-      feed({ type: 'order.abandon' })
-      classes().catalog.abandon()
-      await started.promise
-      await setAside.run(note)
-      feed({ type: 'order.reopen' })
-    }
+    onRejoined: (wasEmpty) => feed({ type: 'cluster.rejoined', wasEmpty })
   })
   const { standing } = node
   let neighbours: ReturnType<typeof watchNeighbours> | undefined
@@ -324,7 +311,6 @@ async function connect(
   closers.push(() => network.stop())
   closers.push(keepAddressBook(opened, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
-  started.resolve()
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
   if (standing !== undefined) neighbours = watchNeighbours(network, feed)

@@ -140,13 +140,6 @@ export class Catalog {
     if (revision > this.#revision) void this.refresh()
   }
 
-  /** The node has given up its Raft groups. The catalog of the next ones is unrelated, even if its revision is the same. */
-  abandon(): void {
-    this.#context = undefined
-    this.#adopt(0, {})
-    void this.refresh()
-  }
-
   /** Reads the catalog in the background, until that succeeds. */
   async refresh(): Promise<void> {
     const { sleep, stopping, warn } = this.#parts

@@ -1,7 +1,7 @@
 // The key layout of the Raft groups' data on disk, and the formats of its small records. The group set is all groups of the cluster.
 //
 //   F                     the group set: its id, and the number of groups
-//   A                     a group set that this node has given up, when its cluster rejoined an older one
+//   A                     reserved: release 0.5.0 may have left a record here
 //   P                     this node's pledge to a candidate for creating the groups
 //   G group s             this node's id as a member of the group, and the group's epoch, which rises with each forced recovery
 //   G group v             Raft's current term, and the vote in it
@@ -17,7 +17,6 @@ import { CHECKPOINT, POSITION } from '../raft/messages.ts'
 import { type Codec, ID, NODE, optional, orUndefined, struct, type TypeOf, whole } from '../wire/codec.ts'
 
 export const GROUP_SET_KEY = 'F'
-export const ABANDONED_KEY = 'A'
 export const PLEDGE_KEY = 'P'
 
 export function groupKeys(group: number) {

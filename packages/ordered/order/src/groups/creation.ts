@@ -13,7 +13,7 @@
 // lookup of the first group finds, and those that pledges name. Rounds count up from `boot`, which differs with each start of the node.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
-import { ABANDONED_KEY, GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
+import { GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
@@ -193,10 +193,9 @@ export class Creation {
     return this.#init.now() - this.#neededAt > IDLE_MS
   }
 
-  /** A damaged record of a group set cannot be read, but still shows that there was one. An abandoned set shows that the cluster has another. */
+  /** A damaged record of a group set cannot be read, but still shows that there was one. */
   get #hasRecord(): boolean {
-    const disk = this.#init.journal()?.disk
-    return (disk?.read(GROUP_SET_KEY) ?? disk?.read(ABANDONED_KEY)) !== undefined
+    return this.#init.journal()?.disk.read(GROUP_SET_KEY) !== undefined
   }
 
   #pledgeIn(journal: Journal): Pledge | 'damaged' | undefined {

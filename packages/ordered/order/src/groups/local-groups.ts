@@ -12,7 +12,6 @@
 import { LruMap, type Millis, type NodeId, StorageShares, sha256, under } from '@halley/model'
 import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
-  ABANDONED_KEY,
   FEW_GROUPS,
   GROUP_SET,
   GROUP_SET_KEY,
@@ -21,7 +20,6 @@ import {
   LOG_START,
   MAX_GROUPS,
   MEMBER,
-  PLEDGE_KEY,
   unlessDamaged,
   VOTE
 } from '../disk/layout.ts'
@@ -526,14 +524,6 @@ function statusOf(place: Place | undefined): GroupStatus | undefined {
   if (place?.is !== 'remains') return place?.is === 'member' ? place.group.status : undefined
   const last = place.log?.last ?? { index: 0, term: 0 }
   return { term: last.term, last, members: place.log?.configuration.members ?? NO_MEMBERS }
-}
-
-/** The changes by which a disk gives up its group set, in one write. The groups' other keys are then the rest of a purge. None if it has no set. */
-export function withoutGroupSet(disk: Disk): Change[] {
-  const groupSet = disk.read(GROUP_SET_KEY)
-  if (groupSet === undefined) return []
-  const removed = [GROUP_SET_KEY, PLEDGE_KEY, ...memberKeys().filter((key) => disk.read(key) !== undefined)]
-  return [[ABANDONED_KEY, groupSet], ...removed.map((key): Change => [key, null])]
 }
 
 /** The number of members on a disk. Other members may count on them. */

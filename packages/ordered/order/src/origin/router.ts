@@ -162,15 +162,6 @@ export class Router {
     }
   }
 
-  /** The node has given up its group set. The queries fail, because they were meant for its objects and classes. */
-  abandoned(): void {
-    const waiting = [...this.#routes.values()].flatMap(({ pending }) => [...pending.values()])
-    this.#routes.clear()
-    for (const pending of waiting)
-      if (pending.route.pending.has(pending.number))
-        this.#end(pending, withOutcome(ABANDONED, pending.inDoubt > 0))
-  }
-
   /**
    * Asks all nodes that may know the group. `asked` is told each of them.
    * `creates`: a client waits, so the groups should be created if there are none. `stray`: this node's member of the group, if it hears no leader.
@@ -517,12 +508,6 @@ const ALONE: Failure = {
   code: 'FOUNDER_UNREACHABLE',
   message:
     'this node has not met another one yet, so it does not set up ordered objects. A node on its own is started with --n 1 --r 1 --w 1, and without --bootstrap'
-}
-
-const ABANDONED: Failure = {
-  code: 'FOUNDER_UNREACHABLE',
-  message:
-    'this node is rejoining an older cluster, and sets its own ordered objects aside. See "halley health"'
 }
 
 const UNWRITABLE: Failure = {

@@ -1,18 +1,12 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/dht/network/src/cluster decides who belongs to the
 // cluster. The id is stored as a note, a named text in the database.
-//
-// A cluster's first node that has lost its folder founds a new cluster, with a new id. Nodes of the old one "reclaim" it: it adopts their id. If both clusters
-// have Raft groups, the new one "yields": its nodes also set their groups aside. It may do so only while it is "young", that is, once and in its first hour.
 
-import { wallMs } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
 import {
   decodeMessage,
   EMPTY_RECORD,
   encodeMessage,
-  FORMS,
   type Membership,
-  parsePeerVersion,
   quorumSettingsOf,
   unlessInvalid,
   whyOutdated
@@ -21,12 +15,12 @@ import {
   CLUSTER_NAME_CHARACTERS,
   FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
-  isYoung,
   MAX_SECRETS,
   type StoredCluster
 } from '@halley/network'
 import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/request-path'
-import type { Change, Storage } from '@halley/storage'
+import type { Storage } from '@halley/storage'
+import type { DiskHealth } from '../../health/disk-health.ts'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
 import { noteChange, readJsonNote, tryWrite, writeNote } from '../disk/notes.ts'
@@ -51,14 +45,13 @@ export interface ClusterInit {
   /** Whether strangers can join. */
   readonly isOpen: boolean
   readonly storage: Storage
+  readonly health: { readonly disk: DiskHealth }
   readonly addressBook: AddressBook
   readonly storedRing: Membership | undefined
   /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
   /** The node has exchanged its cluster's id for that of another. */
-  readonly onRejoined: (wasYoung: boolean) => void
-  /** The cluster has yielded to an older one. Stops using the Raft groups at once, sets them aside, and writes the note with that. */
-  readonly onYielded: (note: Change) => Promise<void>
+  readonly onRejoined: (wasEmpty: boolean) => void
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
   readonly onUnwritten: () => void
 }
@@ -75,29 +68,22 @@ export async function clusterOptions(init: ClusterInit) {
   const hasLeft = settings.placement === 'xor' && ringStatusOf(storedRing, self) === 'left'
   const stored = hasLeft ? undefined : readJsonNote<StoredCluster>(storage, NOTE)
   const kept = stored ?? unknownCluster(!hasLeft && others.size > 0)
+  const isEmpty = (): boolean => storage.count('record') === 0 && !hasOrder(storage)
   let last = kept
-  let yielding: Promise<void> | undefined
   // The network calls this at each change (cluster/gate.ts) and does not wait, so calls may overlap. Each writes the whole note.
   const keep = async (next: StoredCluster): Promise<void> => {
-    const note = noteChange(NOTE, JSON.stringify(next))
-    // `abandoned` is the id that the cluster has given up by yielding. `onYielded` writes the note together with setting the groups aside.
-    if (next.abandoned !== last.abandoned) yielding = init.onYielded(note)
-    if (last.id !== undefined && next.id !== last.id) init.onRejoined(isYoung(last, wallMs()))
+    if (last.id !== undefined && next.id !== last.id) init.onRejoined(isEmpty())
     last = next
     init.onKept(next)
-    // Later calls wait for that too: the disk must never have the new id together with the abandoned groups.
-    if (yielding !== undefined) await yielding
-    if (!(await tryWrite(storage, [note]))) init.onUnwritten()
+    if (!(await tryWrite(storage, [noteChange(NOTE, JSON.stringify(next))]))) init.onUnwritten()
   }
   // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of Halley's first release.
   await keep(kept)
   return {
     kept,
     keep,
-    isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
-    hasGroups: () => hasOrder(storage),
-    // `FORMS.release05` stands for release 0.5.0 here. The greeting of an earlier one cannot say that it reclaims a node.
-    cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.release05,
+    isEmpty,
+    firstWrite: firstWrite(init.health.disk, isEmpty),
     isOpen: isOpen && settings.placement === 'xor',
     known: others,
     probe: PROBE,
@@ -106,6 +92,18 @@ export async function clusterOptions(init: ClusterInit) {
     quorum: quorumSettingsOf(settings),
     ...clusterSettings(options)
   } as const
+}
+
+/** Resolves as soon as the database is not empty. */
+function firstWrite(disk: DiskHealth, isEmpty: () => boolean): Promise<void> {
+  return new Promise((resolve) => {
+    disk.onWritten = () => {
+      if (isEmpty()) return
+      disk.onWritten = undefined
+      resolve()
+    }
+    disk.onWritten()
+  })
 }
 
 /**

@@ -7,7 +7,6 @@ import {
   type OrderChange,
   type OrderDisk,
   toLegacyChange,
-  withoutGroupSet,
   withoutMembers
 } from '@halley/request-path'
 import { type Change, type Storage, StorageError } from '@halley/storage'
@@ -83,20 +82,6 @@ export async function dropMembers(storage: Storage): Promise<number> {
   const changes = withoutMembers(orderDisk(storage))
   await storage.write(changes.map(changeOf))
   return changes.length
-}
-
-/** The changes that write all data of ordered objects into another database. */
-export function* orderContents(storage: Storage): Generator<Change> {
-  for (const pair of orderDisk(storage).scan({ after: '', before: '\xff' })) yield changeOf(pair)
-}
-
-export function groupSetRemovals(storage: Storage): Change[] {
-  return withoutGroupSet(orderDisk(storage)).map(changeOf)
-}
-
-/** The changes that remove the keys of all groups, which begin with G or H. */
-export function* groupRemovals(storage: Storage): Generator<Change> {
-  for (const [key] of orderDisk(storage).scan({ after: 'G', before: 'I' })) yield changeOf([key, null])
 }
 
 /** The changes that put the data of all groups into the forms that 0.3.0 reads. */
