@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OWN_FORMS } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
-import { GROUP_SET_KEY, type GroupSet } from '../src/disk/layout.ts'
+import { GROUP_SET_KEY, type GroupSet, SPARE_GROUP_SET_KEY } from '../src/disk/layout.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
 import { ORDER_DEFAULTS } from '../src/options.ts'
 import { Order } from '../src/order.ts'
@@ -146,13 +146,28 @@ test('a creator whose record of the group set is damaged does not create another
   assert.equal(node.order.groups, undefined)
 })
 
+test('a node repairs either copy of its group set from the other, and adds the spare to an older disk', () => {
+  const stored = new Map<string, Uint8Array>()
+  const before = start(stored)
+  before.askToFound()
+  before.wait(2_000)
+  stored.delete(SPARE_GROUP_SET_KEY)
+  start(stored).wait(2_000)
+  for (const key of [GROUP_SET_KEY, SPARE_GROUP_SET_KEY, GROUP_SET_KEY]) {
+    stored.set(key, new Uint8Array(0))
+    const node = start(stored)
+    node.wait(2_000)
+    assert.equal(node.order.members, ORDER_DEFAULTS.orderedGroups)
+  }
+})
+
 test('members that lie beside a damaged group set do not serve under the one that the node hears of', () => {
   const stored = new Map<string, Uint8Array>()
   const before = start(stored)
   before.askToFound()
   before.wait(2_000)
   assert.equal(before.order.members, ORDER_DEFAULTS.orderedGroups)
-  stored.set(GROUP_SET_KEY, new Uint8Array(0))
+  for (const key of [GROUP_SET_KEY, SPARE_GROUP_SET_KEY]) stored.set(key, new Uint8Array(0))
   const node = start(stored)
   node.tell({ ...AT, type: 'find', creates: false })
   assert.equal(node.order.groups, GROUP_SET.groups)

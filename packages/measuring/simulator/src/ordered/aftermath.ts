@@ -45,12 +45,10 @@ export class Aftermath {
   }
 
   /**
-   * Returns the first stage that fails. Nothing is checked if the record of the groups' creation (the key `F`) is damaged at every node, because only a
-   * backup helps then.
+   * Returns the first stage that fails.
    * @param isWatched returns what a watcher has yet to see, or undefined if all are up to date
    */
   run(isWatched: () => string | undefined): Violation[] {
-    if (this.#live.every(({ disk }) => disk.order.read('F')?.length === 0)) return []
     const stages: [string, () => string | undefined][] = [
       ['serving', () => this.#within(SERVING_MS, () => this.#unserved())],
       ['served', () => this.#unanswered()],

@@ -29,7 +29,9 @@ export class SimulatedOrderDisk implements OrderDisk {
 
   /** Damages one of the values. It becomes empty, which is how a value with a wrong checksum is read. */
   damage(which: number): void {
-    const key = this.#values.keys({})[which % this.#values.size]
+    // The spare copy of the group set is left out: only a backup helps a lone node that has lost both.
+    const keys = this.#values.keys({}).filter((key) => key !== 'E')
+    const key = keys[which % keys.length]
     if (key !== undefined) this.#values.set(key, new Uint8Array(0))
   }
 

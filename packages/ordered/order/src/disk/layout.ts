@@ -2,6 +2,7 @@
 //
 //   F                     the group set: its id, and the number of groups
 //   A                     reserved: release 0.5.0 may have left a record here
+//   E                     a spare copy of F, without which no group can be read. Releases before 0.6.0 ignore it
 //   P                     this node's pledge to a candidate for creating the groups
 //   G group s             this node's id as a member of the group, and the group's epoch, which rises with each forced recovery
 //   G group v             Raft's current term, and the vote in it
@@ -17,6 +18,7 @@ import { CHECKPOINT, POSITION } from '../raft/messages.ts'
 import { type Codec, ID, NODE, optional, orUndefined, struct, type TypeOf, whole } from '../wire/codec.ts'
 
 export const GROUP_SET_KEY = 'F'
+export const SPARE_GROUP_SET_KEY = 'E'
 export const PLEDGE_KEY = 'P'
 
 export function groupKeys(group: number) {
@@ -120,6 +122,12 @@ export const FEW_GROUPS = 64
 export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) }))
 
 export type GroupSet = TypeOf<typeof GROUP_SET>
+
+/** The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for nothing: 0.5.0 may have removed its groups. */
+export function storedGroupSet(disk: { read(key: string): Uint8Array | undefined }): Uint8Array | undefined {
+  const record = disk.read(GROUP_SET_KEY)
+  return isLocalDamage(record) ? (disk.read(SPARE_GROUP_SET_KEY) ?? record) : record
+}
 
 /** This node's vote for the node that may create the groups (groups/creation.ts). */
 export const PLEDGE = stored(struct({ candidate: NODE, round: whole() }))

@@ -20,6 +20,8 @@ import {
   LOG_START,
   MAX_GROUPS,
   MEMBER,
+  SPARE_GROUP_SET_KEY,
+  storedGroupSet,
   unlessDamaged,
   VOTE
 } from '../disk/layout.ts'
@@ -71,6 +73,10 @@ const QUEUE_MS = 100
 /** How many keys `#elsewhere` caches. They are counters of storage, one for each owning node. */
 const READINGS = 256
 
+function recordsOf(groupSet: GroupSet): Change[] {
+  return [GROUP_SET_KEY, SPARE_GROUP_SET_KEY].map((key) => [key, GROUP_SET.encode(groupSet)])
+}
+
 export class LocalGroups {
   readonly journal: Journal
   readonly #init: LocalGroupsInit
@@ -106,9 +112,14 @@ export class LocalGroups {
     this.#init = init
     this.#campaigns = new Campaigns(init.options.electionMs)
     this.journal = new Journal(disk)
-    // If the stored record is damaged, it is learned again from other nodes.
-    const groupSet = GROUP_SET.tryDecode(disk.read(GROUP_SET_KEY))
-    if (groupSet !== undefined) this.#open(groupSet)
+    // If both copies of the record are damaged, it is learned again from other nodes.
+    const groupSet = GROUP_SET.tryDecode(storedGroupSet(disk))
+    if (groupSet === undefined) return
+    const repairs = recordsOf(groupSet).filter(
+      ([key]) => GROUP_SET.tryDecode(disk.read(key))?.id !== groupSet.id
+    )
+    if (repairs.length > 0) this.journal.write(repairs)
+    this.#open(groupSet)
   }
 
   get groupSet(): GroupSet | undefined {
@@ -167,24 +178,22 @@ export class LocalGroups {
     const groupSet = { id: this.#nonce(), groups: this.#init.options.orderedGroups }
     for (let index = 0; index < groupSet.groups; index++) this.#storeFirstMember(index, 0, 1, 1)
     // The journal is empty until then, so all this is one atomic write.
-    this.journal.after(this.journal.write([[GROUP_SET_KEY, GROUP_SET.encode(groupSet)]]), () =>
-      this.#open(groupSet)
-    )
+    this.journal.after(this.journal.write(recordsOf(groupSet)), () => this.#open(groupSet))
   }
 
   /** Adopts the group set that another node has reported. */
   adopt(groupSet: GroupSet): void {
     if (this.#groupSet !== undefined || this.#isCreating) return
     const { disk } = this.#init
-    const record: Change = [GROUP_SET_KEY, GROUP_SET.encode(groupSet)]
+    const records = recordsOf(groupSet)
     if (disk.read(GROUP_SET_KEY) === undefined) {
-      this.journal.write([record])
+      this.journal.write(records)
       return this.#open(groupSet)
     }
     // The stored record is damaged, so this node's members may belong to an earlier group set. They are removed, or they would lead groups of their own
     // under the new set's id.
     this.#isCreating = true
-    this.journal.after(this.journal.write([record, ...withoutMembers(disk)]), () => this.#open(groupSet))
+    this.journal.after(this.journal.write([...records, ...withoutMembers(disk)]), () => this.#open(groupSet))
   }
 
   /** Runs the elections, timers and heartbeats that are due. Returns whether it was time for a heartbeat. */

@@ -16,7 +16,15 @@ import {
   under
 } from '@halley/model'
 import { type Disk, Journal, keyNumber, numberKey } from '../disk/journal.ts'
-import { GROUP_SET, GROUP_SET_KEY, groupKeys, MAX_GROUPS, MEMBER, unlessDamaged } from '../disk/layout.ts'
+import {
+  GROUP_SET,
+  GROUP_SET_KEY,
+  groupKeys,
+  MAX_GROUPS,
+  MEMBER,
+  storedGroupSet,
+  unlessDamaged
+} from '../disk/layout.ts'
 import { groupOf } from '../groups/group-of.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
@@ -37,7 +45,7 @@ import { type Readable, View } from './view.ts'
 
 /** One member's copy. Empty if the node has no data of the key's group. @throws Damaged */
 export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
-  const groupSet = disk.read(GROUP_SET_KEY)
+  const groupSet = storedGroupSet(disk)
   const view = groupSet && latestView([disk], groupOf(key, GROUP_SET.decode(groupSet).groups))
   return view === undefined ? EMPTY_RECORD : recordIn(view, textKey(bareKey(key)))
 }
@@ -124,7 +132,7 @@ const EMPTY: Readable = { read: () => undefined, scan: () => [] }
 
 /** The state of each group that the disks have: as of the consistent snapshot if all groups have that, and otherwise the latest. */
 function groupsOn(disks: readonly Disk[], cut: string | undefined) {
-  const [groupSet] = disks.flatMap((disk) => GROUP_SET.tryDecode(disk.read(GROUP_SET_KEY)) ?? [])
+  const [groupSet] = disks.flatMap((disk) => GROUP_SET.tryDecode(storedGroupSet(disk)) ?? [])
   const latest = Array.from({ length: groupSet?.groups ?? MAX_GROUPS }, (_, group) =>
     latestView(disks, group)
   )
