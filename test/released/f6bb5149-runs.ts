@@ -1,10 +1,7 @@
 // The runs of workflows that the private network of f6bb5149 (0.4.0) has left. Each must continue where it was, and repeat no step.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { isDeepStrictEqual } from 'node:util'
-import type { Run, RunStatus } from '@halley/client'
-import { until } from '../support/wait.ts'
-import { PENDING_MS } from './archive.ts'
+import { cleansUp, ended, hasStatus } from './checks.ts'
 import type { Network } from './f6bb5149-nodes.ts'
 
 interface Trip {
@@ -69,43 +66,4 @@ async function completes(
   )
   assert.deepEqual(await show('till', `trip-${id}`), notes)
   assert.deepEqual(requestsTo('/lines'), [])
-}
-
-async function cleansUp(
-  { client, expected, show, requestsTo }: Network<'private'>,
-  name: string,
-  id: string
-): Promise<void> {
-  const key = `${name}/${id}`
-  const run = client.workflow(name, id)
-  const { status, request } = expected.runs[key]!
-  // The other runs continue by themselves.
-  if (id === 'later' || id === 'run') await hasStatus(run, status)
-  if (id === 'later') await run.cancel()
-  if (id === 'run') await client.workflow('gate', `${name}-run`).signal('open')
-
-  const { state, cleanupError } = await ended(run)
-  assert.deepEqual({ state, cleanupError }, { state: 'cancelled', cleanupError: undefined })
-  assert.deepEqual(await show('till', `${name}-${id}`), ['booked', 'released', 'refunded 200'])
-  // A new leader may repeat a request, so requests are told apart by their keys.
-  const keysAt = (path: unknown) => {
-    const own = requestsTo(path).filter(({ body }) => isDeepStrictEqual(body, { run: key }))
-    return [...new Set(own.map(({ key }) => key))]
-  }
-  assert.equal(keysAt('/refunds').length, 1)
-  assert.deepEqual(keysAt('/slow'), request === undefined ? [] : [request.key])
-}
-
-/** The archive lists only some fields of a status. */
-async function hasStatus(run: Pick<Run, 'status'>, stored: RunStatus): Promise<void> {
-  const status = await run.status()
-  assert.deepEqual(status, { ...status, ...stored })
-}
-
-function ended(run: Pick<Run, 'status'>): Promise<RunStatus> {
-  const hasEnded = async () => {
-    const status = await run.status()
-    return status.endedAt !== undefined && status
-  }
-  return until(hasEnded, 'the run to end', PENDING_MS)
 }

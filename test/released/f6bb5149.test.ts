@@ -9,10 +9,9 @@ import type { Client } from '@halley/client'
 import { createTestNetwork } from '@halley/testing'
 import { Refusal } from 'halley-dht/object'
 import { serveSteps } from 'halley-dht/steps/server'
-import { HalleyProvider } from 'halley-dht/yjs'
-import * as Y from 'yjs'
-import { eventually, until } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 import { PENDING_MS, unpack } from './archive.ts'
+import { checkDocument } from './checks.ts'
 import { type Network, openNetwork } from './f6bb5149-nodes.ts'
 import { checkRuns } from './f6bb5149-runs.ts'
 import { releasedClient } from './nodes.ts'
@@ -160,23 +159,6 @@ async function checkReads({ client }: Network): Promise<void> {
   assert.deepEqual(await site.list!('ann'), ['paint'])
   await assert.rejects(site.list!('eve'), { code: 'FORBIDDEN' })
   assert.deepEqual(await eventually(() => client.queries('project').of!('bob')), ['site'])
-}
-
-async function checkDocument(
-  t: TestContext,
-  { folder, expected, client }: Network<'private'>
-): Promise<void> {
-  const stored = () => client.object('canvas', 'board').shapes!()
-  assert.deepEqual(await stored(), expected.shapes)
-
-  const page = new Y.Doc()
-  t.after(() => page.destroy())
-  Y.applyUpdate(page, readFileSync(join(folder, 'private/offline.yjs')))
-  const provider = new HalleyProvider(client, 'canvas', 'board', page)
-  await until(() => provider.synced && provider.saved)
-  const edited = { ...expected.shapes, 'shape 0': 'moved offline' }
-  assert.deepEqual(page.getMap('shapes').toJSON(), edited)
-  assert.deepEqual(await stored(), edited)
 }
 
 async function checkOwners({ expected, ask, text, deploy }: Network<'open'>): Promise<void> {

@@ -80,16 +80,17 @@ test('runs of 0.3.0 keep their streams after a deploy and a resume, and a new ru
     assert.deepEqual(await replayed(code, await run('new').journal()), STANDARD)
 })
 
-test('runs of 0.4.0 replay, continue and resume with the standard streams', async (t) => {
-  const recording = recordingOf('f6bb5149')
-  for (const code of [recording.code, TODAY])
-    assert.deepEqual(await replayed(code, recording.entries), STANDARD)
-  const { deploy, run, finish } = await restored(t, recording)
-  await deploy(FIXED)
-  assert.deepEqual(await finish('waiting'), STANDARD)
-  await run('failed').resume()
-  assert.deepEqual(await run('failed').result(), STANDARD)
-})
+for (const commit of ['f6bb5149', '3c16245f'])
+  test(`runs of ${commit} replay, continue and resume with the standard streams`, async (t) => {
+    const recording = recordingOf(commit)
+    for (const code of [recording.code, TODAY])
+      assert.deepEqual(await replayed(code, recording.entries), STANDARD)
+    const { deploy, run, finish } = await restored(t, recording)
+    await deploy(FIXED)
+    assert.deepEqual(await finish('waiting'), STANDARD)
+    await run('failed').resume()
+    assert.deepEqual(await run('failed').result(), STANDARD)
+  })
 
 test('each round of a run has the rules of the code that it restarts with', async (t) => {
   const { deploy, run, send, finish } = await restored(t)

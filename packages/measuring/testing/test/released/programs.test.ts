@@ -17,25 +17,25 @@ const recordingOf = (commit: string): Recording =>
   )
 
 const recording = recordingOf('687cd01b')
-const latestRecording = recordingOf('f6bb5149')
-const [then, latest, now] = [
-  await start(createTestNetwork),
-  await start(createTestNetwork),
-  await start(createTestNetwork)
+const later = [
+  { version: '0.4.0', recorded: recordingOf('f6bb5149'), ...(await start(createTestNetwork)) },
+  { version: '0.5.0', recorded: recordingOf('3c16245f'), ...(await start(createTestNetwork)) }
 ]
-after(() => Promise.all([then, latest, now].map(({ network }) => network.close())))
+const [then, now] = [await start(createTestNetwork), await start(createTestNetwork)]
+after(() => Promise.all([then, ...later, now].map(({ network }) => network.close())))
 
 for (const [name, program] of Object.entries(PROGRAMS)) {
-  const [old, recent] = [recording[name]!, latestRecording[name]!]
+  const old = recording[name]!
   test(`${name}, as 0.2.0 has compiled it`, async () => {
     assert.deepEqual(await then.run(name, old.bundles), old.results)
   })
-  test(`${name}, as 0.4.0 has compiled it`, async () => {
-    assert.deepEqual(await latest.run(name, recent.bundles), recent.results)
-  })
+  for (const { version, recorded, run } of later)
+    test(`${name}, as ${version} has compiled it`, async () => {
+      assert.deepEqual(await run(name, recorded[name]!.bundles), recorded[name]!.results)
+    })
   test(`${name}, compiled again`, async () => {
     const results = await now.run(name, await compile(readObject, program))
-    assert.deepEqual(results, recent.results)
+    for (const { recorded } of later) assert.deepEqual(results, recorded[name]!.results)
     if (!program.isOnlyBundle) assert.deepEqual(results, old.results)
   })
 }
