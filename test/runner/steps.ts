@@ -26,6 +26,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('ordered', 1, 2)
   ],
   long: [
+    step('compatibility', 'node test/compatibility/main.ts', 45),
     step(
       'upgrade',
       `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-folders`,
@@ -48,6 +49,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('ordered', FRESH, 1_000),
     simulation('dishonest', FRESH, 100),
     simulation('odd', FRESH, 100),
+    step('compatibility', 'node test/compatibility/main.ts --all', 120),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
     ...RELEASES.toReversed().map((commit) =>
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)

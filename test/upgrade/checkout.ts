@@ -2,11 +2,11 @@
 //
 //   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
 import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 
-const ROOT = join(import.meta.dirname, '../..')
+export const ROOT = join(import.meta.dirname, '../..')
 
 /** An entry of package-lock.json. A workspace is a `link` to the folder `resolved`. */
 interface Locked {
@@ -19,13 +19,41 @@ const run = promisify(execFile)
 
 /** @throws Error that says what is missing */
 export async function checkOut(name: string, folder: string, signal?: AbortSignal): Promise<void> {
-  const commit = commitOf(name)
-  const options = { cwd: folder, signal }
+  await extract(name, [], folder, signal)
+  await install(folder, signal)
+}
+
+/** Makes a copy of this checkout, in which the files that match the pathspecs are those of the release. */
+export async function graftOn(name: string, pathspecs: readonly string[], folder: string): Promise<void> {
+  await extract(name, pathspecs, folder)
+  const list = (...words: readonly string[]) =>
+    new Set(git('ls-files', '-z', '--cached', '--others', '--exclude-standard', ...words)?.split('\0'))
+  for (const file of list().difference(list(...pathspecs)))
+    if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(folder, file))
+  await install(folder)
+  // The manual runs these commands with npx.
+  cpSync(join(ROOT, 'node_modules/.bin'), join(folder, 'node_modules/.bin'), {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => basename(path) !== 'node'
+  })
+}
+
+async function extract(
+  name: string,
+  pathspecs: readonly string[],
+  folder: string,
+  signal?: AbortSignal
+): Promise<void> {
   const files = join(folder, 'files.tar')
   mkdirSync(folder, { recursive: true })
-  await run('git', ['archive', '--output', files, commit], { cwd: ROOT, signal })
-  await run('tar', ['xf', files], options)
+  await run('git', ['archive', '--output', files, commitOf(name), ...pathspecs], { cwd: ROOT, signal })
+  await run('tar', ['xf', files], { cwd: folder, signal })
   rmSync(files)
+}
+
+async function install(folder: string, signal?: AbortSignal): Promise<void> {
+  const options = { cwd: folder, signal }
   if (linkPackages(folder)) {
     await run(process.execPath, ['build.js', '--sources'], options)
     return

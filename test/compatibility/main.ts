@@ -1,0 +1,79 @@
+// Runs the last release's own tests of the public interfaces, its examples and the code of its manual against today's code. Today's tests
+// cannot replace them, because a change that breaks a program usually adapts that program's test too.
+//
+//   npm run compatibility                 what today's quick and long tiers do not run word for word
+//   npm run compatibility -- --all        everything, with the tests of the release tier
+//   npm run compatibility -- FILE …       these files of the release
+import { globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
+import { type Job, jobOfFiles, type Result, runJob } from '../runner/job.ts'
+import { costsOf } from '../runner/summary.ts'
+import * as tiers from '../runner/tiers.ts'
+import { graftOn, ROOT } from '../upgrade/checkout.ts'
+import { RELEASES } from '../upgrade/releases.ts'
+import { DIFFERENCES } from './differences.ts'
+import { isRetained } from './retained.ts'
+import { surprisesOf } from './verdict.ts'
+
+/** What comes from the release, as pathspecs of git. The rest is today's. */
+const RELEASED = ['README.md', 'docs', 'examples', 'test', ':(glob)**/test/**']
+
+/** These tests read pages and programs that they do not import, so their own text does not show whether they have changed. */
+const READERS = '{examples,test/pages}/**/*.test.ts'
+
+/** The tests of what users call: the library, the client, HTTP, the commands, the test network, and the globals of handlers. */
+const PUBLIC = [
+  'packages/{interfaces/*,tools/{cli,exports,project},measuring/testing,ordered/{aso,classes},applications/*}/test/**/*.test.ts',
+  'test/{comet,libp2p,paper,queries,recovery}/*.test.ts'
+]
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { all: { type: 'boolean' } }
+})
+
+const interruption = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
+
+const folder = realpathSync(mkdtempSync(join(tmpdir(), 'halley-compatibility-')))
+await graftOn(RELEASES.at(-1)!, RELEASED, folder)
+const jobs = positionals.length > 0 ? [jobOfFiles(positionals)] : await selectJobs()
+process.chdir(folder)
+process.env.HALLEY_SAVES = join(folder, 'saves')
+
+// One job runs at a time, because this program is itself one of the runner's jobs.
+const results: Result[] = []
+for (const [at, job] of jobs.entries()) {
+  if (interruption.signal.aborted) break
+  console.log(`running ${job.name}`)
+  results.push(await runJob(job, join(folder, `${at}.log`), interruption.signal))
+}
+
+const surprises = surprisesOf(results, DIFFERENCES)
+const passed = results.reduce((sum, result) => sum + result.passed, 0)
+console.log([costsOf(results, 10), ...surprises, `${passed} passed, ${surprises.length} failed`].join('\n'))
+process.chdir(ROOT)
+if (surprises.length > 0) process.exitCode = 1
+else rmSync(folder, { recursive: true, force: true })
+
+/** The files share processes as they did in the release. */
+async function selectJobs(): Promise<Job[]> {
+  const filesOf = ({ jobsOfTier }: typeof tiers, tier: tiers.Tier) =>
+    jobsOfTier(tier).map(({ files = [] }) => files)
+  process.chdir(ROOT)
+  const today = new Set([filesOf(tiers, 'quick'), filesOf(tiers, 'long')].flat(2))
+
+  process.chdir(folder)
+  const released: typeof tiers = await import(pathToFileURL('test/runner/tiers.ts').href)
+  const isNeeded = (file: string) => flags.all || !today.has(file) || !isRetained(file, folder, ROOT)
+  const waiting = new Set([...globSync(READERS), ...globSync(PUBLIC).filter(isNeeded)])
+  for (const { file, test } of DIFFERENCES) if (test === undefined) waiting.delete(file)
+  return tiers.TIERS.filter((tier) => flags.all || tier !== 'release')
+    .flatMap((tier) => filesOf(released, tier))
+    .map((files) => files.filter((file) => waiting.delete(file)))
+    .filter((files) => files.length > 0)
+    .map((files) => jobOfFiles(files, flags.all ? 'all' : 'untagged'))
+}

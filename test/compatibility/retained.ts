@@ -1,0 +1,35 @@
+// Finds the test files of a release that today's checkout still has word for word. Running them a second time would show nothing.
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, sep } from 'node:path'
+import { parse } from '@babel/parser'
+
+/** Whether `today` has every top-level statement of the released file, and of the test helpers and examples that it imports. */
+export function isRetained(file: string, released: string, today: string, seen = new Set<string>()): boolean {
+  if (seen.has(file)) return true
+  seen.add(file)
+  if (!existsSync(join(today, file))) return false
+  const [before, now] = [partsOf(join(released, file)), partsOf(join(today, file))]
+  return (
+    before.statements.isSubsetOf(now.statements) &&
+    before.imports
+      .map((path) => join(dirname(file), path))
+      .filter((path) => path.split(sep).some((name) => name === 'test' || name === 'examples'))
+      .every((path) => isRetained(path, released, today, seen))
+  )
+}
+
+const parsed = new Map<string, { readonly statements: Set<string>; readonly imports: string[] }>()
+
+function partsOf(path: string) {
+  const known = parsed.get(path)
+  if (known !== undefined) return known
+  const text = readFileSync(path, 'utf8')
+  const parts = { statements: new Set<string>(), imports: [] as string[] }
+  for (const node of parse(text, { sourceType: 'module', plugins: ['typescript'] }).program.body) {
+    const source = ('source' in node && node.source?.value) || ''
+    if (/^\..*\.[jt]s$/.test(source)) parts.imports.push(source)
+    if (node.type !== 'ImportDeclaration') parts.statements.add(text.slice(node.start!, node.end!))
+  }
+  parsed.set(path, parts)
+  return parts
+}
