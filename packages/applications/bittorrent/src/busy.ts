@@ -1,6 +1,7 @@
-// Retries requests to the Halley network with exponential backoff, while the node is busy or slow.
+// Retries requests to the Halley network with exponential backoff, while the node is busy or slow, and limits how long clients wait for them.
 import { setTimeout } from 'node:timers/promises'
 import { HalleyError } from 'halley'
+import { BittorrentError } from './errors.ts'
 
 /** The backoff in milliseconds. After the last try the error is passed on. */
 const WAITS_MS = [100, 200, 400, 800, 1_600]
@@ -25,4 +26,19 @@ async function repeat<T>(request: () => Promise<T>, codes: readonly string[]): P
     }
   }
   return request()
+}
+
+/** A timeout is counted in steps of this length, so that a pause of this process does not use it up. */
+const STEP_MS = 100
+
+/** Waits for a request, which continues if it takes too long. @throws BittorrentError SWARM_UNREACHABLE */
+export function within<T>(ms: number, request: Promise<T>): Promise<T> {
+  const late = Promise.withResolvers<never>()
+  let waitedMs = 0
+  const timer = setInterval(() => {
+    waitedMs += STEP_MS
+    if (waitedMs >= ms)
+      late.reject(new BittorrentError('SWARM_UNREACHABLE', `the network did not answer within ${ms} ms`))
+  }, STEP_MS)
+  return Promise.race([request, late.promise]).finally(() => clearInterval(timer))
 }

@@ -14,7 +14,7 @@ const BITTORRENT_COUNTS = {
   findNodes: '`find_node` answered',
   getPeers: '`get_peers` answered',
   samples: '`sample_infohashes` answered',
-  announcements: 'announcements by the DHT that were made durable',
+  announcements: 'announcements by the DHT that were accepted',
   itemGets: 'gets of items answered',
   itemPuts: 'puts of items that were made durable',
   refusedOften:
@@ -99,8 +99,8 @@ export interface Metric {
 }
 
 const GAUGES = {
-  swarms: 'swarms in this gateway’s cache of objects, counted separately for IPv4 and IPv6',
-  peers: 'peers in this gateway’s cache of objects',
+  swarms: 'swarms of the DHT, and those in this gateway’s cache of objects',
+  peers: 'peers in these swarms',
   mainlineNodes: 'nodes in the routing table of the Mainline node',
   otherGateways:
     'other gateways of the network that the Mainline node names to clients, counted separately for IPv4 and IPv6',

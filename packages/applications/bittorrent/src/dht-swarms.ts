@@ -1,12 +1,27 @@
 // The swarms that the Mainline node serves, under the network's policy. They are kept apart from those of the trackers unless the operator
 // joins the two: the DHT answers anybody, and a tracker cannot tell which torrents are private (BEP 27).
-import { refused } from './errors.ts'
+//
+// Most swarms of a public DHT are small or unknown, so `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { type Endpoint, type Family, showEndpoint } from './addresses.ts'
+import { within } from './busy.ts'
+import { refused, tolerateOutage } from './errors.ts'
 import type { Rules } from './policy/rules.ts'
-import type { Swarms } from './swarms.ts'
+import { RateLimit } from './rates.ts'
+import type { Announcement, FoundPeers, PeerQuery, SwarmPeer, Swarms } from './swarms.ts'
+import type { SwarmTable } from './table/swarm-table.ts'
 import { UNREGISTERED } from './tracker/core.ts'
 
-export function dhtSwarms(rules: Rules, own: Swarms, trackers: Swarms): Swarms {
-  const store = () => (rules.settings.joinDht ? trackers : own)
+/** Time between two batches of announcements. No download waits for their answers. */
+const GATHER_MS = 100
+/** Lookups per second that may read the other gateways' logs before they report an unknown swarm. The rest may miss the last second. */
+const CATCH_UPS = { address: 1, all: 2, burst: 10 } as const
+/** How long a lookup waits for the network. Some clients give up after two seconds. */
+const LOOKUP_MS = 1_500
+
+/** @param store returns the store that is in use */
+export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
   return {
     async announce(infoHash, peer, what) {
       await rules.loading()
@@ -31,4 +46,66 @@ export function dhtSwarms(rules: Rules, own: Swarms, trackers: Swarms): Swarms {
         .filter((infoHash) => rules.admits(infoHash))
     }
   }
+}
+
+export class TableSwarms implements Swarms {
+  readonly #table: SwarmTable
+  readonly #earlier: () => Swarms | undefined
+  readonly #catchUps = new RateLimit(CATCH_UPS)
+  #batch: Promise<void> | undefined
+  #batchAt = Number.NEGATIVE_INFINITY
+
+  /** @param earlier returns the objects in which gateways before 0.6.0 keep these swarms, for as long as they may have peers */
+  constructor(table: SwarmTable, earlier: () => Swarms | undefined = () => undefined) {
+    this.#table = table
+    this.#earlier = earlier
+  }
+
+  /** During an outage the peer is kept in memory, and the client is not told: it would drop a node that answers with errors. */
+  async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
+    await this.#nextBatch()
+    await Promise.all([
+      this.#table.announce(infoHash, peer, what).catch(tolerateOutage),
+      optional(this.#earlier()?.announce(infoHash, peer, what))
+    ])
+  }
+
+  peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
+    const fromTable = () => this.#table.peers(infoHash, requester, want)
+    const earlier = this.#earlier()
+    if (earlier !== undefined)
+      return optional(earlier.peers(infoHash, requester, want)).then((more) =>
+        union(fromTable(), more).slice(0, want.max)
+      )
+    const peers = fromTable()
+    if (peers.length > 0 || this.#catchUps.take(requester.ip, steadyMs()) !== undefined) return peers
+    return optional(this.#table.catchUp()).then(fromTable)
+  }
+
+  async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
+    const more = await optional(this.#earlier()?.allPeers(infoHash, family, max))
+    return union(await this.#table.allPeers(infoHash, family, max), more)
+  }
+
+  sample(max: number): Uint8Array[] {
+    return this.#table.sample(max)
+  }
+
+  #nextBatch(): Promise<void> {
+    this.#batch ??= setTimeout(Math.max(0, this.#batchAt + GATHER_MS - steadyMs())).then(() => {
+      this.#batch = undefined
+      this.#batchAt = steadyMs()
+    })
+    return this.#batch
+  }
+}
+
+/** The result of a request that the table can do without. Undefined if it fails or is late. */
+async function optional<T>(request: T | Promise<T>): Promise<T | undefined> {
+  return request instanceof Promise ? within(LOOKUP_MS, request).catch(() => undefined) : request
+}
+
+function union(peers: readonly SwarmPeer[], more: readonly SwarmPeer[] = []): SwarmPeer[] {
+  const names = new Set(peers.map(showEndpoint))
+  return [...peers, ...more.filter((peer) => !names.has(showEndpoint(peer)))]
 }

@@ -83,6 +83,19 @@ export function hasCode(error: unknown, code: HalleyError['code']): boolean {
   return error instanceof HalleyError && error.code === code
 }
 
+/** Whether the network could not serve a request, as without a quorum or with full disks. */
+export function isOutage(error: unknown): error is BittorrentError {
+  return (
+    error instanceof BittorrentError && (error.code === 'SWARM_BUSY' || error.code === 'SWARM_UNREACHABLE')
+  )
+}
+
+/** For `catch`, where a gateway continues with the peers that it has. Returns an outage, and throws any other error. */
+export function tolerateOutage(error: unknown): BittorrentError {
+  if (isOutage(error)) return error
+  throw error
+}
+
 /** The error for a request to the network that failed. @param key of the object that the request was for */
 export function swarmError(key: string, error: unknown): BittorrentError {
   if (error instanceof BittorrentError) return error

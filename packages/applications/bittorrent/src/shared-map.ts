@@ -5,6 +5,7 @@
 import { isPlainObject, TRACKER_PREFIX } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { whileBusy } from './busy.ts'
+import { hasCode } from './errors.ts'
 
 /** A value with the time of its write. Null marks a removed name. */
 type Stamped = readonly [at: number, value: Value]
@@ -89,8 +90,18 @@ export class SharedMap {
 }
 
 /** The values of all concurrent versions. */
-export function valuesOf({ found, value, siblings }: GetResult): (Value | undefined)[] {
-  return found ? (siblings?.map((sibling) => sibling.value) ?? [value]) : []
+export function valuesOf(read: GetResult | undefined): (Value | undefined)[] {
+  return read?.found ? (read.siblings?.map((sibling) => sibling.value) ?? [read.value]) : []
+}
+
+/** Reads this node's copy of a key, which needs no quorum. Undefined if it has none. */
+export async function ownCopy(node: Pick<HalleyNode, 'get'>, key: string): Promise<GetResult | undefined> {
+  try {
+    return await node.get(key, { ownCopy: true })
+  } catch (error) {
+    if (hasCode(error, 'OWN_COPY_UNAVAILABLE')) return undefined
+    throw error
+  }
 }
 
 /** Runs tasks one after the other. Concurrent puts of one key would pile up as siblings. */

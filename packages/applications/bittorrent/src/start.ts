@@ -13,7 +13,7 @@ import { defined, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
-import { dhtSwarms } from './dht-swarms.ts'
+import { dhtSwarms, TableSwarms } from './dht-swarms.ts'
 import { Feed } from './feed/feed.ts'
 import { joinGatewayList } from './gateway-list.ts'
 import { HalleyItems } from './items/halley-items.ts'
@@ -25,7 +25,7 @@ import { Policy } from './policy/policy.ts'
 import { RecentKeys } from './policy/recent-keys.ts'
 import type { RateOptions } from './rates.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
-import { copyEarlierSwarms } from './table/earlier-swarms.ts'
+import { copyEarlierSwarms, hasSwarmObjects } from './table/earlier-swarms.ts'
 import { SwarmTable } from './table/swarm-table.ts'
 import { Traffic } from './table/traffic.ts'
 import { ObjectSwarms } from './tracker/object-swarms.ts'
@@ -83,6 +83,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const { now, stop: stopClock } = networkClock(node)
   const ledger = new Ledger(node, now, counts)
   const table = new SwarmTable(ledger)
+  const dhtTable = new SwarmTable(ledger, 'dht')
   const feed = new Feed(ledger, node.ordered)
   const traffic = new Traffic(ledger, feed)
   const dhtObjects = new SwarmKeeper(node, { code, counts })
@@ -96,9 +97,9 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let tracker: Tracker | undefined
   let relay: Relay | undefined
   const items = new HalleyItems(node)
-  const enforcement = new Enforcement(() => {
+  const enforcement = new Enforcement(async () => {
     tracker?.recheck()
-    return table.endRefused(policy)
+    await Promise.all([table.endRefused(policy), dhtTable.endRefused(policy)])
   })
   const policy: Policy = new Policy(node, {
     ...{ now, counts, folder, recentKeys: new RecentKeys(ledger) },
@@ -156,8 +157,17 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       ])
     }
     if (listen.length > 0) {
+      let objectsUntil = 0
+      const onEarlierGateway = () => {
+        objectsUntil = now() + 3_600_000
+      }
+      if (await hasSwarmObjects(node)) onEarlierGateway()
+      const own = trackerObjects
+        ? dhtObjects
+        : new TableSwarms(dhtTable, () => (now() < objectsUntil ? dhtObjects : undefined))
+      const joined = trackerObjects ?? new TableSwarms(table)
       mainline = await startMainline({
-        swarms: dhtSwarms(policy, dhtObjects, trackerObjects ?? table),
+        swarms: dhtSwarms(policy, () => (policy.settings.joinDht ? joined : own)),
         items,
         listen,
         bootstrap,
@@ -166,7 +176,12 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
         folder
       })
-      gatewayList = joinGatewayList(node, mainline, { now, counts, multiaddrs: () => node.addresses() })
+      gatewayList = joinGatewayList(node, mainline, {
+        now,
+        counts,
+        onEarlierGateway,
+        multiaddrs: () => node.addresses()
+      })
     }
     if (trackers.length > 0)
       tracker = await startTracker({
@@ -197,8 +212,11 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       endObjects: (infoHash) => Promise.all(keepers.map((keeper) => keeper.end(infoHash)))
     }),
     metrics: metricsOf(counts, () => ({
-      swarms: keepers.reduce((sum, { remembered }) => sum + remembered.swarms, 0),
-      peers: keepers.reduce((sum, { remembered }) => sum + remembered.peers, 0),
+      swarms: keepers.reduce((sum, { remembered }) => sum + remembered.swarms, dhtTable.index.totals.swarms),
+      peers: keepers.reduce(
+        (sum, { remembered }) => sum + remembered.peers,
+        dhtTable.index.totals.seeds + dhtTable.index.totals.leechers
+      ),
       mainlineNodes: mainline?.nodes() ?? 0,
       otherGateways: mainline?.otherGateways() ?? 0,
       networkSwarms: table.index.totals.swarms,

@@ -85,6 +85,8 @@ export interface Offer {
   /** In compact form. */
   readonly peers: Buffer
   readonly counts: SwarmCounts
+  /** Seconds until the next announcement, if that is sooner than the policy says. */
+  readonly interval?: number
 }
 
 /** What the trackers need. */

@@ -8,25 +8,25 @@
 //   read the other logs ─► make the changes ─► write this log ─► answer
 //
 // So an answer reflects everything that any gateway had acknowledged when the request arrived, and an acknowledged change is on W disks.
+// If rounds fail, peers are changed in memory only (`commitSoft`), and a compaction logs them once the network is back.
 //
 // Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs, and those of gateways that are gone: the
 // next compaction copies their records, and deletes them.
 import { hash, randomBytes } from 'node:crypto'
 import { every, steadyMs } from '@halley/clock'
 import { distance, type HalleyNode } from 'halley'
+import { within } from '../busy.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { swarmError } from '../errors.ts'
-import { inParallel, SharedMap } from '../shared-map.ts'
+import { inParallel, ownCopy, SharedMap, valuesOf } from '../shared-map.ts'
 import * as limits from './limits.ts'
-import { type LogNode, LogReader, LogWriter } from './log.ts'
+import { type LogNode, LogReader, LogWriter, type OnRecord } from './log.ts'
 import type { Table } from './table.ts'
 
 export type LedgerNode = LogNode & Pick<HalleyNode, 'id'>
 
 /** The type of records that are passed on, and belong to no table. */
 const MESSAGE = 0
-/** The timeout for reading the logs is counted in this many steps. */
-const READ_STEPS = 20
 
 /** The runs that are still being written, by node. A program may start several gateways on one node, which must not take over each other. */
 const RUNNING = new WeakMap<LedgerNode, Set<string>>()
@@ -66,6 +66,14 @@ export class Ledger {
   #next: { readonly changes: (() => void)[]; readonly done: PromiseWithResolvers<void> } | undefined
   /** While the changes of a round run: the promise that resolves when they are durable. */
   #changing: Promise<void> | undefined
+  /** The changes of `commitSoft` that wait for the next round. */
+  #soft: { readonly changes: (() => void)[]; readonly done: Promise<void> } | undefined
+  /** While those changes run without a round: their rejected promise. */
+  #changingInMemory: Promise<void> | undefined
+  /** Whether the tables have records of this gateway that its log lacks. */
+  #hasUnlogged = false
+  #isFailing = false
+  #hasReadOwnCopies = false
   /** Set while a round runs or is scheduled. */
   #isBusy = false
   #roundAt = Number.NEGATIVE_INFINITY
@@ -127,11 +135,53 @@ export class Ledger {
     return this.#next.done.promise
   }
 
-  /** Merges the record in `table.draft` into the table, and appends it to this gateway's log. Call this only within `commit`. */
+  /**
+   * Like `commit`, for soft state. If the round fails or is late, `change` still runs before the promise rejects, on the tables as they are.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
+  commitSoft(change?: () => void): Promise<void> {
+    const running = this.#changing ?? this.#changingInMemory
+    if (running !== undefined) {
+      change?.()
+      return running
+    }
+    this.#soft ??= this.#softBatch()
+    if (change !== undefined) this.#soft.changes.push(change)
+    return this.#soft.done
+  }
+
+  #softBatch() {
+    const changes: (() => void)[] = []
+    const apply = () => this.#apply(changes.splice(0))
+    const patienceMs = limits.PATIENCE_MS[this.#isFailing ? 'failing' : 'healthy']
+    const done: Promise<void> = within(patienceMs, this.commit(apply)).catch((error: unknown) => {
+      if (this.#soft?.done === done) this.#soft = undefined
+      this.#isFailing = true
+      this.#changingInMemory = done
+      apply()
+      this.#changingInMemory = undefined
+      throw error
+    })
+    return { changes, done }
+  }
+
+  #apply(changes: readonly (() => void)[]): void {
+    this.now = this.#clock()
+    for (const change of changes) {
+      try {
+        change()
+      } catch (error) {
+        this.#counts.fault(error)
+      }
+    }
+  }
+
+  /** Merges the record in `table.draft` into the table, and appends it to this gateway's log. Call this only within a commit. */
   write(table: Table): void {
     const { draft, layout } = table
     table.merge(draft, 0, true, this.seconds)
-    this.#log.append(layout.type, draft, 0, layout.recordBytes)
+    if (this.#changingInMemory !== undefined) this.#hasUnlogged = true
+    else this.#log.append(layout.type, draft, 0, layout.recordBytes)
   }
 
   /** Sends up to 65,535 bytes, through the log, to the gateways that listen. Call this only within `commit`. */
@@ -179,15 +229,18 @@ export class Ledger {
   async #begin(): Promise<void> {
     const { changes, done } = this.#next!
     this.#next = undefined
+    this.#soft = undefined
     // A failure reaches everybody who waits for the round. If nobody does, it must not end the process.
     done.promise.catch(() => {})
     this.#roundAt = steadyMs()
     try {
       await this.#round(changes, done.promise)
+      this.#isFailing = false
       done.resolve()
       if (this.#compaction !== undefined) this.#poll()
     } catch (error) {
       this.#counts.add('logFailures')
+      this.#isFailing = true
       done.reject(swarmError(this.#runs.key, error))
     }
     this.#isBusy = false
@@ -199,15 +252,8 @@ export class Ledger {
     this.now = this.#clock()
     await this.#read()
     await this.#flush()
-    this.now = this.#clock()
     this.#changing = done
-    for (const change of changes) {
-      try {
-        change()
-      } catch (error) {
-        this.#counts.fault(error)
-      }
-    }
+    this.#apply(changes)
     this.#changing = undefined
     if (this.#isCompactionDue()) this.#compaction = this.#compact()
     if (this.#compaction?.next().done) this.#compaction = undefined
@@ -216,18 +262,26 @@ export class Ledger {
   }
 
   async #read(): Promise<void> {
-    // A gateway that has never read the logs would answer with empty swarms. Later it prefers slightly stale answers to none.
-    if (!this.#isLoaded) {
+    if (this.#isLoaded)
+      return within(limits.READ_MS, this.#readLogs()).catch(() => this.#counts.add('logFailures'))
+    // No round succeeds before the logs were read once, or counts would begin again at zero.
+    try {
       await this.#readLogs()
       this.#isLoaded = true
-      return
+    } catch (error) {
+      if (!this.#hasReadOwnCopies) await this.#readOwnCopies()
+      throw error
     }
-    const { promise, resolve } = Promise.withResolvers<void>()
-    // The timeout is counted in steps, so that a pause of this process does not use it up.
-    let steps = 0
-    const late = setInterval(() => ++steps === READ_STEPS && resolve(), limits.READ_MS / READ_STEPS)
-    await Promise.race([this.#readLogs().catch(() => this.#counts.add('logFailures')), promise])
-    clearInterval(late)
+  }
+
+  /** Gives a gateway that starts without a quorum the peers on its node's disk. These logs may be stale, so none is taken over. */
+  async #readOwnCopies(): Promise<void> {
+    const node = { get: (key: string) => ownCopy(this.#node, key) }
+    for (const value of valuesOf(await node.get(this.#runs.key))) this.#runs.merge(value)
+    await inParallel(this.#runs.entries(), ({ name }) =>
+      new LogReader(node, name, this.#merger(false)).read()
+    )
+    this.#hasReadOwnCopies = true
   }
 
   async #readLogs(): Promise<void> {
@@ -264,15 +318,19 @@ export class Ledger {
     const known = this.#foreign.get(run)
     // A log that is now taken over is read again from its start, so that all its records are marked as ours.
     if (known?.isTakenOver === isTakenOver) return known
-    const reader = new LogReader(this.#node, run, (type, source, at, length) => {
-      if (type === MESSAGE) return this.#listener?.(source.subarray(at, at + length))
-      // Later versions may log other types.
-      const table = this.#tables.get(type)
-      if (table?.layout.recordBytes === length) table.merge(source, at, isTakenOver, this.seconds)
-    })
+    const reader = new LogReader(this.#node, run, this.#merger(isTakenOver))
     const log = { reader, gateway, isTakenOver, readAt: Number.NEGATIVE_INFINITY }
     this.#foreign.set(run, log)
     return log
+  }
+
+  #merger(isOurs: boolean): OnRecord {
+    return (type, source, at, length) => {
+      if (type === MESSAGE) return this.#listener?.(source.subarray(at, at + length))
+      // Later versions may log other types.
+      const table = this.#tables.get(type)
+      if (table?.layout.recordBytes === length) table.merge(source, at, isOurs, this.seconds)
+    }
   }
 
   async #flush(): Promise<void> {
@@ -296,13 +354,14 @@ export class Ledger {
     if (this.#compaction !== undefined || this.#copied.length > 0 || this.#isStopped) return false
     const { bytes } = this.#log
     const needed = this.#tables.values().reduce((sum, { ours, layout }) => sum + ours * layout.recordBytes, 0)
-    if (bytes > 2 * needed + limits.SLACK_BYTES) return true
+    if (this.#hasUnlogged || bytes > 2 * needed + limits.SLACK_BYTES) return true
     return (bytes > 0 && this.now - this.#compactedAt > limits.COMPACT_MS) || this.#takenOver().length > 0
   }
 
   /** Logs all records again that this gateway has to keep. Each round takes one step. */
   *#compact(): Generator<void, void> {
     const runs = this.#takenOver()
+    this.#hasUnlogged = false
     this.#log.beginCompaction()
     let visited = 0
     for (const table of this.#tables.values()) {
@@ -326,6 +385,8 @@ export class Ledger {
     for (const run of this.#copied.splice(0)) this.#foreign.delete(run)
     // Nothing refers to the pages any more, so rounds need not wait for this, and a failure only wastes space.
     for (const reader of readers)
-      this.#deleting = this.#deleting.then(() => reader.delete()).catch(() => this.#counts.add('logFailures'))
+      this.#deleting = this.#deleting
+        .then(() => reader.delete(this.#node))
+        .catch(() => this.#counts.add('logFailures'))
   }
 }

@@ -9,6 +9,8 @@ export const TICK_MS = 1_000
 export const LISTENING_MS = 100
 /** A round continues without the logs that it could not read within this time. */
 export const READ_MS = 2_000
+/** How long a client waits for its round: less than the 5 s after which some clients give up, and only briefly once a round has failed. */
+export const PATIENCE_MS = { healthy: 4_000, failing: 500 } as const
 /** Rows of each table that a tick checks for expiry, in about 3 ms. */
 export const EXPIRY_ROWS = 100_000
 

@@ -7,7 +7,7 @@
 // A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new generation, appends the records that still count,
 // and then drops the generation before. Generations alternate between two sets of keys, so they leave no tombstones.
 import { type Coordinate, isPlainObject, TRACKER_PREFIX } from '@halley/model'
-import type { HalleyNode, Value } from 'halley'
+import type { GetResult, HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
 import { hasCode } from '../errors.ts'
 import { inParallel, valuesOf } from '../shared-map.ts'
@@ -134,17 +134,19 @@ export class LogWriter {
 
 export type OnRecord = (type: number, source: Buffer, at: number, length: number) => void
 
+type ReaderNode = { get(key: string): Promise<GetResult | undefined> }
+
 export class LogReader {
   /** Whether the last read found the head and all pages. */
   isComplete = false
   head: Head | undefined
-  readonly #node: LogNode
+  readonly #node: ReaderNode
   readonly #run: string
   readonly #onRecord: OnRecord
   readonly #progress = new Map<number, Progress>()
   #reading: Promise<void> | undefined
 
-  constructor(node: LogNode, run: string, onRecord: OnRecord) {
+  constructor(node: ReaderNode, run: string, onRecord: OnRecord) {
     this.#node = node
     this.#run = run
     this.#onRecord = onRecord
@@ -158,10 +160,10 @@ export class LogReader {
     return this.#reading
   }
 
-  async delete(): Promise<void> {
+  async delete(node: LogNode): Promise<void> {
     const pages = Array.from({ length: this.head?.most ?? 0 }, (_, index) => index)
     const keys = [0, 1].flatMap((half) => pages.map((index) => pageKey(this.#run, half, index)))
-    await inParallel([...keys, headKey(this.#run)], (key) => this.#node.delete(key))
+    await inParallel([...keys, headKey(this.#run)], (key) => node.delete(key))
   }
 
   async #read(): Promise<void> {

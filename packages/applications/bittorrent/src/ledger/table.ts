@@ -91,6 +91,6 @@ export class Table extends Rows {
 }
 
 /** The index of a row's first local word. */
-export function localWordOf({ recordBytes }: Layout): number {
+export function localWordOf({ recordBytes }: Pick<Layout, 'recordBytes'>): number {
   return Math.ceil((recordBytes + 1) / 4)
 }

@@ -116,14 +116,16 @@ export class Answers {
       if (proximity && roundTrip) return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
     }
+    // A client whose swarm cannot be read still needs the nodes, to continue its lookup.
+    const withoutPeers = (): Answer => ({ ...near, token })
     if (isScrape) {
       const filters = this.#filtersOf(infoHash, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {
         return { ...near, token, ...(made === undefined ? {} : { filters: made }), values: valuesOf(known) }
-      }, unavailable)
+      }, withoutPeers)
     }
     if (!(peers instanceof Promise)) return { ...near, token, values: valuesOf(peers) }
-    return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), unavailable)
+    return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), withoutPeers)
   }
 
   #announcePeer(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
@@ -156,7 +158,7 @@ export class Answers {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     if (now >= this.#sampledUntil) {
-      this.#sample = sampleOf(this.#options.swarms.sample(Number.POSITIVE_INFINITY))
+      this.#sample = sampleOf(this.#options.swarms.sample(limits.SAMPLED_SWARMS))
       // If all info-hashes fit into one answer, the sample need not stay the same for a minute.
       this.#sampledUntil =
         now + (this.#sample.num > limits.SAMPLES ? limits.SAMPLE_SECONDS * 1_000 : limits.MIN_SAMPLE_MS)
@@ -168,7 +170,7 @@ export class Answers {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
-    // The answer without the item, which a client also gets when a limit is reached.
+    // The answer without the item, which a client also gets when a limit is reached or the network fails.
     const base = { ...nearest.reply(target, query, from), token: tokens.of(from.ip, now) }
     if (this.#gets.take(from.ip, now) !== undefined) return base
     const release = this.#itemsInFlight.tryTake([holderOf(from.ip)])
@@ -176,13 +178,16 @@ export class Answers {
     const has = query.args.get('seq')
     return items
       .get(target)
-      .then((item): Answer => {
-        if (item === undefined) return base
-        const { seq } = item
-        // A client that already has this version gets only its sequence number.
-        if (seq !== undefined && isInteger(has) && has >= seq) return { ...base, seq }
-        return { ...base, item, ...(seq === undefined ? {} : { seq }) }
-      }, unavailable)
+      .then(
+        (item): Answer => {
+          if (item === undefined) return base
+          const { seq } = item
+          // A client that already has this version gets only its sequence number.
+          if (seq !== undefined && isInteger(has) && has >= seq) return { ...base, seq }
+          return { ...base, item, ...(seq === undefined ? {} : { seq }) }
+        },
+        () => base
+      )
       .finally(release)
   }
 

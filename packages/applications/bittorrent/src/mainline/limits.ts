@@ -107,6 +107,8 @@ export const ITEM_BYTES = 1_000
 export const SALT_BYTES = 64
 /** Info-hashes in a sample (BEP 51). */
 export const SAMPLES = 20
+/** Swarms from which a sample is drawn, in about 20 ms. */
+export const SAMPLED_SWARMS = 50_000
 /** Lifetime of a sample, in seconds (BEP 51). */
 export const SAMPLE_SECONDS = 60
 /** Lifetime of a sample that has all info-hashes. It is not 0, because making a sample passes over all cached swarms. */

@@ -1,7 +1,9 @@
 // The answers to DHT queries, and their encoding. A "compact" node or peer is its binary form (../addresses.ts). This module does not use
 // bencode.ts, because up to 20,000 answers per second are encoded here. It writes each in one pass over a buffer, with the keys in the
 // order that bencode requires. That takes 2.5 µs for 8 nodes and 50 peers.
+
 import { COMPACT_BYTES, type Endpoint, type Family, writeCompact } from '../addresses.ts'
+import type { Destination } from '../udp.ts'
 import type { KrpcErrorName } from './krpc.ts'
 import { ANSWER_BYTES, PACKET_BYTES } from './limits.ts'
 
@@ -24,7 +26,7 @@ export interface Reply {
 }
 
 /** The client that sent a query. */
-export interface Requester extends Endpoint {
+export interface Requester extends Destination {
   readonly family: Family
 }
 

@@ -163,7 +163,7 @@ class Listener {
 
   async listen(): Promise<void> {
     const { place, transport, counts } = this.#parts
-    this.#socket = await transport.listen(place, (packet, from) => this.#receive(packet, from), counts.fault)
+    this.#socket = await transport.listen(place, this.#receive.bind(this), counts.fault)
   }
 
   get local(): Endpoint {
@@ -197,9 +197,9 @@ class Listener {
     await this.#socket?.close()
   }
 
-  #receive(packet: Buffer, { address, port }: Sender): void {
+  #receive(packet: Buffer, { address, port }: Sender, via?: string): void {
     const ip = this.#family === 4 ? address : canonicalIp(address)
-    this.#node.receive(packet, { ip, port, family: this.#family })
+    this.#node.receive(packet, { ip, port, via, family: this.#family })
     this.#startExpiryTimer()
   }
 

@@ -10,7 +10,7 @@ import { type GetResult, HalleyError, type HalleyNode } from 'halley'
 import { whileSlow } from '../busy.ts'
 import { invalid } from '../errors.ts'
 import { NEVER } from '../ledger/table.ts'
-import { inParallel, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
+import { inParallel, ownCopy, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
 import { type Entry, ShardFormat } from './shard.ts'
 
 export type ListNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'watch'>
@@ -249,16 +249,27 @@ export function watch(
   onState: (state: GetResult) => void
 ): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
+  let hasState = false
+  const take = (state: GetResult | undefined) => {
+    if (state === undefined) return
+    hasState = true
+    onState(state)
+  }
+  // A gateway that starts without a quorum continues from what its node has stored.
+  const fail = async () => {
+    onFailure()
+    if (!hasState && !signal.aborted) await ownCopy(node, key).then(take).catch(onFailure)
+  }
   const follow = async () => {
     while (!signal.aborted) {
       try {
         for await (const state of node.watch(key, { signal })) {
-          if (state.error === undefined) onState(state)
-          else onFailure()
+          if (state.error === undefined) take(state)
+          else await fail()
           resolve()
         }
       } catch {
-        onFailure()
+        await fail()
       }
       resolve()
       // A node that has too many watchers ends a new watch.

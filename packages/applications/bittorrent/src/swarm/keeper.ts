@@ -7,11 +7,19 @@
 import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { type Endpoint, type Family, familyOf } from '../addresses.ts'
-import { whileBusy } from '../busy.ts'
+import { whileBusy, within } from '../busy.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { hasCode, swarmError } from '../errors.ts'
+import { hasCode, isOutage, swarmError } from '../errors.ts'
 import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
-import { CACHED_PEERS, COUNTS_MS, MAX_SWARMS, SILENT_MS, VIEW_MS, VIEW_STALE_MS } from './limits.ts'
+import {
+  CACHED_PEERS,
+  COUNTS_MS,
+  MAX_SWARMS,
+  SILENT_MS,
+  VIEW_MS,
+  VIEW_STALE_MS,
+  VIEW_WAIT_MS
+} from './limits.ts'
 import { ObjectReads } from './reads.ts'
 import { knownPeer, mark, recordOf, type View } from './record.ts'
 import { Reports } from './reports.ts'
@@ -89,9 +97,9 @@ export class SwarmKeeper implements Swarms {
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
     const swarm = this.#swarm(infoHash, want.family)
     const age = this.#now() - swarm.root.viewedAt
-    if (age > VIEW_STALE_MS)
-      return this.#reads.refresh(swarm, requester.ip).then(() => swarm.pick(requester, want))
-    // This client gets the cached peers, so a failure of the refresh does not concern it. Once the view is stale, clients get the error.
+    if (age > VIEW_STALE_MS || swarm.hasNewcomer || swarm.catchingUp !== undefined)
+      return this.#freshen(swarm, requester.ip).then(() => swarm.pick(requester, want))
+    // This client gets the cached peers, so a failure of the refresh does not concern it.
     if (age > VIEW_MS) this.#reads.refresh(swarm, requester.ip).catch(() => {})
     return swarm.pick(requester, want)
   }
@@ -138,9 +146,10 @@ export class SwarmKeeper implements Swarms {
   sample(max: number): readonly Uint8Array[] {
     const hashes = new Map<string, Uint8Array>()
     const now = this.#now()
-    for (const [name, { infoHash, cached, usedAt, isPublic }] of this.#swarms) {
+    for (const [name, { infoHash, cached, hasNewcomer, usedAt, isPublic }] of this.#swarms) {
       if (hashes.size >= max) break
-      if (isPublic && cached > 0 && now - usedAt < SILENT_MS) hashes.set(name.slice(1), infoHash)
+      if (isPublic && (cached > 0 || hasNewcomer) && now - usedAt < SILENT_MS)
+        hashes.set(name.slice(1), infoHash)
     }
     return [...hashes.values()]
   }
@@ -153,6 +162,16 @@ export class SwarmKeeper implements Swarms {
   /** Resolves when every announcement is durable or has failed. */
   settle(): Promise<void> {
     return this.#writes.settle()
+  }
+
+  /** Waits for new views. During an outage the old ones will do, if they have peers. */
+  async #freshen(swarm: Swarm, ip: string): Promise<void> {
+    const refreshed = this.#reads.catchUp(swarm, ip)
+    try {
+      await (swarm.cached > 0 ? within(VIEW_WAIT_MS, refreshed) : refreshed)
+    } catch (error) {
+      if (!isOutage(error) || swarm.cached === 0) throw error
+    }
   }
 
   async #put(object: SwarmObject, batch: Batch): Promise<void> {

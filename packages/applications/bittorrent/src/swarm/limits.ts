@@ -20,8 +20,10 @@ export const MAX_COMPLETIONS = 50_000
 
 /** A view older than this is still served, but the object is read again in the background. */
 export const VIEW_MS = 1_000
-/** A view older than this is no longer served. The client waits for a new one. */
+/** A view older than this is served only during an outage. The client waits for a new one. */
 export const VIEW_STALE_MS = 5_000
+/** How long a client waits for a new view if the old one has peers. */
+export const VIEW_WAIT_MS = 1_500
 /** Time before an object that failed is read again, so that many clients of the same swarm do not overload it. */
 export const FAILED_MS = 200
 /** How many seeds, and how many leechers, each read of an object asks for. Most clients want 50 peers, and some up to 200. */
@@ -34,10 +36,12 @@ export const OFFERED_PEERS = 1_000
 export const COUNTS_MS = 30_000
 
 /**
- * Reads of objects in progress, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with
+ * Reads of objects that are queued or in progress, of which one address may cause 4,000. Beyond this, a request for a swarm that is not in the cache fails with
  * SWARM_BUSY.
  */
-export const MAX_READS = 640
+export const MAX_READS = 5_000
+/** Gets in progress. More would make the node refuse some as BUSY. */
+export const MAX_CONCURRENT_GETS = 16
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
 export const MAX_SWARMS = 50_000
 /** Peers in the cache, for all swarms: about 200 bytes each. */

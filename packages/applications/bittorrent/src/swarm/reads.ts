@@ -1,12 +1,14 @@
 // Refreshes the cache of swarms (keeper.ts) by reading the Halley objects that hold their peers. A view is the cached answer of one object.
-// Each object is read by one get at a time, however many clients wait for it, and the total number of gets is limited. A get is charged to
+// Each object is read by one get at a time, however many clients wait for it, and a burst of gets waits in a queue of limited length. A get is charged to
 // the address `ip` of the client that causes it, so that one address cannot use them all.
 // A swarm begins as one object, its root. A full object names branches, which take later peers and may split in turn (swarm.ts).
 import { Shares } from '@halley/membership'
-import type { HalleyNode } from 'halley'
+import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
-import { BittorrentError, swarmError } from '../errors.ts'
-import { FAILED_MS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
+import { whileBusy } from '../busy.ts'
+import { BittorrentError, isOutage, swarmError } from '../errors.ts'
+import { ownCopy, Serial, valuesOf } from '../shared-map.ts'
+import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
@@ -15,6 +17,9 @@ export class ObjectReads {
   readonly #now: () => number
   readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
   readonly #inFlight = new Shares(MAX_READS)
+  /** Gets take these queues in turn. */
+  readonly #queues = Array.from({ length: MAX_CONCURRENT_GETS }, () => new Serial())
+  #gets = 0
 
   constructor(
     node: Pick<HalleyNode, 'get'>,
@@ -44,6 +49,19 @@ export class ObjectReads {
     return swarm.refreshing
   }
 
+  /** Like `refresh`, but not satisfied with a read that began before the swarm's last newcomer was stored. */
+  catchUp(swarm: Swarm, ip: string): Promise<void> {
+    if (!swarm.hasNewcomer) return swarm.catchingUp ?? this.refresh(swarm, ip)
+    swarm.hasNewcomer = false
+    const done = Promise.allSettled([swarm.refreshing, swarm.root.reading])
+      .then(() => this.refresh(swarm, ip))
+      .finally(() => {
+        if (swarm.catchingUp === done) swarm.catchingUp = undefined
+      })
+    swarm.catchingUp = done
+    return done
+  }
+
   /** Reads the objects of a swarm whose views are too old: older than `rootMs` for the root, and than `othersMs` for its branches. */
   async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
     const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#now() - viewedAt > ms
@@ -69,41 +87,53 @@ export class ObjectReads {
   }
 
   async #read(object: SwarmObject, ip?: string): Promise<void> {
-    const release = this.#inFlight.tryTake(ip === undefined ? [] : [holderOf(ip)])
-    if (release === undefined)
-      throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
-        allowed: MAX_READS
-      })
     const askedAt = this.#now()
     object.askedAt = askedAt
     try {
-      const view = await this.#view(object)
+      const view = await this.view(object, { most: VIEW_PEERS }, ip)
       object.viewedAt = this.#now()
       object.failed = undefined
       this.#update(object, view, askedAt)
     } catch (error) {
       object.failed = { at: this.#now(), error }
+      if (isOutage(error) && error.code === 'SWARM_UNREACHABLE') await this.#readOwnCopy(object)
       throw error
-    } finally {
-      release()
     }
+  }
+
+  async #readOwnCopy(object: SwarmObject): Promise<void> {
+    // Such a get has no payload, which some objects need. The caller reports the outage in any case.
+    const read = await ownCopy(this.#node, object.key).catch(() => undefined)
+    if (read !== undefined) this.#update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
   }
 
   /** All peers of an object. An object with older or third-party code returns only some. */
   async allPeers(object: SwarmObject): Promise<readonly KnownPeer[]> {
-    const { seeds, leechers } = await this.#view(object, true)
+    const { seeds, leechers } = await this.view(object, { most: VIEW_PEERS, all: true })
     return [...seeds, ...leechers]
   }
 
-  async #view({ key, swarm }: SwarmObject, all = false): Promise<View> {
-    const payload = { most: VIEW_PEERS, ...(all ? { all } : {}) }
-    const { found, value, siblings } = await this.#node.get(key, { payload }).catch((error: unknown) => {
-      throw swarmError(key, error)
-    })
-    if (!found) return NOTHING
-    const views = (siblings ?? [{ value }]).map((reply) => readView(reply.value, swarm.family))
-    const read = views.filter((view) => view !== undefined)
-    if (read.length > 0) return mergeViews(read)
-    throw new BittorrentError('SWARM_REFUSED', `${key} did not answer with peers`, { key })
+  /** Asks an object, and caches nothing. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
+  async view(object: SwarmObject, payload: Value, ip?: string): Promise<View> {
+    const release = this.#inFlight.tryTake(ip === undefined ? [] : [holderOf(ip)])
+    if (release === undefined)
+      throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
+        allowed: MAX_READS
+      })
+    const get = () => whileBusy(() => this.#node.get(object.key, { payload }))
+    try {
+      return viewOf(object, await this.#queues[this.#gets++ % MAX_CONCURRENT_GETS]!.run(get))
+    } catch (error) {
+      throw swarmError(object.key, error)
+    } finally {
+      release()
+    }
   }
+}
+
+function viewOf({ key, swarm }: SwarmObject, read: GetResult): View {
+  if (!read.found) return NOTHING
+  const views = valuesOf(read).flatMap((value) => readView(value, swarm.family) ?? [])
+  if (views.length > 0) return mergeViews(views)
+  throw new BittorrentError('SWARM_REFUSED', `${key} did not answer with peers`, { key })
 }

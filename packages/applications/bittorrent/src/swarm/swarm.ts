@@ -1,5 +1,5 @@
-// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned, and what was
-// announced here since. The gateway answers clients from it. There is one for IPv4 and one for IPv6.
+// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned.
+// The gateway answers clients from it. There is one for IPv4 and one for IPv6.
 //
 // Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a number of branches: objects that take the
 // peers that come later. A hash of the peer's address and the level decides which branch takes the peer. Branches can split again:
@@ -8,7 +8,7 @@
 //          level 0                  level 1             level 2
 import type { Endpoint, Family } from '../addresses.ts'
 import type { PeerQuery, SwarmCounts, SwarmPeer } from '../swarms.ts'
-import { MAX_LEVELS, OFFERED_PEERS } from './limits.ts'
+import { MAX_LEVELS, OFFERED_PEERS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, NOTHING, type View } from './record.ts'
 import { Outbox } from './writes.ts'
 
@@ -46,15 +46,16 @@ export class Swarm {
   /** The part of `cached` that keeper.ts has added to its total of cached peers. */
   counted = 0
   refreshing: Promise<void> | undefined
+  /** Whether a peer has joined here that the objects should be asked about, since only they decide whether it is offered. */
+  hasNewcomer = false
+  /** The refresh that asks them. */
+  catchingUp: Promise<void> | undefined
   /** The sum of the counts in the views of all objects. */
   counts: SwarmCounts = NOTHING.counts
   #seeds: readonly KnownPeer[] = []
   #leechers: readonly KnownPeer[] = []
-  /** Peers that joined or left through this gateway since the objects were read, by name. */
-  readonly #recent = new Map<
-    string,
-    { readonly peer: KnownPeer; readonly gone: boolean; readonly at: number }
-  >()
+  /** When peers left through this gateway since the objects were read, by name. */
+  readonly #left = new Map<string, number>()
 
   constructor(name: string, infoHash: Uint8Array, family: Family, prefix: string) {
     this.name = name
@@ -65,7 +66,7 @@ export class Swarm {
 
   /** Number of peers in memory. */
   get cached(): number {
-    return this.#seeds.length + this.#leechers.length + this.#recent.size
+    return this.#seeds.length + this.#leechers.length
   }
 
   /** Number of levels below the root, as far as this gateway knows. */
@@ -101,7 +102,7 @@ export class Swarm {
         { length: count },
         (_, at) => new SwarmObject(`${object.key}/${at}`, this, object.level + 1)
       )
-    for (const [name, { at }] of this.#recent) if (at < askedAt) this.#recent.delete(name)
+    for (const [name, at] of this.#left) if (at < askedAt) this.#left.delete(name)
     const views = [...this.objects()].map((each) => each.view)
     this.#seeds = interleave(views.map(({ seeds }) => seeds))
     this.#leechers = interleave(views.map(({ leechers }) => leechers))
@@ -110,17 +111,22 @@ export class Swarm {
 
   /** Records that a peer joined or left, once that is durable. */
   announced(peer: KnownPeer, gone: boolean, at: number): void {
-    if (this.#recent.size < OFFERED_PEERS || this.#recent.has(peer.name))
-      this.#recent.set(peer.name, { peer, gone, at })
+    if (gone) {
+      if (this.#left.size < OFFERED_PEERS) this.#left.set(peer.name, at)
+      return
+    }
+    this.#left.delete(peer.name)
+    // Clients of a large swarm can do without the newcomer until the next refresh.
+    const cached = peer.seed ? this.#seeds : this.#leechers
+    this.hasNewcomer ||= this.cached < VIEW_PEERS && !cached.some(({ name }) => name === peer.name)
   }
 
-  /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
+  /** Chooses peers for a client. Three quarters are the nearest ones, and the others are random. */
   pick(requester: Endpoint, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const isRequester = ({ ip, port }: KnownPeer) => port === requester.port && ip === requester.ip
-    // A recent announcement overrides what the objects said of that peer.
     const take = (peer: KnownPeer, upTo: number) => {
-      if (picked.length < upTo && !isRequester(peer) && !this.#recent.has(peer.name)) picked.push(peer)
+      if (picked.length < upTo && !isRequester(peer) && !this.#left.has(peer.name)) picked.push(peer)
     }
     // Starts in the last quarter of the list, which the object itself chose at random from all its peers.
     const takeRandom = (peers: readonly KnownPeer[], from: number) => {
@@ -141,10 +147,6 @@ export class Swarm {
     }
     let inSecond = isMixed ? Math.min(inFirst, second.length) : 0
     for (; inSecond < second.length && picked.length < near; inSecond++) take(second[inSecond]!, near)
-    for (const { peer, gone } of this.#recent.values()) {
-      if (picked.length >= max) break
-      if (!gone && !isRequester(peer)) picked.push(peer)
-    }
     takeRandom(first, inFirst)
     takeRandom(second, inSecond)
     return picked

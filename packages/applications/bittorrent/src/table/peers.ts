@@ -1,4 +1,4 @@
-// The peers of the trackers' swarms, in memory. Two tables of the ledger (../ledger/ledger.ts), which replicates them between gateways, hold
+// The peers of swarms, in memory. Two tables of the ledger (../ledger/ledger.ts), which replicates them between gateways, hold
 // the peers and the counts of completed downloads. Both keep a local index up to date, which finds the peers and counts of a swarm.
 //
 // All three are hash tables in one buffer each (../ledger/rows.ts). A row is named by its byte offset, and 0 is no row. A word has 4 bytes,
@@ -10,16 +10,19 @@
 //   │ info-hash │ kind │ address │ at │ flags │ peer id │ gateway │ expiry │ ours │ PREVIOUS │ NEXT │
 //   └─────────── key ────────────┴──────────────── value ──────────────────┴──────── local ─────────┘
 //
-// A row of `SwarmIndex`, with the offsets in words. It has six lists: the leechers and the seeds of each kind of peer.
+// A row of `SwarmIndex`, with the offsets in words. It has ten lists: the leechers and the seeds of each kind of peer, and the spares.
 //
-//   0           5               9               13              17      18         19       20
-//   │ info-hash │ lists of IPv4 │ lists of IPv6 │ … of browsers │ SEEDS │ LEECHERS │ PUBLIC │ COMPLETED │
+//   0           5      9      13         17               21               25      26         27       28
+//   │ info-hash │ IPv4 │ IPv6 │ browsers │ spares of IPv4 │ spares of IPv6 │ SEEDS │ LEECHERS │ PUBLIC │ COMPLETED │
 //               └ leechers: head, length · seeds: head, length
+//
+// A list has one peer of each address or IPv6 /64: the one that announced itself last. The others are spares, which are offered only if an answer
+// has room left. So one host cannot crowd a swarm out with its ports.
 //
 // A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its head is the peer to offer next:
 //
 //   head ──▶ A ⇄ B ⇄ C ⇄ (A)       after `take` has offered two peers:       head ──▶ C ⇄ A ⇄ B ⇄ (C)
-import { Rows } from '../ledger/rows.ts'
+import { copy, Rows } from '../ledger/rows.ts'
 import { localWordOf, Table } from '../ledger/table.ts'
 import { KEY_BYTES } from '../policy/keys.ts'
 import { HASH_BYTES, type SwarmCounts } from '../swarms.ts'
@@ -27,6 +30,9 @@ import type { Sessions } from './sessions.ts'
 
 /** How a peer is reached. Peers are only offered others of their kind. */
 export const KINDS = { 4: 0, 6: 1, browser: 2 } as const
+/** Added to the kind of an address, this gives the kind of its spares. */
+export const SPARE = 3
+export const LIST_KINDS = 5
 
 /**
  * Offsets in the record of a peer, after its info-hash. `address` is in compact form; for a browser it is a hash of its peer id. `at` is the
@@ -41,19 +47,22 @@ export const FLAGS = { SEED: 1, GONE: 2, COMPLETED: 4, PUBLIC: 8, HAS_ID: 16 } a
 
 /** Offsets in the record that says with which user's key a peer has announced itself. Its table has the same keys as that of the peers. */
 export const PEER_KEY = { at: PEER.at, key: PEER.at + 6, expiry: PEER.at + 6 + KEY_BYTES } as const
-export const PEER_KEYS = { type: 8, keyBytes: PEER.at, recordBytes: PEER_KEY.expiry + 4 }
+export const PEER_KEYS = { keyBytes: PEER.at, recordBytes: PEER_KEY.expiry + 4 }
 
-const PEERS = { type: 1, keyBytes: PEER.at, recordBytes: PEER.expiry + 4, localWords: 2 }
+const PEERS = { keyBytes: PEER.at, recordBytes: PEER.expiry + 4, localWords: 2 }
 // The words in a peer's row that link it into its list.
 const PREVIOUS = localWordOf(PEERS)
 const NEXT = PREVIOUS + 1
 
 // The words in a swarm's row. The last four are counts: of seeds, leechers, peers with the flag PUBLIC, and completed downloads.
 const LISTS = 5
-const SEEDS = LISTS + 12
+const SEEDS = LISTS + 4 * LIST_KINDS
 const LEECHERS = SEEDS + 1
 const PUBLIC = SEEDS + 2
 const COMPLETED = SEEDS + 3
+
+/** Offsets in a row that finds the peer of an address in a list. Its key is the list and the address. */
+const PLACE = { address: 4, peer: 12 } as const
 
 type Downloads = Pick<Sessions, 'hasExcess' | 'excessOf'>
 
@@ -126,9 +135,11 @@ export class SwarmIndex extends Rows {
 
 export class Peers extends Table {
   readonly #swarms: SwarmIndex
+  readonly #places = new Rows(PLACE.peer, PLACE.peer + 4)
+  readonly #placeKey = Buffer.alloc(PLACE.peer)
 
-  constructor(swarms: SwarmIndex) {
-    super(PEERS)
+  constructor(swarms: SwarmIndex, type: number) {
+    super({ ...PEERS, type })
     this.#swarms = swarms
   }
 
@@ -153,13 +164,45 @@ export class Peers extends Table {
 
   /** The table calls this with 1 after it has written a row, and with -1 before it replaces or removes one. It links or unlinks the peer. */
   protected override tally(row: number, sign: 1 | -1): void {
-    const { words, bytes } = this
+    const { bytes } = this
     const flags = bytes[row + PEER.flags]!
     const kind = bytes[row + PEER.kind]!
     if (flags & FLAGS.GONE || kind > KINDS.browser) return
     const swarms = this.#swarms
     const swarm = swarms.open(bytes, row)
-    const list = swarms.listOf(swarm, kind, (flags & FLAGS.SEED) !== 0)
+    const isSeed = (flags & FLAGS.SEED) !== 0
+    const list = swarms.listOf(swarm, kind, isSeed)
+    if (kind === KINDS.browser) this.#change(list, row, sign)
+    else this.#changeAtAddress(list, swarms.listOf(swarm, kind + SPARE, isSeed), row, sign)
+    swarms.countPeer(swarm, flags, sign)
+  }
+
+  #changeAtAddress(list: number, spares: number, row: number, sign: 1 | -1): void {
+    const places = this.#places
+    const key = this.#placeKey
+    key.writeInt32LE(list)
+    copy(this.bytes, row + PEER.address, key, PLACE.address, 8)
+    // An IPv4 address is followed by its port.
+    if (this.bytes[row + PEER.kind] === KINDS[4]) key.writeInt32LE(0, PLACE.address + 4)
+    let place = places.find(key)
+    const listed = places.words[(place + PLACE.peer) >> 2]!
+    if (sign === -1) {
+      this.#change(listed === row ? list : spares, row, -1)
+      if (listed === row) places.remove(place)
+      return
+    }
+    if (place === 0) place = places.add(key)
+    else {
+      this.#change(list, listed, -1)
+      this.#change(spares, listed, 1)
+    }
+    places.words[(place + PLACE.peer) >> 2] = row
+    this.#change(list, row, 1)
+  }
+
+  #change(list: number, row: number, sign: 1 | -1): void {
+    const { words } = this
+    const swarms = this.#swarms
     if (sign === 1) {
       // The peer joins the end of its list, which is just before the head.
       const head = swarms.words[list] || row
@@ -172,7 +215,6 @@ export class Peers extends Table {
       if (swarms.words[list] === row) swarms.words[list] = next === row ? 0 : next
     }
     swarms.words[list + 1]! += sign
-    swarms.countPeer(swarm, flags, sign)
   }
 
   #link(previous: number, next: number): void {
@@ -192,8 +234,8 @@ export const COMPLETED_SECONDS = 7 * 86_400
 export class Completions extends Table {
   readonly #swarms: SwarmIndex
 
-  constructor(swarms: SwarmIndex) {
-    super({ type: 2, keyBytes: COMPLETION.changes, recordBytes: COMPLETION.expiry + 4 })
+  constructor(swarms: SwarmIndex, type: number) {
+    super({ type, keyBytes: COMPLETION.changes, recordBytes: COMPLETION.expiry + 4 })
     this.#swarms = swarms
   }
 

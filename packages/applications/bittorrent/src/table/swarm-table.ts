@@ -1,4 +1,4 @@
-// The store of swarms for the trackers. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
+// A store of swarms. The trackers have one, and the DHT another. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
 // leecher otherwise. This class records announcements, and picks the peers for each answer.
 //
 // Every gateway has all swarms in memory, in tables that the ledger replicates (../ledger/ledger.ts); peers.ts draws their layout. A swarm
@@ -14,7 +14,7 @@ import {
   readCompact,
   writeCompact
 } from '../addresses.ts'
-import { BittorrentError } from '../errors.ts'
+import { BittorrentError, tolerateOutage } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
 import { Table } from '../ledger/table.ts'
@@ -37,10 +37,12 @@ import {
   Completions,
   FLAGS,
   KINDS,
+  LIST_KINDS,
   PEER,
   PEER_KEY,
   PEER_KEYS,
   Peers,
+  SPARE,
   SwarmIndex
 } from './peers.ts'
 import { NOTHING, Sessions, type Totals } from './sessions.ts'
@@ -48,8 +50,14 @@ import { NOTHING, Sessions, type Totals } from './sessions.ts'
 /** A peer at an address, or a browser, which only has its peer id. */
 type Member = Endpoint | { readonly browser: Uint8Array }
 
-/** Peers of the whole network, including those that have left and not yet expired: 92 bytes each. */
-const MAX_PEERS_HELD = 8_000_000
+/**
+ * The types that mark each store's records in the logs, and the peers that it holds for the whole network. Those include peers that have
+ * left and not yet expired, and take 116 bytes each. Most peers of the DHT are alone in their swarm, which takes 124 more.
+ */
+const STORES = {
+  trackers: { types: { peers: 1, completions: 2, downloads: 5, keys: 8 }, maxPeers: 8_000_000 },
+  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14 }, maxPeers: 2_000_000 }
+} as const
 /** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
 const MAX_COMPLETION_COUNTS = 4_000_000
 /** A client repeats its report of a completed download at each of its addresses, within an interval. Each is remembered in 80 bytes. */
@@ -64,6 +72,7 @@ const PASS_ROWS = 20_000
 export class SwarmTable implements Swarms, TrackerSwarms {
   readonly index: SwarmIndex
   readonly #ledger: Ledger
+  readonly #maxPeers: number
   readonly #peers: Peers
   readonly #peerKeys: Table
   readonly #completions: Completions
@@ -73,31 +82,37 @@ export class SwarmTable implements Swarms, TrackerSwarms {
    */
   readonly #downloads: Sessions
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: Ledger, store: keyof typeof STORES = 'trackers') {
+    const { types, maxPeers } = STORES[store]
+    this.#maxPeers = maxPeers
     const credit = (infoHash: string, [change]: Totals) =>
       this.#count(Buffer.from(infoHash, 'latin1'), change)
     this.#ledger = ledger
-    this.#downloads = ledger.add(new Sessions(ledger, { type: 5, seconds: DOWNLOADS.seconds, credit }))
+    this.#downloads = ledger.add(
+      new Sessions(ledger, { type: types.downloads, seconds: DOWNLOADS.seconds, credit })
+    )
     this.index = new SwarmIndex(this.#downloads)
-    this.#peers = ledger.add(new Peers(this.index))
-    this.#peerKeys = ledger.add(new Table(PEER_KEYS))
-    this.#completions = ledger.add(new Completions(this.index))
+    this.#peers = ledger.add(new Peers(this.index, types.peers))
+    this.#peerKeys = ledger.add(new Table({ ...PEER_KEYS, type: types.keys }))
+    this.#completions = ledger.add(new Completions(this.index, types.completions))
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   announce(infoHash: Uint8Array, member: Member, what: Announcement): Promise<void> {
-    if (this.#peers.size >= MAX_PEERS_HELD && this.#find(infoHash, member) === 0)
-      throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_PEERS_HELD })
-    return this.#ledger.commit(() => {
+    if (this.#peers.size >= this.#maxPeers && this.#find(infoHash, member) === 0)
+      throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: this.#maxPeers })
+    const change = () => {
       const row = this.#find(infoHash, member)
       if (what.event !== 'stopped') this.#join(infoHash, row, what)
       else this.#leave(row)
-    })
+    }
+    // A completed download adds to a count, so it is not soft state.
+    return what.event === 'completed' ? this.#ledger.commit(change) : this.#ledger.commitSoft(change)
   }
 
   /** Announces a browser on its behalf, unless it has reconnected to another gateway. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   update(infoHash: Uint8Array, browser: Uint8Array, what: Announcement): Promise<void> {
-    return this.#ledger.commit(() => {
+    return this.#ledger.commitSoft(() => {
       const row = this.#find(infoHash, { browser })
       if (!this.#isPresent(row) || this.#gatewayOf(row) !== this.#ledger.gateway) return
       if (what.event === 'stopped') this.#leave(row)
@@ -147,11 +162,11 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   }
 
   catchUp(): Promise<void> {
-    return this.#ledger.commit()
+    return this.#ledger.commitSoft()
   }
 
   async scrapeAll(hashes: readonly Uint8Array[]): Promise<SwarmCounts[]> {
-    await this.#ledger.commit()
+    await this.catchUp().catch(tolerateOutage)
     return hashes.map((infoHash) => this.index.countsOf(this.index.find(infoHash)))
   }
 
@@ -217,7 +232,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   #end(infoHash: Uint8Array, isEverywhere: boolean): void {
     const swarm = this.index.find(infoHash)
     const rows: number[] = []
-    for (const kind of Object.values(KINDS))
+    for (let kind = 0; kind < LIST_KINDS; kind++)
       for (const isSeed of [true, false])
         this.#peers.take(this.index.listOf(swarm, kind, isSeed), Number.POSITIVE_INFINITY, 0, rows)
     for (const row of rows)
@@ -312,21 +327,35 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#ledger.write(table)
   }
 
-  /** The rows of the peers to offer. They come from two lists, seeds and leechers, of which `first` is the one that the client needs more. */
+  /** The rows of the peers to offer. */
   #pick(swarm: number, infoHash: Uint8Array, requester: Member, want: Omit<PeerQuery, 'family'>): number[] {
-    const { max, seedsFirst } = want
     const rows: number[] = []
-    if (swarm === 0 || max === 0) return rows
+    if (swarm === 0) return rows
     const self = this.#find(infoHash, requester)
+    const kind = kindOf(requester)
+    this.#fill(rows, swarm, kind, self, want)
+    if (kind !== KINDS.browser) this.#fill(rows, swarm, kind + SPARE, self, want)
+    return rows
+  }
+
+  /** Adds peers from two lists, seeds and leechers, of which `first` is the one that the client needs more. */
+  #fill(
+    rows: number[],
+    swarm: number,
+    kind: number,
+    self: number,
+    { max, seedsFirst }: Omit<PeerQuery, 'family'>
+  ): void {
+    const room = max - rows.length
+    if (room === 0) return
     // `seedsFirst` is true for a leecher, false for a seed, and undefined if that is unknown. `words[list + 1]` is the length of a list.
-    const first = this.index.listOf(swarm, kindOf(requester), seedsFirst !== false)
-    const second = this.index.listOf(swarm, kindOf(requester), seedsFirst === false)
+    const first = this.index.listOf(swarm, kind, seedsFirst !== false)
+    const second = this.index.listOf(swarm, kind, seedsFirst === false)
     // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet. Seeds need no seeds.
     const share = seedsFirst === undefined ? 1 / 2 : seedsFirst ? 1 / 4 : 0
     const others = this.index.words[second + 1]! - (this.#isInList(self, seedsFirst === false) ? 1 : 0)
-    this.#take(first, max - Math.min(others, Math.floor(max * share)), self, rows)
+    this.#take(first, room - Math.min(Math.max(0, others), Math.floor(room * share)), self, rows)
     this.#take(second, max - rows.length, self, rows)
-    return rows
   }
 
   #isInList(row: number, isSeed: boolean): boolean {

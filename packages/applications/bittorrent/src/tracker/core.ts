@@ -8,7 +8,7 @@ import { Shares } from '@halley/membership'
 import { LruMap } from '@halley/model'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { BittorrentError, refused } from '../errors.ts'
+import { BittorrentError, isOutage, refused, tolerateOutage } from '../errors.ts'
 import { OPEN, type Rules } from '../policy/rules.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { Announcement, Offer, Report, SwarmCounts, TrackerSwarms } from '../swarms.ts'
@@ -19,6 +19,7 @@ import {
   MAX_PEERS,
   MAX_REPORTED_BYTES,
   MIN_LIFETIME_MS,
+  MIN_SECONDS,
   PEERS_DEFAULT,
   REQUEST_RATES
 } from './limits.ts'
@@ -73,14 +74,15 @@ export class TrackerCore {
   }
 
   /**
-   * Resolves when the announcement is durable. A client with port 0 accepts no connections. It gets peers, but is not announced to them.
+   * Resolves when the announcement is durable, or as `offerInOutage` does. A client with port 0 accepts no connections. It gets peers, but is not announced to them.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
   async announce(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
     const leave = this.admit(peer.ip)
     try {
       await this.rules.loading(asked.passkey)
-      await this.#storePeer(peer, asked)
+      const outage = await this.#storePeer(peer, asked).then(() => undefined, tolerateOutage)
+      if (outage !== undefined) return await this.offerInOutage(peer, asked, outage)
       this.counts.add('trackerAnnouncements')
       return await this.#offer(peer, asked)
     } finally {
@@ -89,13 +91,24 @@ export class TrackerCore {
   }
 
   /**
-   * Like `announce`, for a request that has passed `admit`, and synchronous: the caller runs it within `Ledger.commit`, and sends the answer
+   * Like `announce`, for a request that has passed `admit`, and synchronous: the caller runs it within a commit of the ledger, and sends the answer
    * once that commit is durable.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY
    */
   announceInRound(peer: Endpoint, asked: AnnounceRequest): Offer {
     void this.#storePeer(peer, asked)
     return this.#offer(peer, asked) as Offer
+  }
+
+  /**
+   * Answers an announcement that could not be made durable, with the peers that this gateway has. The client is asked back soon.
+   * @throws `outage` if there are no peers, or if the client has completed its download: it would not report that again
+   */
+  async offerInOutage(peer: Endpoint, asked: AnnounceRequest, outage: unknown): Promise<Offer> {
+    const offer = await this.#offer(peer, asked)
+    if (offer.peers.length === 0 || asked.event === 'completed') throw outage
+    this.counts.add('trackerFailures')
+    return { ...offer, interval: Math.min(this.rules.settings.interval, MIN_SECONDS) }
   }
 
   /** Admits an announcement from this address, as `enter` does. */
@@ -141,7 +154,11 @@ export class TrackerCore {
     const report = { key, infoHash, peerId, bytes, event, seed, lifetimeMs, isLibtorrent, channel }
     const reported = this.#options.traffic?.report(report)
     // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the caller handles.
-    return reported === undefined || reported === written ? written : Promise.all([written, reported])
+    if (reported === undefined || reported === written) return written
+    const both = Promise.all([written, reported])
+    // `announceInRound` does not wait for this. Its commit has failed already if the promises differ.
+    both.catch(() => {})
+    return both
   }
 
   /**
@@ -230,9 +247,7 @@ export function filesOf(hashes: readonly Uint8Array[], all: readonly SwarmCounts
 
 /** Whether a client that got this error should soon try again. */
 export function isTransient(error: unknown): boolean {
-  return (
-    error === TOO_OFTEN || (error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code))
-  )
+  return error === TOO_OFTEN || isOutage(error)
 }
 
 /** Undefined for a counter that is missing, has overflowed or is negative. */

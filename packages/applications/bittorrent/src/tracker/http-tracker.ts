@@ -81,8 +81,8 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
 
 async function announce(core: TrackerCore, ip: string, { query, passkey }: TrackerUrl): Promise<Encodable> {
   const announcement = parseAnnounce(query)
-  const { peers, counts } = await core.announce({ ip, port: announcement.port }, { ...announcement, passkey })
-  const { interval } = core.rules.settings
+  const offer = await core.announce({ ip, port: announcement.port }, { ...announcement, passkey })
+  const { peers, counts, interval = core.rules.settings.interval } = offer
   // The peers are all of the family that the client used for its request.
   const compact = familyOf(ip) === 4 ? { peers } : { peers: Buffer.alloc(0), peers6: peers }
   return {

@@ -54,9 +54,9 @@ export class UdpTracker {
 
   /** @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
   async listen(at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
-    const received = (packet: Buffer, { address, port }: Sender) => {
+    const received = (packet: Buffer, { address, port }: Sender, via?: string) => {
       // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
-      const send = (answer: Buffer) => socket.send(answer, { ip: address, port })
+      const send = (answer: Buffer) => socket.send(answer, { ip: address, port, via })
       this.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
     }
     const socket = await listenUdp(at, received, this.#core.counts.fault, isDualStack)
@@ -86,10 +86,18 @@ export class UdpTracker {
     } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.rules.loading() === undefined)
       this.#wait(this.#ledger, packet, from)
     else
-      (action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from))
-        .catch((error: unknown) => failed(packet, this.#core.reasonOf(error)))
-        .then((answer) => from.send(answer))
-        .catch(this.#core.counts.fault)
+      this.#send(
+        packet,
+        from,
+        action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from)
+      )
+  }
+
+  #send(request: Buffer, to: Client, answer: Promise<Buffer>): void {
+    answer
+      .catch((error: unknown) => failed(request, this.#core.reasonOf(error)))
+      .then((packet) => to.send(packet))
+      .catch(this.#core.counts.fault)
   }
 
   async #announce(packet: Buffer, from: Client, age: number): Promise<Buffer> {
@@ -126,25 +134,31 @@ export class UdpTracker {
       }
     }
     const finish = (error?: unknown) => {
-      if (this.#waiting === all) this.#waiting = undefined
       for (const { packet, answer, from, leave } of all) {
         leave()
-        if (answer === undefined || error !== undefined) from.send(failed(packet, this.#core.reasonOf(error)))
-        else {
-          if (answer.readUInt32BE() === ANNOUNCE) this.#core.counts.add('trackerAnnouncements')
-          from.send(answer)
+        const isAccepted = answer!.readUInt32BE() === ANNOUNCE
+        if (isAccepted && error !== undefined) {
+          const offer = this.#core.offerInOutage(peerOf(packet, from), requestOf(packet, from), error)
+          this.#send(
+            packet,
+            from,
+            offer.then((made) => this.#announced(packet, made))
+          )
+        } else {
+          if (isAccepted) this.#core.counts.add('trackerAnnouncements')
+          from.send(answer!)
         }
       }
     }
-    ledger.commit(serve).then(finish, finish).catch(this.#core.counts.fault)
+    ledger.commitSoft(serve).then(finish, finish).catch(this.#core.counts.fault)
     return all
   }
 
-  #announced(request: Buffer, { peers, counts }: Offer): Buffer {
+  #announced(request: Buffer, { peers, counts, interval }: Offer): Buffer {
     const packet = Buffer.allocUnsafe(20 + peers.length)
     packet.writeUInt32BE(ANNOUNCE)
     packet.writeInt32BE(transactionOf(request), 4)
-    packet.writeUInt32BE(this.#core.rules.settings.interval, 8)
+    packet.writeUInt32BE(interval ?? this.#core.rules.settings.interval, 8)
     packet.writeUInt32BE(capped(counts.leechers), 12)
     packet.writeUInt32BE(capped(counts.seeds), 16)
     packet.set(peers, 20)

@@ -18,7 +18,7 @@ import { every } from '@halley/clock'
 import { Shares } from '@halley/membership'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { holderOf } from '../addresses.ts'
-import { BittorrentError, refused } from '../errors.ts'
+import { BittorrentError, refused, tolerateOutage } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import type { Announcement } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
@@ -173,7 +173,7 @@ export class WebTracker {
     if (!this.#connections.has(connection)) return
     if (!places.has(place) && places.size >= WEB.swarms)
       throw refused(`at most ${WEB.swarms} torrents on one connection`)
-    await this.#core.store({ ip, port: 0 }, { ...request, passkey }, WEB.lifetimeMs, (what) => {
+    const stored = this.#core.store({ ip, port: 0 }, { ...request, passkey }, WEB.lifetimeMs, (what) => {
       if (event === 'stopped' && !places.has(place)) return this.#ledger.commit()
       this.#places.get(place)?.places.delete(place)
       if (event === 'stopped') this.#places.delete(place)
@@ -183,9 +183,12 @@ export class WebTracker {
       }
       return this.#table.announce(infoHash, { browser: peerId }, what)
     })
-    this.#core.counts.add('trackerAnnouncements')
+    const outage = await stored.then(() => undefined, tolerateOutage)
     const max = event === 'stopped' ? 0 : offers.length
     const { ids, counts } = this.#table.browsers(infoHash, peerId, { max, seedsFirst: !isSeed })
+    // The rule is that of `TrackerCore.offerInOutage`.
+    if (outage !== undefined && (ids.length === 0 || event === 'completed')) throw outage
+    this.#core.counts.add(outage === undefined ? 'trackerAnnouncements' : 'trackerFailures')
     const interval = Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds)
     const answer = { interval, complete: counts.seeds, incomplete: counts.leechers }
     this.#reply(connection, { action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
@@ -196,6 +199,8 @@ export class WebTracker {
   async #claim(infoHash: Buffer, peerId: Buffer): Promise<void> {
     const holder = this.#places.get(placeOf(infoHash, peerId))
     if (holder !== undefined && (await this.#probe(holder))) throw refused(IN_USE)
+    if ((await this.#table.catchUp().catch(tolerateOutage)) !== undefined) return
+    if (this.#table.announcedElsewhere(infoHash, peerId) === undefined) return
     await this.#forward(infoHash, peerId, PROBE)
     // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway that has crashed does neither.
     const before = this.#table.announcedElsewhere(infoHash, peerId)

@@ -176,6 +176,7 @@ test('keeper: the cache is refreshed after one second, and no longer answers aft
   assert.equal(gets.length, 1)
   time.now += 200
   assert.ok(Array.isArray(ask()), 'the old view answers meanwhile')
+  await new Promise(setImmediate)
   assert.equal(gets.length, 2)
   time.now += 6_000
   assert.ok(ask() instanceof Promise)
@@ -215,7 +216,7 @@ test('keeper: samples show no swarm that only a tracker knows, even if somebody 
   assert.deepEqual(keeper.sample(10), [new Uint8Array(hash(2))])
 })
 
-test('keeper: if a refresh fails, the cache answers for five seconds, and then clients get the error', async () => {
+test('keeper: if a refresh fails, the cache answers, and only clients of other swarms get the error', async () => {
   let fails = false
   const { keeper, gets, time } = node({
     get: () => {
@@ -230,9 +231,36 @@ test('keeper: if a refresh fails, the cache answers for five seconds, and then c
   assert.equal((await ask()).length, 3)
   await new Promise(setImmediate)
   time.now += 2_000
-  for (let count = 0; count < 50; count++) await assert.rejects(ask(), { code: 'SWARM_UNREACHABLE' })
-  assert.equal(gets.length, 3)
+  for (let count = 0; count < 50; count++) assert.equal((await ask()).length, 3)
+  assert.equal(gets.length, 5, 'each of the two failed reads also tries the node’s own copy')
+  await assert.rejects(async () => keeper.peers(hash(2), REQUESTER, { max: 10, family: 4 }), {
+    code: 'SWARM_UNREACHABLE'
+  })
   fails = false
   time.now += 1_000
   assert.equal((await ask()).length, 3)
+})
+
+test('keeper: a peer that the object leaves out is not offered, even just after its announcement', async () => {
+  const { keeper } = node({ get: () => said(1) })
+  const ask = async () => (await keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })).map(({ ip }) => ip)
+  await ask()
+  await keeper.announce(hash(1), peer(66), {})
+  assert.deepEqual([await ask(), await ask()], [['10.0.0.0'], ['10.0.0.0']])
+})
+
+test('keeper: a burst of lookups waits for a node that takes few requests at once', async () => {
+  let running = 0
+  const get = async () => {
+    if (running >= 16) throw new HalleyError('BUSY', 'no room')
+    running++
+    await new Promise(setImmediate)
+    running--
+    return { found: true, value: said(1) }
+  }
+  const keeper = new SwarmKeeper({ get } as never, { code: '' })
+  const lookups = Array.from({ length: 1_000 }, (_, at) =>
+    keeper.peers(hash(at), peer(at + 1), { max: 1, family: 4 })
+  )
+  assert.equal((await Promise.all(lookups)).flat().length, 1_000)
 })

@@ -48,6 +48,7 @@ test('swarm object: the gateway that took an announcement offers the peer at onc
   const [here] = gateways(network)
   assert.deepEqual(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 }), [])
   await here!.announce(HASH, peer(1), {})
+  assert.equal((await here!.peers(HASH, REQUESTER, { max: 10, family: 4 })).length, 1)
   const cached = here!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.ok(Array.isArray(cached), 'answered from the cache')
   assert.deepEqual(names(cached), names([peer(1)]))

@@ -107,6 +107,36 @@ test('table: offers as many peers as are wanted, each in turn, and never the cli
   assert.ok(seen.size > 280 && !seen.has(peer(0).ip))
 })
 
+test('table: the further ports of an address, or hosts of a /64, get only the room that other peers leave', async (t) => {
+  const { table } = new MemoryNetwork(t).gateway('a')
+  for (const family of [4, 6] as const) {
+    const other = (at: number) => ({ ip: family === 4 ? `198.18.${at}.1` : `2001:db8:${at + 1}::1`, port: 1 })
+    const crowd = (at: number) => ({ ip: family === 4 ? '198.19.0.1' : `2001:db8::${at + 1}`, port: 2 + at })
+    const ports = (max: number) =>
+      table.peers(HASH, other(99), { max, family, seedsFirst: true }).map(({ port }) => port)
+    await times(5, (at) => table.announce(HASH, other(at), { seed: at < 2 }))
+    await times(400, (at) => table.announce(HASH, crowd(at), { seed: true }))
+    for (let round = 0; round < 3; round++) assert.deepEqual(ports(6).sort(), [1, 1, 1, 1, 1, 401])
+    assert.equal(new Set(ports(500)).size, 401)
+    await times(399, (at) => table.announce(HASH, crowd(399 - at), { event: 'stopped' }))
+    assert.deepEqual(ports(50).sort(), [1, 1, 1, 1, 1, 2])
+  }
+})
+
+test('table: peers that joined during an outage reach the other gateways after it', async (t) => {
+  const network = new MemoryNetwork(t)
+  const [a, b] = [network.gateway('a'), network.gateway('b')]
+  await a.table.announce(HASH, peer(0), {})
+  network.fails = () => true
+  for (const at of [1, 2, 3])
+    await assert.rejects(a.table.announce(HASH, peer(at), {}), { code: 'SWARM_UNREACHABLE' })
+  assert.deepEqual(await countsAt(a), [0, 4, 0])
+  network.fails = () => false
+  await a.ledger.commit()
+  a.crash()
+  assert.deepEqual(await countsAt(b), [0, 4, 0])
+})
+
 test('table: prefers the peers of near gateways, but not only', async (t) => {
   const network = new MemoryNetwork(t)
   const [near, far] = [network.gateway('a'), network.gateway('b', { x: 80 })]

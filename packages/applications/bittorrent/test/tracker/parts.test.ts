@@ -221,7 +221,7 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
   )
 })
 
-test('udp tracker: the announcements of a round are answered only if it is durable, each by itself', async (t) => {
+test('udp tracker: the announcements of a round are answered each by itself, with a short interval unless it is durable', async (t) => {
   const network = new MemoryNetwork(t)
   const { table, ledger } = network.gateway('a')
   const rules = { ...OPEN, admits: (infoHash: Uint8Array) => infoHash[0] === HASH[0] }
@@ -235,15 +235,17 @@ test('udp tracker: the announcements of a round are answered only if it is durab
         if (port === 7002) packet[16] = 0
         const answer = await answerOf(tracker, packet, 0)
         assert.equal(answer.readUInt32BE(4), port)
-        return answer.readUInt32BE() === 1 ? answer.readUInt32BE(16) : answer.toString('latin1', 8)
+        return answer.readUInt32BE() === 1
+          ? `${answer.readUInt32BE(16)} seeds, ${answer.readUInt32BE(8)} s`
+          : answer.toString('latin1', 8)
       })
     )
   for (const isOnlyWrite of [false, true]) {
     network.fails = (_, isWrite) => isWrite || !isOnlyWrite
-    assert.deepEqual(await round(), Array(3).fill('not available, try again later'))
+    assert.deepEqual(await round(), ['2 seeds, 60 s', 'unregistered torrent', '2 seeds, 60 s'])
   }
   network.fails = () => false
-  assert.deepEqual(await round(), [2, 'unregistered torrent', 2])
+  assert.deepEqual(await round(), ['2 seeds, 1800 s', 'unregistered torrent', '2 seeds, 1800 s'])
 })
 
 test('tracker core: enforces the rules for private addresses and the rate limits', async () => {
