@@ -208,9 +208,11 @@ test('queries', async (t) => {
     assert.equal(seen, ends[0].getTime())
   })
 
-  await t.test('every way in marks a provisional count, and a watch gets the complete one', async (t) => {
-    const deploy = async (onUpgrade: string) => {
-      const code = await classCode(`import { count, indexes } from 'halley-dht/object'
+  await t.test(
+    'every way in marks a provisional count or fails, and a watch gets the complete one',
+    async (t) => {
+      const deploy = async (onUpgrade: string) => {
+        const code = await classCode(`import { count, indexes } from 'halley-dht/object'
       export default class Note {
         static indexes = indexes({ all: { key: ['rank'] } })
         rank = 0
@@ -218,30 +220,32 @@ test('queries', async (t) => {
         save() { this.rank = 1 }
         onUpgrade() { ${onUpgrade} }
       }`)
-      await node.classes.deploy('note', { code })
-    }
-    await deploy('')
-    for (const id of ['a', 'b']) await node.classes.call('note', id, 'save')
-    await deploy("throw new Error('no')")
-    const { value, isProvisional } = await curl('POST /v1/queries/note/none', 'operator', '[]')
-    assert.deepEqual([value, isProvisional], [0, true])
-    const { err } = await captured('query', 'note', 'none', '--node', url, '--token', 'operator')
-    assert.match(err, /may miss some/)
-
-    const { none } = connect(t, { token: 'operator' }).queries('note')
-    let hook: Live<unknown> | undefined
-    const live = keepLive(none!, {
-      followsUser: true,
-      async run(show) {
-        for await (const state of none!.watch()) show(state)
+        await node.classes.deploy('note', { code })
       }
-    })((state) => {
-      hook = state
-    })
-    t.after(live.stop)
-    await until(() => hook)
-    assert.deepEqual(hook, { value: 0, isProvisional: true, isLoading: false })
-    await deploy('')
-    await until(() => isDeepStrictEqual(hook, { value: 0, isLoading: false }))
-  })
+      await deploy('')
+      for (const id of ['a', 'b']) await node.classes.call('note', id, 'save')
+      await deploy("throw new Error('no')")
+      const { value, isProvisional } = await curl('POST /v1/queries/note/none', 'operator', '[]')
+      assert.deepEqual([value, isProvisional], [0, true])
+      const { err } = await captured('query', 'note', 'none', '--node', url, '--token', 'operator')
+      assert.match(err, /may miss some/)
+
+      const { none } = connect(t, { token: 'operator' }).queries('note')
+      await assert.rejects(none!(), { code: 'INDEX_BUILDING' })
+      let hook: Live<unknown> | undefined
+      const live = keepLive(none!, {
+        followsUser: true,
+        async run(show) {
+          for await (const state of none!.watch()) show(state)
+        }
+      })((state) => {
+        hook = state
+      })
+      t.after(live.stop)
+      await until(() => hook)
+      assert.deepEqual(hook, { value: 0, isProvisional: true, isLoading: false })
+      await deploy('')
+      await until(() => isDeepStrictEqual(hook, { value: 0, isLoading: false }))
+    }
+  )
 })

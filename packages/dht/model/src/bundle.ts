@@ -72,6 +72,14 @@ export function hasReads(code: string): boolean {
   return /^\/\/ halley globals: .*\breads\b/m.test(code)
 }
 
+/**
+ * Whether a release before 0.5.0 has compiled the class. That release wrote no comment of its own, and adding one now would give every class a
+ * new hash. So its bundles are known by a function of the runtime (ordered/aso/src/guest/class.js).
+ */
+export function isCompiledBefore05(code: string): boolean {
+  return !/function wrongPart\d*\(signature/.test(code)
+}
+
 /** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
 export const WARNING_PREFIX = 'halley warning: '
 

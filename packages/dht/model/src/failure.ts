@@ -172,7 +172,7 @@ export const FAILURES = {
   },
   INDEX_BUILDING: {
     means:
-      'some groups have not built the index yet, or most instances fail to upgrade after a [rollback](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',
+      'some groups have not built the index yet, or the result would miss instances that have yet to [upgrade](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',
     advice: '`halley class status` shows how far the build and the upgrades are.'
   },
   INDEX_UNSUPPORTED: {

@@ -36,7 +36,7 @@ const CALL: RouteDescription = {
   statuses: { 200: 'the function has run' },
   answer: {
     value: 'the result; `null` if the function returned nothing',
-    isProvisional: PROVISIONAL,
+    isProvisional: `${PROVISIONAL}. On a WebSocket, the call then fails unless \`value\` shows that too`,
     usage: WORK.usage
   },
   errors: [
@@ -142,7 +142,11 @@ async function callQuery(classes: Classes, { call, query }: Asked): Promise<obje
   const [name = '', called = ''] = call.params
   const args = readArguments(call, query)
   try {
-    const options = resultsAsJson(call, callerOptions(call, query))
+    // The clients of all releases call by WebSocket, and give their programs only the value.
+    const options = resultsAsJson(call, {
+      ...callerOptions(call, query),
+      valueOnly: call.socket !== undefined
+    })
     const { value, ...rest } = await classes.callQuery(name, called, args, options)
     return { value: jsonWriterFor(call)(value), ...rest }
   } catch (error) {

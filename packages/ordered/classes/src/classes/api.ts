@@ -97,7 +97,10 @@ export interface Classes extends IndexReader, RoomCommands {
     name: string,
     queryFunction: string,
     args?: readonly (Value | undefined)[],
-    options?: QueryOptions
+    options?: QueryOptions & {
+      /** The caller uses only `value`, so a provisional result fails with INDEX_BUILDING unless that value shows the mark. */
+      readonly valueOnly?: boolean
+    }
   ): Promise<Pick<CallResult, 'value' | 'usage'> & { readonly isProvisional?: true }>
   /**
    * Watches a query function.

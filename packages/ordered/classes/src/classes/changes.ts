@@ -9,6 +9,8 @@ import {
   encodeValue,
   hasIntl,
   hasReads,
+  isCompiledBefore05,
+  JOIN_METHOD,
   NO_ATTACHMENTS,
   OWN_FORMS,
   orderedKey,
@@ -71,6 +73,7 @@ export async function changesOf(
   if (closed.length > 0)
     warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
   if (former === undefined || former.code === next.code) return { newMethods, warnings }
+  warnings.push(...changesOfMeaning(former, next))
   const [before, after] = [await tried(parts, name, former), await tried(parts, name, next)]
   if (before !== undefined && after !== undefined)
     warnings.push(
@@ -105,6 +108,24 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   const known = warningsIn(former ?? '').map(({ message }) => message)
   return without(messages, known)
 }
+
+/** What the same source does differently because 0.5.0 or later has compiled only one of the versions. */
+function changesOfMeaning(former: Version, next: Version & { readonly code: string }): string[] {
+  const isOld = isCompiledBefore05(next.code)
+  if (former.code === undefined || isCompiledBefore05(former.code) === isOld) return []
+  const newer = isOld ? former.code : next.code
+  const warnings: string[] = []
+  if (hasReads(newer) && newer.includes(JOIN_METHOD)) warnings.push(isOld ? NO_CHECKS : NEW_CHECKS)
+  if (!isOld && former.queries?.length && next.queries?.length) warnings.push(NEW_OMISSIONS)
+  return warnings
+}
+
+const NEW_CHECKS =
+  'if onJoin reads another instance, it now runs again after each deploy and whenever that read changes, and disconnects the clients that it refuses; skip rules for newcomers while comet.caller.watching is true'
+const NO_CHECKS =
+  'a release before 0.5.0 has compiled this code, so a client stays in a room even if what onJoin has read changes; to have connections checked again, deploy it from its source'
+const NEW_OMISSIONS =
+  'queries no longer fail with INDEX_BUILDING if an instance cannot be upgraded, but leave it out; where a list must be complete, check "unindexed" and "isProvisional" of its pages'
 
 /** Signs that code would notice that streams and DOMException now follow the standards: it creates them, or may read the code of an abort. */
 const OWN_STREAMS = /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/

@@ -5,6 +5,7 @@ import type { IndexCount, IndexPage, IndexQuery, IndexRange, IndexStatus } from 
 export interface IndexReader {
   /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
   query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
+  /** Fails with INDEX_BUILDING if the count is provisional. */
   count(className: string, index: string, range?: IndexRange): Promise<number>
   /** The count, and how many instances the index cannot hold. */
   countEntries(className: string, index: string, range?: IndexRange): Promise<IndexCount>

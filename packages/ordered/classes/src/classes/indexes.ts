@@ -173,7 +173,9 @@ export class Indexes {
   }
 
   async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
-    return (await this.countEntries(className, index, range, only)).count
+    const { count, isProvisional } = await this.countEntries(className, index, range, only)
+    if (isProvisional) throw incomplete(`the count of the index ${index}`, className)
+    return count
   }
 
   async countEntries(
@@ -481,6 +483,12 @@ function building({ className, index }: Asked, { ready, all }: IndexAnswer): Hal
 
 function blocked({ className, index }: Asked, { misfit, ...details }: Obstacle): HalleyError {
   const message = `the index ${index} of the class ${className} cannot answer until its instances are upgraded: ${misfit}. "halley class status ${className}" shows which are left`
+  return new HalleyError('INDEX_BUILDING', message, details)
+}
+
+/** The error in place of a result that may miss instances, for a receiver that could not tell. */
+export function incomplete(what: string, className: string, details?: { version: number }): HalleyError {
+  const message = `${what} may miss instances until they are upgraded; "halley class status ${className}" shows which are left, and why`
   return new HalleyError('INDEX_BUILDING', message, details)
 }
 

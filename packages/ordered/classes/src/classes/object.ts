@@ -90,7 +90,8 @@ export function queriesOf<Class = AnyQueries>(
   options?: QueryOptions
 ): RemoteQueries<Class> {
   return remote({
-    call: async (called, args) => (await classes.callQuery(name, called, args as Value[], options)).value,
+    call: async (called, args) =>
+      (await classes.callQuery(name, called, args as Value[], { ...options, valueOnly: true })).value,
     watch: (called, args) => classes.watchQuery(name, called, args as Value[], options)
   }) as unknown as RemoteQueries<Class>
 }

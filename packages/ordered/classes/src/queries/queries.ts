@@ -1,7 +1,7 @@
 // Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md). This file verifies the caller and finds
 // the code; run.ts runs a function, and watches.ts shares runs among watchers.
 //
-//   provisional   a result that may miss instances
+//   provisional   a result that may miss instances. It fails with INDEX_BUILDING where its receiver could not see that
 //   fleeting      a result that may change although no index does, as when the function has read the clock
 //   hidden        the facts about the caller that a shared run withholds. If the function asks for one, its result is `needs`
 //   blocked       an index that is built, but cannot answer until outdated instances are upgraded. Its error is INDEX_BUILDING too
@@ -18,10 +18,12 @@ import {
   type SignIn
 } from '@halley/local-client'
 import {
+  areSameBytes,
   type Caller,
   decoderOf,
   type Failure,
   getOrInsert,
+  isCompiledBefore05,
   markUndefined,
   parseClassName,
   priceOfWork,
@@ -34,11 +36,20 @@ import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } fr
 import { type InstanceReads, isSameError, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'
-import { type Indexes, isBlocked } from '../classes/indexes.ts'
+import { type Indexes, incomplete, isBlocked } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { SourceParts } from '../classes/sources.ts'
-import { ask, type FunctionCall, keyOf, type ReadResult, type Result, runFunction } from './run.ts'
+import {
+  type Answer,
+  ask,
+  type FunctionCall,
+  keyOf,
+  type Question,
+  type ReadResult,
+  type Result,
+  runFunction
+} from './run.ts'
 import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
@@ -79,7 +90,7 @@ export class Queries {
     className: string,
     name: string,
     args: readonly (Value | undefined)[] = [],
-    options: QueryOptions = {},
+    options: Parameters<Classes['callQuery']>[3] = {},
     object?: string
   ): ReturnType<Classes['callQuery']> {
     const asked = askedOf(className, name, args)
@@ -91,12 +102,10 @@ export class Queries {
       const found = await ask(this.#indexes, question)
       charge(found.ms)
       // A run's journal would keep a provisional result for good, so its step waits.
-      if (object === undefined || !found.isProvisional) return found
-      const message = `the index ${question.index} has only provisional results for now`
-      const { version } = question.version
-      return { error: new HalleyError('INDEX_BUILDING', message, { version }), ms: found.ms }
+      return object !== undefined && found.provisional ? refused(question, found) : found
     }
-    const result = await this.#run({ ...asked, caller, hidden: [] }, { time: wall(), charge, answer })
+    const outcome = await this.#run({ ...asked, caller, hidden: [] }, { time: wall(), charge, answer })
+    const result = options.valueOnly ? await unlessMarkIsHidden(outcome, name) : outcome
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
       tally?.called(className, functions, name, steady() - since, 'error' in result)
@@ -217,10 +226,11 @@ export class Queries {
     }
   }
 
-  async #attempt(call: FunctionCall, version: VersionView, host: RunHost): Promise<Attempt> {
+  async #attempt(call: FunctionCall, version: VersionView, given: RunHost): Promise<Attempt> {
     const { run, secret } = this.#queryParts
     const { sources, isPrivate } = this.#parts
     const source = await sources.get(version.hash)
+    const host = withoutOmissions(given, source)
     const seed = sha256(`${secret} ${this.#runs++}`)
     let refusal: Attempt['refusal']
     const result = await runFunction(run, call, {
@@ -262,8 +272,8 @@ export class Queries {
     const asked = { className: key, name: method, payload, caller: { id: this.#parts.self, object } }
     const found = await this.#run({ ...asked, hidden: [], isRead: true }, host)
     if ('value' in found) {
-      const { value, isFleeting, isProvisional } = found
-      return { result: { id, ok: true, answer: { value } }, isFleeting, isProvisional }
+      const { value, isFleeting, provisional } = found
+      return { result: { id, ok: true, answer: { value } }, isFleeting, provisional }
     }
     // The result cannot be `needs`, because nothing about the caller was hidden from this run.
     const { error } = found as Extract<typeof found, { error: unknown }>
@@ -318,12 +328,34 @@ export class Queries {
   }
 }
 
-function decoded({ value, isProvisional }: Success, decode: ReturnType<typeof decoderOf>) {
-  return { value: decode(value, 'the result'), ...(isProvisional && { isProvisional }) }
+/** Releases before 0.5.0 promised that a query has all instances or fails, so the code that they have compiled gets nothing less. */
+function withoutOmissions(host: RunHost, source: string): RunHost {
+  const answer: RunHost['answer'] = async (question) => {
+    const found = await host.answer(question)
+    const isShort = found.provisional !== undefined || found.omitsOutdated
+    return isShort && isCompiledBefore05(source) ? refused(question, found) : found
+  }
+  return { ...host, answer }
+}
+
+function refused({ className, index, version: { version } }: Question, { ms }: Answer): Answer {
+  return { error: incomplete(`the index ${index}`, className, { version }), ms }
+}
+
+/** Fails a provisional result unless its value shows that, as a page does, or whatever else the function derives from `isProvisional`. */
+async function unlessMarkIsHidden(result: Result, name: string): Promise<Result> {
+  if (!('value' in result) || result.provisional === undefined) return result
+  const unmarked = await result.provisional.unmarked()
+  const isShown = unmarked === undefined || !areSameBytes(unmarked, result.value)
+  return isShown ? result : { error: incomplete(`the result of ${name}`, result.provisional.className) }
+}
+
+function decoded({ value, provisional }: Success, decode: ReturnType<typeof decoderOf>) {
+  return { value: decode(value, 'the result'), ...(provisional && { isProvisional: true as const }) }
 }
 
 function isSameResult(a: Success, b: Success): boolean {
-  return a.isProvisional === b.isProvisional && Buffer.compare(a.value, b.value) === 0
+  return !a.provisional === !b.provisional && areSameBytes(a.value, b.value)
 }
 
 /** The earlier version that may answer in place of this attempt. */

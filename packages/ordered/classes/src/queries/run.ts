@@ -11,6 +11,7 @@ import {
   encodeValue,
   type Failure,
   FieldReader,
+  isTemporary,
   PLAIN_VALUE_BYTES,
   type Usage,
   type Value
@@ -59,17 +60,24 @@ export interface Question {
   readonly range: IndexQuery
 }
 
+interface Provisional {
+  /** The class whose instances may be missing. */
+  readonly className: string
+  /** What the value would be if no page had `isProvisional`. If that is the same value, it hides the mark. Undefined if the function would fail. */
+  unmarked(): Promise<EncodedValue | undefined>
+}
+
 /** The result of a function inherits these from its queries and reads. */
 interface Caveats {
   /** The value may change although no index does, as when the function has read the clock. */
   readonly isFleeting?: boolean | undefined
-  /** The value may miss instances (classes/computed-index.ts). */
-  readonly isProvisional?: boolean | undefined
+  /** Present if the value may miss instances (classes/computed-index.ts). */
+  readonly provisional?: Provisional | undefined
 }
 
-/** `ms`: the query's price in milliseconds of CPU. */
+/** `ms`: the query's price in milliseconds of CPU. `omitsOutdated`: it leaves out instances whose upgrade gives no entry, as when that fails. */
 export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) &
-  Caveats & { readonly ms: number }
+  Caveats & { readonly ms: number; readonly omitsOutdated?: boolean }
 
 /** `needs`: the function has asked for what `hidden` withholds. */
 export type Result =
@@ -77,8 +85,11 @@ export type Result =
   | { readonly error: HalleyError }
   | { readonly needs: readonly Personal[] }
 
+/** What a query or a read has given to a run. */
+type Input = { readonly result: CallResult } & Caveats
+
 /** What a read has given. After an `outage` the function fails, whatever it catches. */
-export type ReadResult = ({ readonly result: CallResult } & Caveats) | { readonly outage: HalleyError }
+export type ReadResult = Input | { readonly outage: HalleyError }
 
 /** What a run gets from the call or the watch that it belongs to. */
 export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' | 'time' | 'seed'> {
@@ -105,7 +116,7 @@ export async function runFunction(
   const state = encodeValue({ hidden })
   const invocation: Invocation = { ...code, hash, key, event: 'get', caller, payload, state }
   const failures: HalleyError[] = []
-  const inputs: Caveats[] = []
+  const inputs: Input[] = []
   let reads = 0
   let outage: HalleyError | undefined
   const resultOf = async (call: Call): Promise<CallResult> => {
@@ -113,10 +124,13 @@ export async function runFunction(
     const question = questionOf(call, className, version)
     if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
     const found = await answer(question)
-    inputs.push({ isFleeting: found.isFleeting, isProvisional: found.isProvisional })
-    if ('value' in found) return { id, ok: true, answer: { value: found.value } }
-    failures.push(found.error)
-    return { id, ok: false, failure: found.error }
+    if ('error' in found) failures.push(found.error)
+    const result: CallResult =
+      'value' in found
+        ? { id, ok: true, answer: { value: found.value } }
+        : { id, ok: false, failure: found.error }
+    inputs.push({ ...found, result })
+    return result
   }
   const resultOfRead = async (call: ReadCall): Promise<CallResult> => {
     const found = outage === undefined ? await read(call) : { outage }
@@ -125,23 +139,23 @@ export async function runFunction(
       outage = found.outage
       return { id: call.id, ok: false, failure: outage }
     }
-    const { result, ...caveats } = found
-    inputs.push(caveats)
-    return result
+    inputs.push(found)
+    return found.result
   }
-  let outcome = await run(invocation)
-  const hasAsked = 'chain' in outcome
-  // The sandbox limits the number of calls, so this ends.
-  while ('chain' in outcome)
-    outcome = await run({
-      chain: outcome.chain,
-      results: await Promise.all([
-        ...outcome.calls.map(resultOf),
-        ...(outcome.reads ?? []).map(resultOfRead)
-      ]),
-      invocation
-    })
-  charge(priceOf(invocation, outcome, 0).micros / 1_000)
+  const runWith = async (onCall: typeof resultOf, onRead: typeof resultOfRead) => {
+    let outcome = await run(invocation)
+    const hasAsked = 'chain' in outcome
+    // The sandbox limits the number of calls, so this ends.
+    while ('chain' in outcome)
+      outcome = await run({
+        chain: outcome.chain,
+        results: await Promise.all([...outcome.calls.map(onCall), ...(outcome.reads ?? []).map(onRead)]),
+        invocation
+      })
+    charge(priceOf(invocation, outcome, 0).micros / 1_000)
+    return { outcome, hasAsked }
+  }
+  const { outcome, hasAsked } = await runWith(resultOf, resultOfRead)
 
   if (outage !== undefined) return { error: outage }
   if (!outcome.ok) {
@@ -166,7 +180,24 @@ export async function runFunction(
   // The sandbox reports the clock only for a run that has waited.
   const isFleeting =
     !hasAsked || outcome.hasReadClock === true || failures.length > 0 || inputs.some((one) => one.isFleeting)
-  return { value, usage: outcome.usage, isFleeting, isProvisional: inputs.some((one) => one.isProvisional) }
+  // A run is deterministic, so a replay differs only by what the function has made of the marks.
+  const unmarked = async () => {
+    const replayed = ({ id }: Call | ReadCall) => unmarkedInput(inputs, id)
+    const again = (await runWith(replayed, replayed)).outcome
+    if (again.ok) return REPLY.encoded(again.reply ?? NULL)[0] ?? NULL
+    // A sandbox that is busy has shown no difference.
+    return isTemporary(again.failure.code) ? value : undefined
+  }
+  const cause = inputs.find((one) => one.provisional)?.provisional
+  return { value, usage: outcome.usage, isFleeting, provisional: cause && { ...cause, unmarked } }
+}
+
+/** The result of a call in a replay without marks. A call that the first run has not made fails. */
+async function unmarkedInput(inputs: readonly Input[], id: CallResult['id']): Promise<CallResult> {
+  const input = inputs.find(({ result }) => result.id === id)
+  if (input !== undefined && input.provisional === undefined) return input.result
+  const value = await input?.provisional?.unmarked()
+  return value === undefined ? { id, ok: false, failure: ONLY_QUERIES } : { id, ok: true, answer: { value } }
 }
 
 const REPLY = new FieldReader(['value', 'needs'])
@@ -217,9 +248,14 @@ export async function ask(indexes: Indexes, question: Question): Promise<Answer>
     const missing = Object.fromEntries((definition.with ?? []).map((field) => [field, null]))
     const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
     const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
-    const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
+    const encoded = (page: object) =>
+      encodeValue(page as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
+    const value = encoded(shown)
     const ms = readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS)
-    return { value, ms, isFleeting: effort.isCorrected === true, isProvisional: found.isProvisional }
+    if (!effort.isCorrected) return { value, ms }
+    const { isProvisional, ...rest } = shown
+    const provisional = isProvisional && { className, unmarked: async () => encoded(rest) }
+    return { value, ms, isFleeting: true, provisional, omitsOutdated: found.unindexed !== undefined }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     const own = error instanceof HalleyError ? error : new HalleyError(error.code, error.message)

@@ -6,9 +6,17 @@
 // A connection also ends if a read stays out of reach, because its access may have been taken away meanwhile.
 //
 // An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may refuse everybody once a game has begun, and
-// a deploy must not end that game.
+// a deploy must not end that game. The same holds for any `onJoin` that a release before 0.5.0 has compiled, because those checked nothing.
 import { HalleyError } from '@halley/local-client'
-import { type ClassVersion, FORMS, hasReads, OWN_FORMS, type SeenRead, seenRead } from '@halley/model'
+import {
+  type ClassVersion,
+  FORMS,
+  hasReads,
+  isCompiledBefore05,
+  OWN_FORMS,
+  type SeenRead,
+  seenRead
+} from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import type { Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
@@ -52,6 +60,13 @@ export class Access {
     return takesCalls(record) ? targetOf(record, this.#reader.object) : undefined
   }
 
+  /** Forgets what a join has read if the code has no checks, so that neither a change nor an outage of these reads matters. */
+  async afterJoin(): Promise<void> {
+    const { target } = this
+    if (this.reads.length > 0 && target && isCompiledBefore05(await this.#parts.sources.get(target.hash)))
+      this.reads = []
+  }
+
   /**
    * Checks the connection after each change of a read or of the code. Resolves with true if a check has ended the connection.
    * @param version of the admitting code. Undefined if the join's response was lost
@@ -66,9 +81,11 @@ export class Access {
       const isFollowed = admitted.length > 0
       dueAt ??= steady()
       try {
+        const code = target && (await sources.get(target.hash))
         // New code needs a check only if `onJoin` has read, if that code can read, or if the room is a Yjs document.
-        const isDue = target && (isFollowed || this.#isDocument || hasReads(await sources.get(target.hash)))
-        if (hasReadChanged || isDue) await check()
+        const isDue = code && (isFollowed || this.#isDocument || hasReads(code))
+        if (code && isCompiledBefore05(code)) admitted = []
+        else if (hasReadChanged || isDue) await check()
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
         // After a deploy, every connection is checked. If an overload ended them, their joins would add to it.

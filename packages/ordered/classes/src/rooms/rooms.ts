@@ -96,7 +96,9 @@ export class NodeRooms implements RoomCommands {
       const inTurn = (task: () => Promise<unknown>) => takeTurn(this.#groupOf(group), sourceOf(address), task)
       version = access.target?.version
       try {
-        await inTurn(() => this.#join(connection, key, group, () => send('join', caller)))
+        await inTurn(() =>
+          this.#join(connection, key, group, () => send('join', caller).finally(() => access.afterJoin()))
+        )
       } catch (error) {
         // The stream may have named the join although its response was lost.
         if (connection.state !== 'joined') throw error
