@@ -148,6 +148,8 @@ export interface Simulation {
   clock(node: NodeId): Millis
   /** The time that most nodes agree on, as far as the node knows. */
   agreedTime(node: NodeId): Millis
+  /** The same for classes, which also corrects less than a minute. */
+  majorityTime(node: NodeId): Millis
   /** The node's network coordinates, once it has measured a round trip. */
   coordinates(node: NodeId): Coordinate | undefined
   /** Whether a new node could dial this one: it is up, not stalled, and not behind NAT. */
@@ -288,6 +290,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     skip,
     clock: (node) => world.host(node).reading,
     agreedTime: (node) => world.host(node).agreedTime,
+    majorityTime: (node) => world.host(node).majorityTime,
     coordinates: (node) => world.host(node).node?.peers?.coordinates.own,
     isReachable: (node) => {
       const { isUp, isStalled } = world.host(node)

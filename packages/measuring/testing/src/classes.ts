@@ -30,7 +30,7 @@ export interface SimulatedNode {
 /** The parts of a node's classes that come straight from the simulation. Those that make requests come from node.ts. */
 export function simulatedParts({ id, simulation, time, quorum, limits, trust }: SimulatedNode) {
   const cached = new Map<string, string>()
-  const wall = (): number => simulation.clock(id)
+  const wall = (): number => simulation.majorityTime(id)
   // Whether the node may list the copies of all nodes: it may export them, or there are so few nodes that each is a home of every key.
   const listsAll = (): boolean => mayExport(trust, id) || simulation.nodes.length <= quorum.n
   /** The object that the copies at these nodes merge into, unless it is deleted or has expired. */
@@ -66,6 +66,7 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
     stopping: new AbortController().signal as AbortSignal,
     steady: () => simulation.now,
     wall,
+    ownWall: () => simulation.clock(id),
     sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms)
   } satisfies Partial<ClassParts>
 }

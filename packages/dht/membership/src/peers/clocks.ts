@@ -27,6 +27,9 @@ const UNCHECKED_MS = 5_000
 /** A ping that measures only the clock has this id plus the time at which it was sent. So any number of them can be in flight. */
 const CLOCK_PING = 2 * TIMED_PING
 
+/** The node's own clock is finer than any sample, so it is shown if it is this close to that of the majority. */
+const CLOSE_MS = 250
+
 /** Peers whose samples are kept. */
 const PEERS = 512
 
@@ -45,6 +48,8 @@ export class PeerClocks {
   readonly #peerOffsets = new Map<NodeId, Millis>()
   /** The clock that most nodes agree on, minus this node's monotonic clock. Undefined if there is none. */
   #agreedOffset: Millis | undefined
+  /** Cache of `#majorityBounds`. */
+  #bounds: { readonly least: Millis; readonly most: Millis } | undefined
   /** This node's wall clock minus its monotonic clock, when they were last read. */
   #ownOffset = Number.POSITIVE_INFINITY
 
@@ -126,6 +131,19 @@ export class PeerClocks {
     return now < (this.#doubtedSince ?? now) + this.#holdover.forMs ? suspected : 0
   }
 
+  /**
+   * The time for code that runs outside a Raft group, but has to agree with the groups' clocks. Like those, it also corrects less than a minute,
+   * and in a doubt takes the earlier time, which reveals nothing too soon.
+   */
+  majorityTime(now: Millis, wall: Millis): Millis {
+    const suspected = this.suspectedAheadBy(now, wall)
+    if (this.#agreedOffset === undefined) return wall + Math.min(0, suspected)
+    this.#bounds ??= this.#majorityBounds()
+    const { least, most } = this.#bounds
+    const time = Math.min(Math.max(wall, now + least), now + most)
+    return Math.abs(time - wall) <= CLOSE_MS ? wall : Math.floor(time)
+  }
+
   #trust(offset: Millis): void {
     this.#holdover = { offset, forMs: DOUBT_MS }
     this.#doubtedSince = undefined
@@ -151,6 +169,18 @@ export class PeerClocks {
     const allNodes = sorted.length + 1
     const median = sorted[largest.start + Math.floor(largest.size / 2)]
     this.#agreedOffset = largest.size > allNodes / 2 ? median : undefined
+    this.#bounds = undefined
+  }
+
+  /** The latest offset that most nodes have certainly reached, and the earliest that most have not passed. Only peers vote. */
+  #majorityBounds() {
+    const samples = [...this.#peerOffsets.keys()].flatMap((peer) => this.samples.get(peer) ?? [])
+    const reachedByMost = (offsets: Millis[]) =>
+      offsets.sort((a, b) => b - a)[(samples.length + 1) >> 1] ?? Number.NEGATIVE_INFINITY
+    return {
+      least: reachedByMost(samples.map(({ wall, heardAt }) => wall - heardAt)),
+      most: -reachedByMost(samples.map(({ wall, askedAt }) => askedAt - wall))
+    }
   }
 }
 

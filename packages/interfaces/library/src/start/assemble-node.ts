@@ -32,6 +32,7 @@ import { runningNode } from '../api/running-node.ts'
 import { isSigned } from '../auth/signatures.ts'
 import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
+import { steadyNow } from '../driver/clock.ts'
 import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
 import {
   everyChange,
@@ -231,10 +232,11 @@ function createClients(
     missingHomes: () => node.missingHomes?.count ?? 0,
     groups: () => node.groups
   })
-  const proofs = new Proofs(settings.quorum, wallMs, verifier)
+  const proofs = new Proofs(settings.quorum, driver.now, verifier)
   const classParts: ClassParts = {
     ...classPartsOf(storage, health.log, async (cursor) => (await assembled).export(cursor), stopping),
     ...scans,
+    wall: () => node.peers.clocks.majorityTime(steadyNow(), wallMs()),
     eventRules: settings,
     closedPaths: (name) => closedPaths(destinations, name),
     askIndex: (question) => ask({ kind: 'index', question }),

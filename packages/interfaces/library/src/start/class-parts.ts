@@ -59,7 +59,7 @@ export function classPartsOf(
     },
     warn,
     steady: steadyMs,
-    wall: wallMs,
+    ownWall: wallMs,
     // The timer rejects only when the node stops.
     sleep: (ms) => setTimeout(ms, undefined, { signal: stopping }).catch(() => {}),
     stopping

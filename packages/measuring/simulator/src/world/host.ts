@@ -47,6 +47,7 @@ export interface NodeLike {
     readonly coordinates: { readonly own: Coordinate | undefined }
     readonly liveness: { isDown(node: NodeId): boolean }
     readonly versions: PeerVersions
+    readonly clocks: { majorityTime(now: Millis, wall: Millis): Millis }
   }
 }
 
@@ -150,6 +151,11 @@ export class Host {
   get agreedTime(): Millis {
     const { agenda, clock } = this.#init
     return this.reading + (this.node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
+  }
+
+  get majorityTime(): Millis {
+    const { agenda, clock } = this.#init
+    return this.node?.peers?.clocks.majorityTime(clock.steady(agenda.now), this.reading) ?? this.reading
   }
 
   /** Starts the node with what the disk holds. */

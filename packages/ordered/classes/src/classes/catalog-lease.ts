@@ -18,7 +18,7 @@ import type { ClassParts } from './parts.ts'
 
 export type LeaseParts = Pick<
   ClassParts,
-  'others' | 'reachesMostGroups' | 'sleep' | 'steady' | 'stopping' | 'wall'
+  'others' | 'reachesMostGroups' | 'sleep' | 'steady' | 'stopping' | 'wall' | 'ownWall'
 >
 
 interface Copy {
@@ -69,7 +69,8 @@ export class CatalogLease {
   }
 
   #now(): LeaseTime {
-    return { steady: this.#parts.steady(), wall: this.#parts.wall() }
+    const { steady, wall, ownWall = wall } = this.#parts
+    return { steady: steady(), wall: ownWall() }
   }
 
   /** The calls of one kind share a promise, so that they stay in order. */

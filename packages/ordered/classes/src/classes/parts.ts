@@ -69,7 +69,10 @@ export interface ClassParts {
   readonly warn: (message: string) => void
   /** The monotonic clock, in milliseconds. */
   readonly steady: () => number
+  /** The time that most nodes agree on, whatever this machine's clock shows. */
   readonly wall: () => number
+  /** This machine's own wall clock, which alone shows at once that it has slept. Default: `wall`. */
+  readonly ownWall?: () => number
   /** Resolves early when the node stops. */
   readonly sleep: (ms: number) => Promise<void>
   readonly stopping: AbortSignal

@@ -50,7 +50,7 @@ import {
   type Result,
   runFunction
 } from './run.ts'
-import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
+import { once, type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
@@ -104,7 +104,7 @@ export class Queries {
       // A run's journal would keep a provisional result for good, so its step waits.
       return object !== undefined && found.provisional ? refused(question, found) : found
     }
-    const outcome = await this.#run({ ...asked, caller, hidden: [] }, { time: wall(), charge, answer })
+    const outcome = await this.#run({ ...asked, caller, hidden: [] }, { time: once(wall), charge, answer })
     const result = options.valueOnly ? await unlessMarkIsHidden(outcome, name) : outcome
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
@@ -238,7 +238,7 @@ export class Queries {
       source,
       version,
       seed: () => seed,
-      time: host.time,
+      time: host.time(),
       charge: host.charge,
       answer: async (question) => {
         const found = await host.answer(question)

@@ -35,7 +35,9 @@ const REFUSED_MS = 10_000
 const PARALLEL_RUNS = 32
 
 /** What a run gets from its call or its watch. The functions that it reads get the same. */
-export interface RunHost extends Pick<Surroundings, 'time' | 'answer' | 'charge'> {
+export interface RunHost extends Pick<Surroundings, 'answer' | 'charge'> {
+  /** Read only after the catalog, because a node that has just started has by then compared its clock with a peer's. */
+  readonly time: () => Millis
   /** Is told each read of an instance. */
   onRead?(read: SeenRead): void
 }
@@ -78,7 +80,7 @@ interface Asked {
 }
 
 interface Round {
-  readonly time: Millis
+  readonly time: () => Millis
   readonly asked: Map<string, Asked>
 }
 
@@ -152,7 +154,7 @@ export class Watches {
         (watch) => watch.newcomers.size > 0 || watch.runAt <= steady() || this.#isStale(watch)
       )
       if (due.length === 0 && idle.every(({ runAt }) => runAt === Infinity)) break
-      this.#start(due, { time: wall(), asked: new Map() })
+      this.#start(due, { time: once(wall), asked: new Map() })
     }
     this.#hasRounds = false
   }
@@ -261,6 +263,15 @@ export class Watches {
     // These watchers came before the round began, so new watches can use its answers. An existing watch may have later watchers, so it waits.
     const fresh = [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning)
     this.#start(fresh, round)
+  }
+}
+
+/** A clock that stays at its first reading. */
+export function once(clock: () => Millis): () => Millis {
+  let time: Millis | undefined
+  return () => {
+    time ??= clock()
+    return time
   }
 }
 
