@@ -388,17 +388,20 @@ export class Client {
 
   async delete(
     key: string,
-    { payload, context, ...options }: DeleteOptions = {}
+    { payload, context, pin, ...options }: DeleteOptions = {}
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
-    checkGuards(options, 'pin', 'dryRun')
+    checkGuards(options, 'dryRun')
     const request = checked(() => ({
       op: 'delete' as const,
       key: this.#key(key),
       ...payloadOf(payload),
       ...decodedContext(this.#key(key), context),
+      ...pinOf(pin),
       ...conditionsOf(this.#key(key), options)
     }))
+    if (pin !== undefined && isOrdered(request.key))
+      throw invalidRequest('the delete of an ordered object has no option "pin"; use ifMatch')
     const result = toWriteResult(request.key, await this.#send(request, options))
     return { ...result, found: result.versions.length > 0 }
   }

@@ -29,7 +29,8 @@ import {
   type Timer,
   toJson,
   type Value,
-  WireError
+  WireError,
+  withoutOutranked
 } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Collected, Collection } from '@halley/request-path'
@@ -200,7 +201,8 @@ export function exportPage(page: Collected, before: string | undefined, now: Mil
 }
 
 export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedObject | undefined {
-  const versions = distinctSiblings(liveSiblings(record, now)).map(versionOf)
+  // An import makes one object of all versions, which would give a rival a say in it.
+  const versions = distinctSiblings(liveSiblings(withoutOutranked(record), now)).map(versionOf)
   return versions.length === 0 ? undefined : { key, versions }
 }
 

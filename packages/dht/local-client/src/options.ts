@@ -159,6 +159,8 @@ export interface DeleteOptions<T = Value> extends Conditional {
   readonly payload?: T
   /** From an earlier answer: only the versions that it showed are deleted. */
   readonly context?: string
+  /** As for a get: only an object with this code is deleted. Not for ordered objects. */
+  readonly pin?: string
 }
 
 export interface Answer {

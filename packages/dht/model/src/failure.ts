@@ -244,7 +244,7 @@ export const FAILURES = {
   },
   CONDITIONS_UNSUPPORTED: {
     means:
-      'the node that decides about the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime; nothing was written',
+      'the node that decides about the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime or pin a delete; nothing was written',
     advice: 'Update that node.'
   },
   SIBLINGS_FULL: {

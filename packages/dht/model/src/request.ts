@@ -180,6 +180,8 @@ export interface DeleteRequest extends Extensible {
   readonly payload?: EncodedValue
   /** The context of an earlier get or put: the versions that it knows are deleted. Without it all versions are deleted. */
   readonly context?: VersionVector
+  /** As for a get. Releases before 0.6.0 cannot read it. */
+  readonly pin?: string
   readonly conditions?: Conditions
 }
 

@@ -46,7 +46,7 @@ export class Batch implements TurnBatch {
   /** The batch of a turn that is about to run its handler. Undefined if no other turn can join it. @param queue the turns behind it */
   static of(first: Turn, queue: Iterable<Turn>, seeds: Seeds, counts: ObjectsCounts): Batch | undefined {
     const { facts, invocation, outcomes } = first
-    const version = facts?.live.length === 1 ? facts.live[0] : undefined
+    const version = facts?.live.length === 1 && facts.rivalry === undefined ? facts.live[0] : undefined
     if (facts === undefined || version === undefined || invocation?.event !== 'get') return undefined
     if (outcomes.length > 0 || !mayJoin(first, first)) return undefined
     const later: Turn[] = []
@@ -92,8 +92,9 @@ export class Batch implements TurnBatch {
       isAsAssumed(members[this.#at] as Member)
     )
       this.#at++
-    const { live } = turn.facts as EventFacts
-    const isUnchanged = live.length === 1 && sameDot((live[0] as Sibling).dot, this.#dot)
+    const { live, rivalry } = turn.facts as EventFacts
+    const isUnchanged =
+      rivalry === undefined && live.length === 1 && sameDot((live[0] as Sibling).dot, this.#dot)
     const isFirstRun = event === 'get' && turn.outcomes.length === 0
     if (members[this.#at]?.turn !== turn || !isUnchanged || !isFirstRun) return void this.discard()
     this.#counts.add('batchedInvocations')

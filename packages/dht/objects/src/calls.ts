@@ -97,6 +97,8 @@ export interface CallingHandler {
   readonly alone: boolean
   /** The event runs for a watcher, and may change nothing. */
   readonly watching?: boolean
+  /** The object is an outranked rival (rivals.ts). Its calls could hold up the key's object, or give copies of it away. */
+  readonly isOutranked?: boolean
   readonly privileged: boolean
 }
 
@@ -105,6 +107,8 @@ export function callRefusal(call: Call, handler: CallingHandler): Failure | unde
   const { key, alone, watching, privileged } = handler
   if (alone)
     return failure('CALLS_NESTED', 'an object that another replica asks answers for itself, and calls nobody')
+  if (handler.isOutranked)
+    return failure('FOREIGN_KEY', 'the key belongs to an earlier object, and its rival may call nobody')
   if (watching && (call.type === 'put' || call.type === 'delete'))
     return failure(
       'WATCHING',

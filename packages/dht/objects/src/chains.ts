@@ -19,7 +19,8 @@ import {
   isOrdered,
   type Key,
   type Millis,
-  type NodeId
+  type NodeId,
+  outrankedIn
 } from '@halley/model'
 import { OperationBudget } from './budgets/operations.ts'
 import type { Spender } from './budgets/spending.ts'
@@ -251,9 +252,10 @@ function whyCallsAreForbidden(request: TurnRequest): Failure | undefined {
   return isDryRun(request) ? { code: 'REFUSED', message } : undefined
 }
 
-function callingHandlerOf({ request, caller }: Turn, privileged: boolean): CallingHandler {
+function callingHandlerOf({ request, caller, facts, invocation }: Turn, privileged: boolean): CallingHandler {
   const alone = isGetOrCall(request) && request.alone === true
-  return { key: request.key, caller, alone, watching: isForWatcher(request), privileged }
+  const isOutranked = facts !== undefined && outrankedIn(facts.record).has(invocation?.rival ?? '')
+  return { key: request.key, caller, alone, watching: isForWatcher(request), isOutranked, privileged }
 }
 
 // Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on

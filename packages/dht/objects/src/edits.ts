@@ -3,6 +3,7 @@
 //
 // Of an event's facts, `live` are the versions that are neither deleted nor expired. `made` has those that this event has made but not stored, each with the
 // dots that it replaces. `local` is this replica's private data, and `ticks` the last tick that it has run of each timer with on: 'replica'.
+
 import {
   type Content,
   covers,
@@ -15,6 +16,7 @@ import {
   type Millis,
   type Mutable,
   type ObjectRecord,
+  outrankedIn,
   packLocal,
   receiptsIn,
   type Sibling,
@@ -24,6 +26,7 @@ import {
 } from '@halley/model'
 import { applyTimerActions } from './events/timers.ts'
 import type { Succeeded } from './invocation.ts'
+import { hasRivals, present } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
 /**
@@ -91,13 +94,17 @@ export function newIncarnation({ seed }: EventFacts): string {
  * undefined leaves it as it is.
  */
 export function packedLocal(
-  { live, ticks: before }: EventFacts,
+  facts: EventFacts,
   edits: readonly Edit[],
   local: EncodedValue | null | undefined,
-  ticks: Ticks = before
+  ticks: Ticks = facts.ticks
 ): { local?: Uint8Array | null } {
   if (local === undefined) return {}
   if (local === null) return { local }
+  // Timers look for their ticks under the key's object, even if a pin has selected its rival.
+  const outranked = outrankedIn(facts.record)
+  const seniors = hasRivals(facts) ? present(facts).filter(({ born }) => !outranked.has(born)) : []
+  const live = seniors.length > 0 ? seniors : facts.live
   const born =
     (live.findLast(({ code }) => code !== undefined) ?? live.at(-1))?.born ?? edits.at(-1)?.content?.born
   return born === undefined ? {} : { local: packLocal(born, local, ticks) }

@@ -251,10 +251,10 @@ export class Objects {
     turn.read = object.record
     if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
       turn.stranger = { guard: this.#init.classGuard }
-    const { live } = this.#see(turn, object)
-    if (shouldDecline(request, object, live, this.#init.self, turn.target))
+    const facts = this.#see(turn, object)
+    if (shouldDecline(request, object, facts.live, this.#init.self, facts))
       return this.#end(turn, DECLINED, false)
-    if (request.op === 'get' && needsNoHandler(request, live)) return this.#advance(turn)
+    if (request.op === 'get' && needsNoHandler(request, facts.live)) return this.#advance(turn)
     if (this.#mailboxes.inside(request.key) === id) return this.#advance(turn)
     // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor has.
     turn.phase = 'waiting'

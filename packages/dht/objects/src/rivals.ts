@@ -1,33 +1,134 @@
 // Rivals: objects that were created under one key without knowing of each other, such as on both sides of a partition. Each has its own incarnation id
-// (`born`). On an open network nobody can tell which is the real one and which a stranger's, so neither has any power over the other:
+// (`born`) and its own `local`. The key belongs to the one that its homes held first (model/record/seniority.ts), and the others are outranked:
 //
-//   - Each has a `local` of its own.
-//   - A refusal or an error of one applies only to its own versions. The event fails only if all rivals with a handler refuse or fail.
-//   - An event's changes are written for each.
+//   - An outranked rival decides nothing, unless a pin selects it. It only adds its response to a get, as a sibling.
+//   - If the homes cannot tell which came first, each decides for its own versions. The event fails only if all with a handler refuse or fail.
 //
 // A private cluster has no strangers, and so no rivals: such objects count as versions of one.
 import {
+  type Caller,
+  type Dot,
   decodeBoxed,
   type EncodedValue,
   encodeValue,
+  hasSeveralIncarnations,
   incarnationOf,
   NOT_THE_HANDLERS_FAULT,
+  type ObjectRecord,
+  outrankedIn,
   type PeerRules,
+  packLocal,
+  parseStub,
   type Sibling,
+  sameDot,
   sha256,
-  unpackLocal
+  unpackLocal,
+  unpackTicks,
+  withoutOutranked
 } from '@halley/model'
 import type { Outcome } from './invocation.ts'
+import { deploys, pinOf, type TurnRequest } from './turn-request.ts'
+
+/** What an event knows of the other objects under its key. */
+export interface Rivalry {
+  /** The incarnations that have no say in the event. */
+  readonly outranked: ReadonlySet<string>
+  /** The versions that the event neither sees nor supersedes. */
+  readonly passedOver: readonly Sibling[]
+}
 
 /** What the functions need of the facts of an event (step.ts). */
 interface Versions {
   readonly live: readonly Sibling[]
+  readonly rivalry?: Rivalry | undefined
   readonly options: Pick<PeerRules, 'isOpenNetwork'>
 }
 
-export function hasRivals({ live, options }: Versions): boolean {
-  if (live.length < 2 || options.isOpenNetwork !== true) return false
-  const [first, ...others] = live.filter(({ code }) => code !== undefined)
+interface Event extends Pick<Versions, 'options'> {
+  readonly request: TurnRequest
+  readonly caller: Caller
+}
+
+/** The live versions that an event sees. Outranked ones come first, because the last version stands for the object. */
+export function select(
+  event: Event,
+  record: ObjectRecord,
+  alive: readonly Sibling[]
+): Omit<Versions, 'options'> {
+  if (event.options.isOpenNetwork !== true || !hasSeveralIncarnations(record)) return { live: alive }
+  const [losers, pin] = [outrankedIn(record), pinOf(event.request)]
+  let own = alive.filter(({ born }) => !losers.has(born))
+  let rivals = alive.filter(({ born }) => losers.has(born))
+  if (pin !== undefined) {
+    const hasPin = ({ code }: Sibling): boolean => code?.hash === pin
+    const pinned = (own.some(hasPin) ? own : rivals).filter(hasPin)
+    if (pinned.length > 0) own = alive.filter((version) => isAmong(pinned, version))
+    rivals = rivals.filter((version) => hasPin(version) && !own.includes(version))
+  }
+  // The key of a deleted or expired object is free, and the next object supersedes the rivals.
+  if (own.length === 0) return { live: own }
+  const live = [...rivals.filter((rival) => takesPart(event, rival, own)), ...own]
+  const isForRival = own.some(({ born }) => losers.has(born))
+  // A rival's write must keep even the object's tombstone, which outranks it.
+  const passedOver = isForRival
+    ? record.siblings.filter((version) => !isAmong(own, version))
+    : alive.filter((version) => !live.includes(version))
+  return { live, rivalry: { outranked: isForRival ? new Set() : losers, passedOver } }
+}
+
+function isAmong(versions: readonly Sibling[], { born }: Sibling): boolean {
+  return versions.some((version) => version.born === born)
+}
+
+/** Whether the version has the code of one of `own`, or is an instance like it. Other code must not receive what a client sends, such as a password. */
+export function isKin({ code }: Sibling, own: readonly Sibling[]): boolean {
+  return own.some(
+    (one) => one.code?.hash === code?.hash || (parseStub(code?.source) && parseStub(one.code?.source))
+  )
+}
+
+/** Whether an event for the object (`own`) sees an outranked rival. A write sees those that it may merge or supersede. */
+function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sibling[]): boolean {
+  const { source, handlers = [] } = rival.code ?? {}
+  const isForeign = !isKin(rival, own)
+  // An instance would make the key that of a class.
+  if (isForeign && parseStub(source) !== undefined) return false
+  switch (request.op) {
+    case 'put':
+      return !deploys(request) && !(isForeign && handlers.includes('onUpdate'))
+    case 'delete':
+      return !(isForeign && handlers.includes('onDelete'))
+    case 'get':
+      // With the capability of a waiting client, the rival could reply in the object's place.
+      return (request.mail ?? request.source) === undefined && !(isForeign && caller.capability !== undefined)
+    default:
+      return request.op === 'merge' || (request.op === 'call' && !isForeign)
+  }
+}
+
+export function hasSay({ rivalry }: Pick<Versions, 'rivalry'>, { born }: Pick<Sibling, 'born'>): boolean {
+  return rivalry?.outranked.has(born) !== true
+}
+
+/** The live versions that decide the event. */
+export function speakers(facts: Versions): readonly Sibling[] {
+  return facts.rivalry === undefined ? facts.live : facts.live.filter((version) => hasSay(facts, version))
+}
+
+/** Whether the event has to leave the version as it is. */
+export function isPassedOver({ rivalry }: Pick<Versions, 'rivalry'>, dot: Dot): boolean {
+  return rivalry?.passedOver.some((version) => sameDot(version.dot, dot)) === true
+}
+
+/** The versions whose `local` is kept. */
+export function present({ live, rivalry }: Omit<Versions, 'options'>): readonly Sibling[] {
+  return rivalry === undefined ? live : [...rivalry.passedOver, ...live]
+}
+
+export function hasRivals(facts: Versions): boolean {
+  const versions = present(facts)
+  if (versions.length < 2 || facts.options.isOpenNetwork !== true) return false
+  const [first, ...others] = versions.filter(({ code }) => code !== undefined)
   return others.some(({ born }) => born !== first?.born)
 }
 
@@ -37,7 +138,7 @@ export function partyOf(facts: Versions, { born }: Sibling): string {
 }
 
 /**
- * The versions whose object has refused the event or has failed, if a rival may still take it. Otherwise none, and a refusal ends the event.
+ * The versions whose refusal or error does not end the event: those of an outranked rival, and those whose equal may still take it.
  *
  * @param outcomes those of the first few of `versions`
  */
@@ -46,27 +147,31 @@ export function overruled(
   versions: readonly Sibling[],
   outcomes: readonly Outcome[]
 ): readonly Sibling[] {
-  if (!hasRivals(facts) || outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)))
-    return []
+  if (facts.rivalry === undefined) return []
   const isObjection = (outcome: Outcome | undefined): boolean =>
     outcome !== undefined && (!outcome.ok || outcome.decision === 'refuse')
-  const objecting = new Set(versions.filter((_, at) => isObjection(outcomes[at])).map(({ born }) => born))
-  if (versions.every(({ born }) => objecting.has(born))) return []
-  return facts.live.filter(({ born }) => objecting.has(born))
+  const objecting = versions.filter((_, at) => isObjection(outcomes[at]))
+  const isFinal =
+    outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)) ||
+    versions.every((version) => !hasSay(facts, version) || isAmong(objecting, version))
+  return facts.live.filter((version) => isAmong(objecting, version) && !(isFinal && hasSay(facts, version)))
 }
 
 /**
- * Sets the incarnation and the owning node of a version (`heir`) that replaces several. If these are rivals, it gets a new incarnation, and an owning node
- * only if they all have the same. Otherwise one rival would gain power over the result: a node that knows the incarnation may bypass the handlers
- * (dht/replication/src/replica/senders.ts), and so may the owning node.
+ * Sets the incarnation and the owning node of a version (`heir`) that replaces several. Outranked rivals pass on neither. The heir of equal rivals gets a new
+ * incarnation, and an owning node only if they all have the same. Otherwise one rival would gain power over the result: a node that knows the incarnation may
+ * bypass the handlers (dht/replication/src/replica/senders.ts), and so may the owning node.
+ *
+ * @param heir has the incarnation and the owning node of the last of `replaced`
  */
 export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
   heir: Version,
-  versions: readonly Sibling[],
-  { isOpenNetwork }: Versions['options']
+  replaced: readonly Sibling[],
+  facts: Omit<Versions, 'live'>
 ): Version {
+  const versions = replaced.filter((version) => hasSay(facts, version))
   const borns = [...new Set(versions.map(({ born }) => born))].sort()
-  if (isOpenNetwork !== true || borns.length < 2) return heir
+  if (facts.options.isOpenNetwork !== true || borns.length < 2) return heir
   const { owner: _, ...unowned } = heir
   const isOwned = versions.every(({ owner }) => owner === versions[0]?.owner)
   return { ...(isOwned ? heir : unowned), born: sha256(borns.join()).slice(0, heir.born.length) } as Version
@@ -99,7 +204,7 @@ function encoded(table: Table): EncodedValue {
 /** `local` for an event: the object's own, or the table if there are rivals. What is stored may have the other form, if rivals have come or gone since. */
 export function localFor(facts: Versions, packed: Uint8Array | null): EncodedValue | null {
   if (packed === null) return null
-  const [born, { live }] = [incarnationOf(packed), facts]
+  const [born, live] = [incarnationOf(packed), present(facts)]
   const stored = unpackLocal([born], packed)
   const table = tableIn(stored)
   if (table === undefined && !hasRivals(facts))
@@ -123,4 +228,14 @@ export function withTable(outcome: Outcome, local: EncodedValue | null, born: st
   if (born === null || !outcome.localChanged)
     return { ...outcome, local: encoded(table), localChanged: false }
   return { ...outcome, local: encoded({ ...table, [born]: outcome.local }) }
+}
+
+/** The stored `local` as releases before 0.5.0 read it, which know no table: only the part of the key's object. Undefined if it is no table. */
+export function withoutTable(packed: Uint8Array, record: () => ObjectRecord): Uint8Array | undefined {
+  const tag = [incarnationOf(packed)]
+  const table = tableIn(unpackLocal(tag, packed))
+  if (table === undefined) return undefined
+  const { born = incarnationOf(packed) } =
+    withoutOutranked(record()).siblings.findLast(({ born }) => born in table) ?? {}
+  return packLocal(born, table[born] ?? null, unpackTicks(tag, packed))
 }

@@ -8,11 +8,13 @@ import {
   includesDot,
   LARGE_SIBLINGS_BYTES,
   type ObjectRecord,
+  outrankedIn,
   SIBLINGS,
   SIBLINGS_BYTES,
   type Sibling,
   siblingBytes,
-  VALUE_BYTES
+  VALUE_BYTES,
+  withoutOutranked
 } from '@halley/model'
 
 /** A failure if the value is too large for an object with code. */
@@ -32,9 +34,13 @@ export function tooLargeForHandlers(
  */
 export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Failure | undefined {
   if (edits.length === 0) return undefined
-  const before = record.siblings
-  if (edits.length === 1 && replacesAll(edits[0] as Edit, before)) return undefined
-  const after = applyEdits(record, TRIAL_ACTOR, edits).siblings
+  if (edits.length === 1 && replacesAll(edits[0] as Edit, record.siblings)) return undefined
+  // Rivals must not use up the object's room, so they count only for their own writes.
+  const outranked = outrankedIn(record)
+  const isOfRival = edits.some(({ content }) => content !== undefined && outranked.has(content.born))
+  const counted = isOfRival ? record : withoutOutranked(record)
+  const before = counted.siblings
+  const after = applyEdits(counted, TRIAL_ACTOR, edits).siblings
   if (after.length > SIBLINGS && after.length >= before.length) {
     const message = `the object would have ${after.length} concurrent versions, ${SIBLINGS} are allowed; ${adviceFor(before)}`
     return { code: 'SIBLINGS_FULL', message, details: { used: after.length, allowed: SIBLINGS } }

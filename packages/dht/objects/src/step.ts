@@ -34,7 +34,7 @@ import {
 import { hasDeployedLimits } from './budgets/trust.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
 import type { ObjectsOptions } from './options.ts'
-import { hasRivals, partOf } from './rivals.ts'
+import { hasRivals, partOf, type Rivalry } from './rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
@@ -54,6 +54,8 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly record: ObjectRecord
   /** The object's live versions (neither deleted nor expired), in the order of their dots. Equal versions count as one. */
   readonly live: readonly Sibling[]
+  /** Present if the key has several objects on an open network. Then `live` has only those that rivals.ts selects, in its order. */
+  readonly rivalry?: Rivalry | undefined
   /** Live versions that a merge, an upgrade or a constructor has made in this event. They are not stored yet. Each has the dots that it replaces. */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>
   /** This replica's private data of the object, which is never replicated. Null if it has none. */

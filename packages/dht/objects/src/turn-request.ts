@@ -58,3 +58,7 @@ export function isDryRun(request: TurnRequest): boolean {
 export function actsAsOwner({ request, caller, options }: RequestAtNode, owner: string | undefined): boolean {
   return caller.id === owner || (options.isClosed === true && deploys(request))
 }
+
+export function pinOf(request: TurnRequest): string | undefined {
+  return 'pin' in request ? request.pin : undefined
+}

@@ -26,14 +26,15 @@ import {
   type Sibling,
   type Usage,
   unpackTicks,
-  type WriteResponse
+  type WriteResponse,
+  withoutOutranked
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
 import type { Spender, Trigger } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
 import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
-import { asHeirOf, localFor } from './rivals.ts'
+import { asHeirOf, hasSay, localFor, present, select } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, CommitStep, EventFacts } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
@@ -144,17 +145,22 @@ export type SeenObject = Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attac
 export function factsOf(turn: Turn, object: SeenObject, seeds: Seeds, now: Millis): EventFacts {
   const { record, local, quorum, attachments, term } = object
   const { request, caller, options, outcomes, target, isWritingCall } = turn
-  const alive = correctForClockRollback(liveSiblings(record, now), now)
-  const live = alive.length < 2 ? alive : distinctVersions(alive, options)
-  const incarnations = local === null ? [] : live.map(({ born }) => born)
+  const { live: alive, rivalry } = select(
+    turn,
+    record,
+    correctForClockRollback(liveSiblings(record, now), now)
+  )
+  const live = alive.length < 2 ? alive : distinctVersions(alive, { options, rivalry })
+  const incarnations = local === null ? [] : present({ live, rivalry }).map(({ born }) => born)
   return {
     request,
     key: request.key,
     caller,
     record,
     live,
+    rivalry,
     made: NONE_MADE,
-    local: localFor({ live, options }, local),
+    local: localFor({ live, rivalry, options }, local),
     attachments,
     term,
     ticks: unpackTicks(incarnations, local),
@@ -170,15 +176,18 @@ export function factsOf(turn: Turn, object: SeenObject, seeds: Seeds, now: Milli
   }
 }
 
-function distinctVersions(alive: readonly Sibling[], options: Turn['options']): Sibling[] {
+function distinctVersions(
+  alive: readonly Sibling[],
+  facts: Pick<EventFacts, 'options' | 'rivalry'>
+): Sibling[] {
   return distinctSiblings(alive).map((sibling) => {
     const dots = dotsOfEquals(alive, sibling)
     if (dots.length < 2) return sibling
     const equals = alive.filter(({ dot }) => includesDot(dots, dot))
     // Equal versions may have different timers, because each coordinator sets them by its own clock.
-    const timers = mergeTimers(equals)
+    const timers = mergeTimers(equals.filter((equal) => hasSay(facts, equal)))
     const version = timers.length === 0 ? sibling : { ...sibling, timers }
-    return sibling.code === undefined ? version : asHeirOf(version, equals, options)
+    return sibling.code === undefined ? version : asHeirOf(version, equals, facts)
   })
 }
 
@@ -247,7 +256,7 @@ function describeVersions(
   now: Millis
 ): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
   const live = distinctSiblings(liveSiblings(record, now))
-  const currentHash = live.at(-1)?.code?.hash
+  const currentHash = liveSiblings(withoutOutranked(record), now).at(-1)?.code?.hash
   const isCodeRefused =
     code !== undefined && over !== 'rehearse' && !live.some((version) => version.code?.source === code)
   return {

@@ -27,7 +27,8 @@ import {
   type Message,
   type Millis,
   type NodeId,
-  type ReadScope
+  type ReadScope,
+  withVotes
 } from '@halley/model'
 import { Background } from './background.ts'
 import { type OriginKnowledge, Reads } from './coordinate/reads.ts'
@@ -128,6 +129,10 @@ export class Replication {
       trees,
       isPurgeable,
       now: agreedTime,
+      vote: (merged, held) =>
+        options.isOpenNetwork
+          ? withVotes(merged, held, { voter: self, n: options.quorum.n, now: agreedTime() })
+          : merged,
       changed: (key, record, isOwn) => {
         this.#subscribers.changed(key, record, isOwn)
         this.#watchedKeys.changed(key, record, isOwn)

@@ -154,10 +154,10 @@ export class KeySpace {
     options: DeleteOptions<Sent<P>> = {}
   ): Promise<WriteResult & { readonly found: boolean }> {
     checkGuards(options, 'delete')
-    const { context, ifMatch, ifNoneMatch } = options
+    const { context, pin, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
     // The conditions of the write. They go into the headers, and the signature covers them too.
-    const bound = { context, ifMatch, ifNoneMatch }
+    const bound = { context, pin, ifMatch, ifNoneMatch }
     const path = this.#pathOf(key, { payload })
     const http = { method: 'DELETE', path, headers: headersOf(bound) } as const
     const signed = this.#marked({ op: 'delete', key, payload, ...bound })

@@ -56,7 +56,7 @@ const GUARDS = {
   call: { like: /^(pin|user|jwt|act.?as|idempotency.?key)$/i, own: [] as string[] },
   delete: {
     like: /^(pin|user|jwt|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
-    own: ['ifMatch', 'ifNoneMatch']
+    own: ['pin', 'ifMatch', 'ifNoneMatch']
   }
 }
 

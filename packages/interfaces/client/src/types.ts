@@ -77,6 +77,8 @@ export interface DeployOptions
 }
 
 export interface DeleteOptions<T = Value> extends Conditional {
+  /** SHA-256 of the code that the object must have. Not for ordered objects. */
+  readonly pin?: string
   /** The handlers' `caller.payload`. */
   readonly payload?: T
 }

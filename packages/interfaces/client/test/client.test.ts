@@ -192,7 +192,7 @@ test('a condition that is misspelt, or that the method lacks, is refused and not
   const pin = '0'.repeat(64)
   for (const store of [node, connected(t)] as Client[]) {
     const calls: readonly [(options: object) => Promise<unknown>, ...object[]][] = [
-      [(options) => store.delete('guarded', options), { ifmatch: context }, { pin }, { dryRun: true }],
+      [(options) => store.delete('guarded', options), { ifmatch: context }, { Pin: pin }, { dryRun: true }],
       [(options) => store.set('guarded', 1, options), { if_absent: true }, { dryRun: true }, { user: {} }],
       [(options) => store.put('guarded', { value: 1, ...options }), { 'If-Match': context }],
       [(options) => store.deploy('guarded', { code: 'export default {}', ...options }), { dryrun: true }],
@@ -202,6 +202,8 @@ test('a condition that is misspelt, or that the method lacks, is refused and not
     for (const [call, ...mistakes] of calls)
       for (const options of mistakes)
         await assert.rejects(call(options), { code: 'REQUEST_INVALID' }, JSON.stringify(options))
+    await assert.rejects(store.delete('guarded', { pin }), { code: 'PIN_MISMATCH' })
+    await assert.rejects(store.ordered.delete('guarded', { pin }), { code: 'REQUEST_INVALID' })
     const harmless: object = { note: 'of the program', user: undefined }
     assert.equal((await store.get('guarded', harmless)).version, versions[0])
   }
@@ -209,5 +211,5 @@ test('a condition that is misspelt, or that the method lacks, is refused and not
     method: 'DELETE',
     headers: { 'halley-pin': pin }
   })
-  assert.equal(overHttp.status, 400)
+  assert.equal(overHttp.status, 412)
 })

@@ -75,10 +75,7 @@ for (const [what, onUpdate] of Object.entries({
       { updates: 3, gets: 3, secret: 'of 2', name: 'third' }
     )
     await alice.delete(KEY)
-    assert.equal(
-      (await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length,
-      what === 'accepts' ? 0 : 1
-    )
+    assert.equal((await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length, 1)
   })
 
 test('a private cluster has no rivals: the null of any version refuses the whole put', async () => {

@@ -6,7 +6,7 @@
 //
 //   - It is not among the `keep` latest entries.
 //   - It is older than the latest entry by more than the grace time. (For entries beyond the VECTOR_LATEST latest ones, the age does not
-//     matter.)
+//     matter.) A vote between objects that the record still has (seniority.ts) does not age.
 //   - The record has no version of its actor.
 //
 // Only the record decides, so replicas with the same record remove the same entries.
@@ -24,8 +24,10 @@
 //
 // Why superseding renews an entry: otherwise, if an old version was superseded, its entry could be removed at once. Then a replica that
 // does not know of the new version yet would bring the old one back.
+
 import { LAST_SECOND, VECTOR_LATEST } from '../limits.ts'
 import type { Millis } from '../time.ts'
+import { votesIn } from './seniority.ts'
 import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 
 export interface Pruning {
@@ -39,7 +41,7 @@ export interface Pruning {
 interface Prunable {
   readonly context: VersionVector
   readonly times?: EntryTimes
-  readonly siblings: readonly { readonly dot: Dot }[]
+  readonly siblings: readonly { readonly dot: Dot; readonly born: string }[]
 }
 
 /** The record without the entries that may be removed. */
@@ -51,9 +53,10 @@ export function prune<Record extends Prunable>(record: Record, { keep, graceMs }
   const latestFirst = actors.toSorted((a, b) => timeOf(b) - timeOf(a) || (a < b ? -1 : 1))
   const cutoff = timeOf(latestFirst[0] as Actor) - graceMs / 1_000
   const withVersions = new Set(record.siblings.map(({ dot }) => dot.actor))
+  const votes = new Set(votesIn(record))
   const removed = latestFirst.filter((actor, rank) => {
     if (rank < keep || withVersions.has(actor)) return false
-    return rank >= VECTOR_LATEST || timeOf(actor) < cutoff
+    return rank >= VECTOR_LATEST || (timeOf(actor) < cutoff && !votes.has(actor))
   })
   if (removed.length === 0) return record
   const context = { ...record.context }

@@ -3,6 +3,7 @@
 //
 // `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
 // and any number of times, and still converge on the same record.
+
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
@@ -11,6 +12,7 @@ import { areSameBytes } from '../wire/bytes.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { prune, touch } from './pruning.ts'
+import { withoutOutranked } from './seniority.ts'
 import type { Timer } from './timer.ts'
 import {
   type Actor,
@@ -177,9 +179,9 @@ export function applyEdits(
   return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
 }
 
-/** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides. */
-export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
-  return siblings.at(-1)?.quorum
+/** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot that is not outranked decides. */
+export function ownQuorum(record: ObjectRecord): Quorum | undefined {
+  return withoutOutranked(record).siblings.at(-1)?.quorum
 }
 
 /** The versions that a reader sees at `now`: without tombstones and expired versions. */

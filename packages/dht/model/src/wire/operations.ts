@@ -144,19 +144,25 @@ export function restoreRequest(
   return { op: 'put', key, restored, conditions, ...(quorum === undefined ? {} : { quorum }) }
 }
 
-const DELETE = { payload: 1, context: 2 }
+const DELETE = { payload: 1, context: 2, pin: 4 }
 
-/** flags (payload, context) · payload · context */
-export function writeDelete(to: Writer, { payload, context }: DeleteRequest): void {
-  to.byte((payload === undefined ? 0 : DELETE.payload) | (context === undefined ? 0 : DELETE.context))
+/** flags (payload, context, pin) · payload · context · pin (32 bytes) */
+export function writeDelete(to: Writer, { payload, context, pin }: DeleteRequest): void {
+  to.byte(
+    (payload === undefined ? 0 : DELETE.payload) |
+      (context === undefined ? 0 : DELETE.context) |
+      (pin === undefined ? 0 : DELETE.pin)
+  )
   if (payload !== undefined) to.bytes(payload)
   if (context !== undefined) writeVector(to, context)
+  if (pin !== undefined) HASH.write(to, pin)
 }
 
 export function readDelete(from: Reader, request: Mutable<DeleteRequest>): DeleteRequest {
-  const flags = from.flags('the delete', DELETE.payload | DELETE.context)
+  const flags = from.flags('the delete', DELETE.payload | DELETE.context | DELETE.pin)
   if (flags & DELETE.payload) request.payload = from.bytes('the payload', PAYLOAD_BYTES)
   if (flags & DELETE.context) request.context = readVector(from)
+  if (flags & DELETE.pin) request.pin = HASH.read(from, 'the pin')
   return request
 }
 

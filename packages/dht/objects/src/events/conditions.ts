@@ -2,7 +2,8 @@
 //
 // - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
 //   If-Match and If-None-Match. A deleted or expired object counts as absent. Fails with PRECONDITION_FAILED.
-// - `pin` of a get or a put: the hash of the code that the object must have. Fails with PIN_MISMATCH.
+// - `pin`: the hash of the code that the object must have. Among rivals it has selected the object already (../rivals.ts). Fails with PIN_MISMATCH.
+
 import {
   type Conditions,
   covers,
@@ -16,21 +17,23 @@ import {
   showDot,
   type VersionVector
 } from '@halley/model'
+import { isPassedOver } from '../rivals.ts'
 import type { EventFacts } from '../step.ts'
-import type { TurnRequest } from '../turn-request.ts'
+import { pinOf, type TurnRequest } from '../turn-request.ts'
 
 export function conditionsOf(request: TurnRequest): Conditions | undefined {
   return request.op === 'put' || request.op === 'delete' ? request.conditions : undefined
 }
 
 /** The condition that does not hold, if any, and what was found. */
-export function preconditionFailure({ request, record, live }: EventFacts): Failure | undefined {
+export function preconditionFailure(facts: EventFacts): Failure | undefined {
+  const { request, live } = facts
   const conditions = conditionsOf(request)
   if (conditions === undefined) return undefined
   const { match, noneMatch } = conditions
   const exists = live.length > 0
   const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
-    exists && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
+    exists && (contexts === '*' || contexts.some((context) => isCurrent(facts, context)))
   const isMatchUnmet = match !== undefined && !matches(match)
   if (!isMatchUnmet && (noneMatch === undefined || !matches(noneMatch))) return undefined
 
@@ -62,8 +65,10 @@ export function withImpliedContext<Request extends PutRequest | DeleteRequest>(
 }
 
 /** Whether the context covers all versions. Two coordinators may write equal versions for one put; covering one of them is enough. */
-function isCurrent(record: ObjectRecord, context: VersionVector): boolean {
-  const { siblings } = record
+function isCurrent(facts: EventFacts, context: VersionVector): boolean {
+  const { record } = facts
+  // A rival's changes are not the object's, unless this write would supersede them unseen.
+  const siblings = record.siblings.filter(({ dot }) => !isPassedOver(facts, dot))
   return (
     descends(record.context, context) &&
     siblings.every((sibling) => dotsOfEquals(siblings, sibling).some((dot) => covers(context, dot)))
@@ -75,11 +80,11 @@ function failure(what: string, details?: Failure['details']): Failure {
   return { code: 'PRECONDITION_FAILED', message, ...(details === undefined ? {} : { details }) }
 }
 
-/** The reason why the pin does not hold, or undefined. A get of an absent object passes, because there is no code that could differ. */
+/** The reason why the pin does not hold, or undefined. A get or a delete of an absent object passes, because there is no code that could differ. */
 export function pinMismatch({ request, live }: EventFacts): Failure | undefined {
-  const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
+  const pin = pinOf(request)
   if (pin === undefined) return undefined
-  if (live.length === 0) return request.op === 'get' ? undefined : mismatch('there is no object', { pin })
+  if (live.length === 0) return request.op !== 'put' ? undefined : mismatch('there is no object', { pin })
   const other = live.find(({ code }) => (code?.hash ?? NO_CODE_PIN) !== pin)
   if (other === undefined) return undefined
   if (other.code === undefined) return mismatch('the object has no code', { pin })

@@ -3,9 +3,9 @@
 // may write for one put, are deleted together.
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
-import { covers, type DeleteRequest, type Edit, isOrdered, isRetry, type Sibling } from '@halley/model'
+import { covers, type DeleteRequest, type Edit, isOrdered, isRetry } from '@halley/model'
 import { contextAfter, dotsOf, newIncarnation, tombstone } from '../edits.ts'
-import { overruled } from '../rivals.ts'
+import { hasSay, overruled } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
 
@@ -16,13 +16,14 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
     context === undefined
       ? live
       : live.filter((sibling) => dotsOf(facts, sibling).some((dot) => covers(context, dot)))
-  if (seen.length === 0 && live.length > 0) {
+  const own = seen.filter((sibling) => hasSay(facts, sibling))
+  if (own.length === 0 && live.length > 0) {
     const message =
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
-  const deciders = seen.filter((sibling) => handles(sibling, 'onDelete'))
-  // A rival is an independently created object under the same key (../rivals.ts). If one refuses or fails, it stays, and the others are deleted.
+  const deciders = own.filter((sibling) => handles(sibling, 'onDelete'))
+  // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
   const staying = overruled(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
@@ -36,10 +37,9 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   }
 
   const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))
+  const first = own.find((sibling) => targets.includes(sibling))
   const edits =
-    targets.length === 0
-      ? editsOfAbsent(facts)
-      : [{ supersedes, content: tombstone(facts.now, targets[0] as Sibling) }]
+    first === undefined ? editsOfAbsent(facts) : [{ supersedes, content: tombstone(facts.now, first) }]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),

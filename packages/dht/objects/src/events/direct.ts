@@ -9,16 +9,10 @@
 //   other nodes.
 // - A put may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
 //   4.5).
-import {
-  type ClassVersion,
-  isGetOrCall,
-  type NodeId,
-  ownQuorum,
-  REPLICAS,
-  type ReadObject,
-  type Sibling
-} from '@halley/model'
+
+import { isGetOrCall, type NodeId, ownQuorum, REPLICAS, type ReadObject, type Sibling } from '@halley/model'
 import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
+import type { EventFacts } from '../step.ts'
 import { isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { DECLINED, needsNoHandler } from './get.ts'
 import { isBehind } from './instance.ts'
@@ -30,10 +24,12 @@ export function shouldDecline(
   { record, list, quorum: { n, r, w } }: Pick<ReadObject, 'record' | 'list' | 'quorum'>,
   live: readonly Sibling[],
   self: NodeId,
-  target?: ClassVersion
+  { target, rivalry }: Pick<EventFacts, 'target' | 'rivalry'> = {}
 ): boolean {
   if (!isGetOrCall(request) && request.op !== 'put') return false
   if (request.restriction === undefined) return false
+  // Rivals need a quorum's votes, and the coordinator's `local`.
+  if (rivalry !== undefined && record.siblings.some(({ code }) => code !== undefined)) return true
   // Only the coordinator creates, upgrades or removes an instance of a class.
   const terms = isGetOrCall(request) && !isForWatcher(request) ? request.instance : undefined
   if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true

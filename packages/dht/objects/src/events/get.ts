@@ -3,6 +3,7 @@
 //
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
 // A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
+
 import {
   type Edit,
   encodeValue,
@@ -20,7 +21,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
-import { overruled, partyOf } from '../rivals.ts'
+import { hasSay, isKin, overruled, partyOf, speakers } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
@@ -34,6 +35,7 @@ import {
 import { isForWatcher } from '../turn-request.ts'
 import { wouldMerge } from './merge.ts'
 import { mailStep } from './outbox.ts'
+import { timersFull } from './timers.ts'
 
 export function getStep(facts: EventFacts<GetOrCall>): Step {
   const { request, live, outcomes } = facts
@@ -41,23 +43,31 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
   if (request.op === 'get' && request.mail !== undefined) return mailStep(facts, request.mail)
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
   const ignored = overruled(facts, withOnGet, outcomes)
-  if (ignored.length === 0)
-    for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
+  for (const [at, outcome] of outcomes.entries())
+    if (!outcome.ok && !ignored.includes(withOnGet[at] as Sibling))
+      return { do: 'fail', failure: outcome.failure }
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
     const { state } = next
-    const { payload, instance } = request
+    const { instance } = request
+    const payload = hasSay(facts, next) || isKin(next, speakers(facts)) ? request.payload : undefined
     if (instance?.mode === 'visit' || instance?.mode === 'call-existing')
       return invoke(facts, next.code, 'get', { state, payload, isVisitor: true })
     return invoke(facts, next.code, 'get', payload === undefined ? { state } : { state, payload })
   }
-  return answerStep(facts, withOnGet, ignored)
+  const step = answerStep(facts, withOnGet, ignored)
+  if (facts.rivalry === undefined) return step
+  // A rival's reply or change may exceed a limit, which must not fail the object's get.
+  const fits = step.do === 'commit' && !step.edits.some(({ content }) => timersFull(content?.timers))
+  return fits
+    ? step
+    : answerStep(facts, withOnGet, [...ignored, ...live.filter((one) => !hasSay(facts, one))])
 }
 
 /**
  * The step that builds the replies and the edits, after all handlers have run.
  * @param withOnGet the versions that the outcomes belong to
- * @param ignored the versions of a rival (an independently created object under the same key, ../rivals.ts) whose handler has failed
+ * @param ignored the versions of a rival (an independently created object under the same key, ../rivals.ts) that are left out
  */
 function answerStep(
   facts: EventFacts<GetOrCall>,

@@ -13,7 +13,7 @@
 import { type Code, mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
-import { asHeirOf, hasRivals } from '../rivals.ts'
+import { asHeirOf, hasRivals, partOf } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { sorted } from './timers.ts'
@@ -46,7 +46,7 @@ export function afterMerge<S extends EventFacts>(
   groups.forEach((versions, at) => {
     const outcome = mergedVersion(versions, facts.outcomes[at] as Outcome)
     if (outcome === undefined) return
-    const merged = asHeirOf(outcome, versions, facts.options)
+    const merged = asHeirOf(outcome, versions, facts)
     const replaced = versions.flatMap((version) => dotsOf(facts, version))
     made.set(merged, replaced)
     live = live.flatMap((version) => {
@@ -54,8 +54,11 @@ export function afterMerge<S extends EventFacts>(
       return version === versions.at(-1) ? merged : []
     })
   })
-  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge has joined the last rivals, the table is dropped.
-  const local = hasRivals(facts) && !hasRivals({ ...facts, live }) ? null : facts.local
+  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge has joined the last rivals, only its heir's part stays.
+  const isJoined = hasRivals(facts) && !hasRivals({ ...facts, live })
+  const local = isJoined
+    ? partOf(facts.local, (live.findLast(({ code }) => code) as Sibling).born)
+    : facts.local
   return event({ ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) })
 }
 

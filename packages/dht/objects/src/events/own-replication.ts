@@ -26,6 +26,7 @@ import {
   type Value
 } from '@halley/model'
 import type { ObjectsOptions } from '../options.ts'
+import { hasSay } from '../rivals.ts'
 import type { CommitStep, EventFacts, Step } from '../step.ts'
 import { mergedBy } from './merge.ts'
 import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
@@ -36,7 +37,9 @@ export function withOwnReplication(step: CommitStep, facts: EventFacts): Step {
   try {
     const edits = step.edits.map((edit) => editWithReplication(edit, facts))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
-    const quorum = edits.findLast(({ content }) => content?.quorum)?.content?.quorum ?? step.quorum
+    const quorum =
+      edits.findLast(({ content }) => content?.quorum && hasSay(facts, content))?.content?.quorum ??
+      step.quorum
     return { ...step, edits, quorum }
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
@@ -50,7 +53,7 @@ function mayChoose({ content }: Edit): boolean {
 
 function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   const { content } = edit
-  if (content?.kind !== 'value') return edit
+  if (content?.kind !== 'value' || !hasSay(facts, content)) return edit
   const { request, options, quorum } = facts
   if (request.op === 'put') checkN(content.quorum, options)
   if (content.code === undefined || isMerged(content, facts)) return edit

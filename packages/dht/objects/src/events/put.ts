@@ -28,12 +28,13 @@ import {
   type PutRequest,
   type Sibling,
   sha256,
-  showDot
+  showDot,
+  withoutOutranked
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Outcome, Succeeded } from '../invocation.ts'
-import { asHeirOf, hasRivals, overruled, partyOf } from '../rivals.ts'
+import { asHeirOf, hasRivals, isPassedOver, overruled, partyOf, speakers } from '../rivals.ts'
 import {
   type Answer,
   type CommitStep,
@@ -64,7 +65,7 @@ export function putStep(given: EventFacts<PutRequest>): Step {
 /** The facts, changed so that a rival's refusal or error counts as "keep my state". Rivals are independently created objects under one key (../rivals.ts). */
 function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
   const first = facts.request.code === undefined ? 0 : 1
-  const deciders = facts.live.filter((sibling) => handles(sibling, 'onUpdate'))
+  const deciders = speakers(facts).filter((sibling) => handles(sibling, 'onUpdate'))
   const ignored = overruled(facts, deciders, facts.outcomes.slice(first))
   const outcomes: Outcome[] = []
   for (const [at, outcome] of facts.outcomes.entries()) {
@@ -99,7 +100,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
 }
 
 function updateStep(facts: EventFacts<PutRequest>): Step {
-  const { request, live } = facts
+  const [{ request }, live] = [facts, speakers(facts)]
   const { code, over } = request
   // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
@@ -146,7 +147,7 @@ function updateEdits(
   const supersedes = supersededDots(facts, deciders, acceptors)
   const content = contentOf(facts, accepted?.state ?? incoming, loaded)
   // The new object inherits its incarnation id (`born`) from the versions that accepted it, not from another sibling.
-  const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts.options)
+  const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts)
   return [...kept, { supersedes, content: { ...content, born } }]
 }
 
@@ -183,7 +184,7 @@ function supersededDots(
   const dots = record.siblings.map(({ dot }) => dot)
   return dots.filter((dot) => {
     const sibling = versionByDot.get(showDot(dot))
-    if (sibling === undefined) return true
+    if (sibling === undefined) return !isPassedOver(facts, dot)
     if (deciders.includes(sibling)) return acceptors.includes(sibling)
     return (request.over === 'set' && sibling.code === undefined) || covers(context, dot)
   })
@@ -219,10 +220,10 @@ export function commitPut(
 
 /** The new version. @param code the outcome of running the new code, if the put has code */
 function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
-  const { request, now, live } = facts
+  const [{ request, now }, live] = [facts, speakers(facts)]
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
-  const quorum = request.quorum ?? (live.at(-1) ?? facts.record.siblings.at(-1))?.quorum
+  const quorum = request.quorum ?? (live.at(-1) ?? withoutOutranked(facts.record).siblings.at(-1))?.quorum
   return {
     kind: 'value',
     ...(code && {

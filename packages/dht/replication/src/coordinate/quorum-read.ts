@@ -24,8 +24,14 @@
 //
 // The object's own (N, R). An object may choose them, and a reader learns the choice only from the record that it reads. So the read
 // starts with the defaults and follows what the records say.
+//
+// Rivals. While it is contested which of several objects the key belongs to (model/record/seniority.ts), the read waits for all homes. It adds the votes
+// of those that have yet to hear of the other object.
 import {
   EMPTY_RECORD,
+  hasSeveralIncarnations,
+  isContested,
+  type Millis,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
@@ -33,9 +39,10 @@ import {
   type Quorum,
   REPLICAS,
   sameRecord,
-  someOf
+  someOf,
+  withVotes
 } from '@halley/model'
-import { Fallbacks, type PreferenceList, type Standings } from '../preference-lists.ts'
+import { Fallbacks, isAmongFirst, type PreferenceList, type Standings } from '../preference-lists.ts'
 
 export type ReadPhase = 'reading' | 'settling' | 'settled' | 'failed' | 'declined'
 
@@ -61,6 +68,8 @@ export interface ReadPlan {
   readonly replaces?: boolean | undefined
   /** The request goes to the coordinator if this node declines it. */
   readonly mayDecline?: boolean | undefined
+  /** Present on an open network: the network's N, and the wall clock. */
+  readonly voting?: { readonly n: number; readonly now: Millis } | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
   readonly narrow?: (homes: readonly NodeId[]) => readonly NodeId[]
 }
@@ -168,8 +177,26 @@ export class QuorumRead {
     if (this.#merged !== undefined) return this.#merged
     let merged = EMPTY_RECORD
     for (const record of this.#answers.values()) merged = mergeToFit(merged, record)
-    this.#merged = merged
-    return merged
+    this.#merged = this.#withVotes(merged)
+    return this.#merged
+  }
+
+  /** All answers, merged with the reader's own copy, which is not among them if the reader is no home. */
+  recordWith(own: ObjectRecord): ObjectRecord {
+    return this.#withVotes(mergeToFit(this.record, own))
+  }
+
+  #withVotes(merged: ObjectRecord): ObjectRecord {
+    const { voting, list, isDown } = this.#plan
+    if (voting === undefined || !isContested(merged, voting.n)) return merged
+    return [...this.#answers]
+      .filter(([node]) => isAmongFirst(voting.n, list, node, isDown))
+      .reduce((record, [voter, held]) => withVotes(record, held, { ...voting, voter }), merged)
+  }
+
+  get #isContested(): boolean {
+    const { voting } = this.#plan
+    return voting !== undefined && isContested(this.record, voting.n)
   }
 
   /** The object's (N, R, W), as far as the answers tell. */
@@ -284,7 +311,11 @@ export class QuorumRead {
 
   // The record may say that the object has more homes, or needs more answers, than the read began with.
   #followOwnQuorum(): NodeId[] {
-    const own = ownQuorum(this.record)
+    const { quorum: initial, voting } = this.#plan
+    let own = ownQuorum(this.record)
+    // An earlier answer may have had only a rival, and its quorum. Nor may a rival's low N keep homes from voting.
+    if (voting !== undefined && hasSeveralIncarnations(this.record))
+      if (own === undefined || (own.n < initial.n && this.#isContested)) own = initial
     if (own === undefined || this.phase !== 'reading') return []
     const { n, r } = this.#quorum
     if (own.n === n && own.r === r) return []
@@ -365,6 +396,7 @@ export class QuorumRead {
 
   // Once answers differ, all homes are read, so that each that is stale can be repaired.
   #askSparesIfStale(): NodeId[] {
+    if (this.#isContested) return this.#askSpares()
     if (this.#spareHomes.length === 0 || this.#answers.size < this.#quorum.r || this.stale.length === 0)
       return []
     return this.#askSpares()
@@ -421,7 +453,8 @@ export class QuorumRead {
   #updatePhase(asking: readonly NodeId[]): void {
     const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {
-      const everyone = this.#plan.everyone || this.#asksWholeList || (this.isWidened && this.#isUnknown)
+      const everyone =
+        this.#plan.everyone || this.#isContested || this.#asksWholeList || (this.isWidened && this.#isUnknown)
       const enough = this.#counted >= this.#quorum.r && (!everyone || isNonePending)
       if (enough && !this.isUnsure) this.phase = 'settling'
       else if (isNonePending) this.phase = 'failed'

@@ -216,6 +216,7 @@ export class Reads {
       maybeNew,
       replaces,
       mayDecline,
+      voting: read.screening && { n: options.quorum.n, now: this.#init.wall() },
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })
     if (standings.isEarly(self) && !replica.isFull) read.quorumRead.early.add(self)
@@ -351,7 +352,7 @@ export class Reads {
   }
 
   #reconcile({ turn, key, scope, list }: Read, quorumRead: QuorumRead, here: Copy): void {
-    const record = mergeToFit(quorumRead.record, here.record)
+    const record = quorumRead.recordWith(here.record)
     const reconciled: ReadObject = {
       record,
       local: this.#init.replica.localOf(here, record),

@@ -29,7 +29,8 @@ import {
   liveSiblings,
   type Millis,
   type Timer,
-  type TimerEntry
+  type TimerEntry,
+  withoutOutranked
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 import type { ReplicationOptions } from '../options.ts'
@@ -200,7 +201,7 @@ export class Timers {
   #dueTimesOf(key: Key, { record, local }: Copy): DueTimes {
     const { self, wall } = this.#init
     return dueTimesOf(self, key, {
-      siblings: correctForClockRollback(liveSiblings(record, wall()), wall()),
+      siblings: correctForClockRollback(liveSiblings(withoutOutranked(record), wall()), wall()),
       local
     })
   }

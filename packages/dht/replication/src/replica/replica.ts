@@ -45,7 +45,8 @@ import {
   sameDatabase,
   sameDot,
   sameRecord,
-  TransitMap
+  TransitMap,
+  withoutOutranked
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 import {
@@ -517,7 +518,7 @@ function timerChangeOf(
   after: Copy
 ): { readonly dueAt: Millis | undefined; readonly change: TimerChange } | undefined {
   const dueTime = ({ record, local }: Copy): Millis | undefined =>
-    earliestDue(dueTimesOf(node, key, { siblings: record.siblings, local }))
+    earliestDue(dueTimesOf(node, key, { siblings: withoutOutranked(record).siblings, local }))
   const previous = dueTime(before)
   const dueAt = dueTime(after)
   if (previous === undefined && dueAt === undefined) return undefined

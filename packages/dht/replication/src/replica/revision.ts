@@ -33,6 +33,8 @@ export interface RevisionRules {
   /** Whether a record's tombstones may be purged (grace.ts). A node without a copy of the key does not store such a record. */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
+  /** On an open network: adds this node's votes against the rivals that a merge has brought in (model/record/seniority.ts). */
+  readonly vote?: ((merged: ObjectRecord, held: ObjectRecord) => ObjectRecord) | undefined
 }
 
 export interface Revision {
@@ -48,7 +50,7 @@ export interface Revision {
 export function revise(
   before: { readonly record: ObjectRecord; readonly epoch: number },
   change: Change,
-  { actor, database = actor, vectors, isPurgeable, now }: RevisionRules,
+  { actor, database = actor, vectors, isPurgeable, now, vote }: RevisionRules,
   renew: () => number
 ): Revision {
   let { record, epoch } = before
@@ -69,7 +71,7 @@ export function revise(
   const isPurgeableHere = (other: ObjectRecord): boolean =>
     isEmptyRecord(record) && edits.length === 0 && isPurgeable(other)
   const merged = incoming === undefined || isPurgeableHere(incoming) ? record : merge(record, incoming)
-  replaceRecord(pruned(merged, vectors))
+  replaceRecord(pruned(vote?.(merged, record) ?? merged, vectors))
   if (edits.length === 0) return { record, merged, dots: [], epoch }
 
   const writer = actorOf(actor, epoch)

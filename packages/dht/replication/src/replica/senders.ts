@@ -181,7 +181,7 @@ export class Senders {
   // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the object itself. The sender of a request's write may have
   // been the first to notice that nodes are down, so all nodes before it on the list are asked too, with half the sender's timeout.
   #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
-    const { self, options, replica, rpcs, isDown, counts, now } = this.#init
+    const { self, options, replica, rpcs, isDown, counts, now, wall } = this.#init
     const { from, key, background = false } = offer
     if (this.#inquiries >= INQUIRIES) return decided(TOO_MANY)
     const isHome = isAmongFirst(n, list, self, isDown)
@@ -199,7 +199,11 @@ export class Senders {
       const isReplica = isAmongFirst(n, list, from, (node) => findings.absent.has(node) || isDown(node))
       const refusal = isReplica ? undefined : isHome ? this.#refusalOf(offer, findings, list) : NOT_A_REPLICA
       if (refusal !== undefined) counts.add('peersRefused')
-      decided(refusal)
+      const { known } = findings
+      if (refusal !== undefined || known === own || judge(known, offer.record, wall()) !== 'beside')
+        return decided(refusal)
+      // A home that lacks the object stores it first, or it would vote for the rival (model/record/seniority.ts).
+      replica.write(key, { record: known }, { stored: () => decided(), refused: decided })
     }
     const until = now() + options.replicaTimeoutMs / (background ? 1 : 2)
     for (const node of asked)

@@ -7,7 +7,8 @@ import {
   liveSiblings,
   type Millis,
   type ObjectRecord,
-  type VersionVector
+  type VersionVector,
+  withoutOutranked
 } from '@halley/model'
 
 /** What a watcher has seen of an object. */
@@ -19,7 +20,9 @@ export interface SeenVersions {
 
 /** @param wall the wall clock, which decides whether a version has expired */
 export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
-  const live = liveSiblings(record, wall)
+  // The rivals of an object that is gone are not shown.
+  const isGone = liveSiblings(withoutOutranked(record), wall).length === 0
+  const live = isGone ? [] : liveSiblings(record, wall)
   const expiries = live.flatMap(({ expiresAt }) => expiresAt ?? [])
   return {
     context: record.context,

@@ -30,6 +30,7 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
+  FORMS,
   type GetRequest,
   type GetResponse,
   HEDGE_DECLINED,
@@ -159,6 +160,11 @@ function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
 
 function isSameList(list: PreferenceList, before: PreferenceList): boolean {
   return list.every((node, at) => node === before[at])
+}
+
+const CANNOT_PIN: Failure = {
+  code: 'CONDITIONS_UNSUPPORTED',
+  message: 'the nodes of this key run a version before 0.6.0, which cannot pin a delete; nothing was deleted'
 }
 
 export class Origin {
@@ -294,6 +300,10 @@ export class Origin {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
     const { id, request, until, check } = route
+    if (request.op === 'delete' && request.pin !== undefined && this.#init.isEarlier(to, FORMS.release06)) {
+      route.refusers = [...route.refusers, to]
+      return this.#declined(route, to, CANNOT_PIN, TROUBLE)
+    }
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
       to,

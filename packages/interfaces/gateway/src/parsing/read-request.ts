@@ -69,8 +69,8 @@ export function readAfter(call: Call): number {
 export function readDelete(call: Call): DeleteOptions {
   const query = readQuery(call)
   if (call.body !== undefined) throw invalid('a DELETE has no body')
-  if (call.headers[PIN_HEADER] !== undefined) throw invalid('a DELETE cannot be pinned; use If-Match')
   return {
+    ...pinOption(call),
     ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),

@@ -268,7 +268,7 @@ const DELETE: RouteDescription = {
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
-    'Halley-Pin': 'refused, because a delete cannot be pinned: use `If-Match`',
+    'Halley-Pin': `${PIN}; not for ordered objects`,
     ...CALLER_HEADERS
   },
   statuses: { 200: 'the deletion is durable at `w` nodes' },

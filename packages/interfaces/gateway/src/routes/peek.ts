@@ -36,7 +36,11 @@ export async function peek(
   if (pin !== undefined && hashes.some((hash) => hash !== pin))
     throw new HalleyError('PIN_MISMATCH', `the object does not have the code ${pin}`, { pin })
   const [hash] = hashes
-  const isOpen = hash !== undefined && !live.some(({ handlers }) => handlers.includes('onGet'))
+  // If the versions have different code, a pin could select a rival.
+  const isOpen =
+    hash !== undefined &&
+    new Set(hashes).size === 1 &&
+    !live.some(({ handlers }) => handlers.includes('onGet'))
   const open = isOpen ? await getPinned(hash) : undefined
   return open ?? { isWithheld: true, found: live.length > 0, context, revision }
 }

@@ -12,7 +12,8 @@ import {
   liveSiblings,
   type Millis,
   type ObjectRecord,
-  unlessInvalid
+  unlessInvalid,
+  withoutOutranked
 } from '@halley/model'
 import type { Storage } from '@halley/storage'
 import { readCopy } from '../driver/disk/disk.ts'
@@ -83,7 +84,7 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
 
 /** Undefined if the object is deleted or has expired. */
 function listed(key: Key, record: ObjectRecord, now: Millis): ListedKey | undefined {
-  const versions = distinctSiblings(liveSiblings(record, now))
+  const versions = distinctSiblings(liveSiblings(withoutOutranked(record), now))
   const latest = versions.at(-1)
   if (latest === undefined) return undefined
   const { state, code, writtenAt } = latest

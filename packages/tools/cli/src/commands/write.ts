@@ -211,6 +211,7 @@ function readValue(command: Command, typed: string, { text, jsonValue }: SetComm
 }
 
 interface DeleteCommand extends ObjectOptions {
+  readonly pin?: string
   readonly payload?: OptionValue
   readonly context?: string
   readonly ifMatch?: string
@@ -223,17 +224,18 @@ export function addDelete(program: Command, terminal: Terminal): void {
     .argument('<key>', 'name of the object', keyArgument)
     .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
     .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
+    .option('--pin <hash>', 'delete only an object with this code hash, as inspect shows it', pinArgument)
     .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
     .withOrdered()
     .withSignIn()
     .withNode()
     .examples('halley delete greeting', `halley delete safe --payload '"sesame"'`)
     .action(async (key: string, options: DeleteCommand) => {
-      const { json, payload, context: seen, ifMatch } = options
+      const { json, payload, context: seen, pin, ifMatch } = options
       checkContext(command, key, seen)
       checkContext(command, key, ifMatch, '--if-match')
       const path = withQuery('', { payload: jsonParameter(payload?.value), ifMatch })
-      const { body, context } = await askObject(options, key, { method: 'DELETE', path, context: seen })
+      const { body, context } = await askObject(options, key, { method: 'DELETE', path, context: seen, pin })
       if (json) return terminal.out(JSON.stringify({ ...body, context }))
       const rows = [
         versionRow(body.revision, body.versions as string[]),
