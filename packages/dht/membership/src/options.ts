@@ -1,5 +1,6 @@
 // The options of membership, with their defaults. Each option is described where it is used, in the interfaces below.
 
+import { TRANSITION_MS } from '@halley/model'
 import type { StandingOptions } from './overlay/standing.ts'
 import type { LivenessOptions } from './peers/liveness.ts'
 import type { CoordinatesOptions } from './peers/round-trips.ts'
@@ -24,7 +25,7 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   gossipOutsidePercent: 10,
   gossipDownPercent: 10,
   // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real networks, most other nodes stay much longer.
-  probationMs: 600_000,
+  probationMs: TRANSITION_MS,
   // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
   // (docs/operate/ring.md).
   partitions: 4_096

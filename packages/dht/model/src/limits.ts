@@ -100,9 +100,6 @@ export const TIMER_NAME_BYTES = 64
 /** Shortest interval of a timer, in milliseconds. An operator cannot allow less, so that objects of others do not keep a node busy. */
 export const TIMER_EVERY_MS = 100
 
-/** The longest time for which a node that stops hands over its copies on an open network. */
-export const HANDOVER_AT_MOST_MS = 60_000
-
 /** The maximum number of replicas of an object: one lookup finds this many nodes (Kademlia's k). */
 export const REPLICAS = 20
 

@@ -3,6 +3,7 @@
 //
 // The tables are in the model because the command line reads them without loading the network or the disk.
 import { MEMBER_WEIGHT, REPLICAS, TTL_MS } from './limits.ts'
+import { OUTAGE_MS } from './neighbour-times.ts'
 import { HIGHEST_OBJECT_LIMITS, OBJECT_LIMITS, type ObjectLimits } from './object-limits.ts'
 import { DEFAULT_QUORUM } from './quorum.ts'
 
@@ -281,8 +282,7 @@ export const TUNING_OPTIONS = {
     flag: '--outage-wait <duration>',
     type: 'duration',
     mayBeZero: true,
-    // Long enough for an operator to bring machines back. After that, their objects count as lost.
-    default: 24 * 3_600_000,
+    default: OUTAGE_MS,
     text: 'time for which a key whose homes have all stopped is refused, and not reported as free; the same at all nodes'
   },
   objectCpuMs: {

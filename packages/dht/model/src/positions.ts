@@ -142,3 +142,8 @@ export interface Ranges {
 
 /** Up to this many nodes, `Ranges.everywhere` covers all keys. */
 export const SURVEYED_NODES = 64
+
+/** The first 32 bits of a node's position. */
+export function firstWord(position: Uint8Array): number {
+  return new DataView(position.buffer, position.byteOffset, position.byteLength).getUint32(0)
+}

@@ -1,7 +1,7 @@
 // The numeric options of the network in one table, with their defaults and bounds. The types and the check are derived from it.
 //
 // Times are in milliseconds and their names end in `Ms`. Sizes are in bytes and their names end in `Bytes`.
-import { type Bounds, NODE_OPTIONS } from '@halley/model'
+import { type Bounds, FORGET_MS, NODE_OPTIONS } from '@halley/model'
 import { NetworkError } from './errors.ts'
 
 export const NETWORK_OPTIONS = {
@@ -18,7 +18,7 @@ export const NETWORK_OPTIONS = {
   /** The longest pause between two dials to a lost peer. */
   redialMaxMs: { default: 10_000, range: [10, 600_000] },
   /** A lost peer is forgotten when dials to it have failed for this long. Until then `closest` counts it. */
-  forgetAfterMs: { default: 60_000, range: [100, 86_400_000] },
+  forgetAfterMs: { default: FORGET_MS, range: [100, 86_400_000] },
   /** A lost peer is redialled for this long. Bootstrap addresses are redialled forever. */
   abandonAfterMs: { default: 3_600_000, range: [100, 86_400_000] },
   /** A start waits this long for another node and the first lookup. Then the node starts alone and keeps trying. */

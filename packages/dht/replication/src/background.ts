@@ -12,7 +12,6 @@
 //   contacts              when this node was out of touch with each other home, which may then have missed a write instead of deleting it
 //   outages               remembers homes that went down together, so that their keys are not reported as "not found"
 //   roles, senders        what a peer may list and read here, and whose records are merged without the object's handlers
-//   tenures               on an open network: whether a node has lately been a home of a key, which `senders` asks
 //   vigil                 on an open network: pings the neighbours that may leave, so that their copies are restored within seconds
 //   recordCheck           reads each stored copy periodically, to find disk corruption
 import {
@@ -55,7 +54,6 @@ import { Roles } from './replica/roles.ts'
 import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
-import { Tenures } from './replica/tenures.ts'
 import { Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
@@ -113,7 +111,6 @@ export class Background {
   readonly #absence: Absence
   readonly #contacts: Contacts
   readonly #quarantine: Quarantine
-  readonly #tenures: Tenures
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
   /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
@@ -144,7 +141,6 @@ export class Background {
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       changed: () => this.#remember(this.#uptime)
     })
-    this.#tenures = new Tenures(parts)
     this.homeRanges = new HomeRanges(
       self,
       options,
@@ -154,7 +150,7 @@ export class Background {
       },
       (up, settledAt) => {
         // First, because `outages` stores the uptime record.
-        if (options.isOpenNetwork) this.#tenures.update(up)
+        init.tenures.setUp(up)
         this.outages.update(up, settledAt)
       }
     )
@@ -188,7 +184,7 @@ export class Background {
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
     const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
-    const senders = new Senders({ ...parts, tenures: this.#tenures, roles })
+    const senders = new Senders({ ...parts, roles })
     this.senders = senders
     this.#serving = new Serving({
       ...parts,
@@ -241,7 +237,6 @@ export class Background {
     const { now, trees, emit } = this.#init
     switch (input.type) {
       case 'placement.neighbours':
-        for (const { id } of input.neighbours) this.senders.stores(id)
         return this.homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
         trees.restore(input.entries, input.last)
@@ -394,7 +389,7 @@ export class Background {
     if (uptime === undefined) return
     this.#uptime = uptime
     const outages = this.outages.stored
-    const homes = outages && { outages, arrivals: this.#tenures.arrivals(outages.homes) }
+    const homes = outages && { outages, arrivals: this.#init.tenures.arrivals(outages.homes) }
     this.#init.emit({
       type: 'storage.remember',
       uptime: { ...uptime, ...homes, contacts: this.#contacts.stored }

@@ -2,6 +2,7 @@
 // outside world. The others are for another core. Most are answered by an input of Replication, which the comment names. A key's homes are
 // its N replicas.
 import type {
+  Arrivals,
   Bits64,
   Dot,
   Failure,
@@ -136,21 +137,21 @@ export interface UptimeRecord {
   readonly seenAt: Millis
   /** When the node last heard from another one. Absent if it never has. */
   readonly heardAt?: Millis | undefined
-  readonly doubt?: Doubt | undefined
+  readonly doubt?: LongAbsence | undefined
   /** When the node last held only copies that it was a home of, or stood in for, while it heard from other nodes. */
   readonly homeOfAllAt?: Millis | undefined
   /** The latest period in which the node's writes may have reached no other node. */
   readonly alone?: { readonly from: Millis; readonly until: Millis } | undefined
   /** The other homes, and which of them went away together. */
   readonly outages?: StoredOutages | undefined
-  /** Those of these homes that have come up lately, each with the time at which it did (replica/tenures.ts). */
-  readonly arrivals?: readonly (readonly [word: number, at: Millis])[] | undefined
+  /** Those of these homes that have come up lately. */
+  readonly arrivals?: Arrivals | undefined
   /** When the node was out of touch with each of the nodes near it. */
   readonly contacts?: StoredContacts | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */
-export interface Doubt {
+export interface LongAbsence {
   /** When the absence began. */
   readonly since: Millis
   /** The node was running, but cut off from all others. */

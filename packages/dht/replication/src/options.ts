@@ -1,6 +1,6 @@
 // The options of replication, with their defaults. N is the number of an object's replicas (homes), and R and W are how many of them a read
 // and a write wait for.
-import { DEFAULT_QUORUM, type PeerRules, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
+import { DEFAULT_QUORUM, type PeerRules, STAND_IN_MS, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
 
 const DEFAULTS = {
   // ── requests (coordinate/) ──
@@ -46,9 +46,8 @@ const DEFAULTS = {
   leaseBytes: 256 * 1024 * 1024,
 
   // ── background repair (repair/, throttle.ts) ──
-  // Longer than a restart or a pause takes, and much shorter than the overlay remembers nodes that are gone.
   /** Milliseconds for which a home has to be down before the next node counts as a home instead. */
-  standInAfterMs: 10_000,
+  standInAfterMs: STAND_IN_MS,
   /** Milliseconds for which the keys of homes that went away together are not reported as free. With 0, the node never waits for them. */
   outageMs: TUNING_OPTIONS.outageMs.default as number,
   /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */

@@ -1,5 +1,5 @@
 // What the parts of the replication core share. replication.ts builds `Parts`, and background.ts extends them to `BackgroundParts`.
-import type { Message, Millis, NodeId, ObjectRecord, Prng } from '@halley/model'
+import type { Message, Millis, NodeId, ObjectRecord, Prng, Tenures } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationEffect } from './effects.ts'
 import type { Leases } from './leases/leases.ts'
@@ -21,6 +21,7 @@ export interface Parts {
   readonly trees: Trees
   readonly preferences: PreferenceLists
   readonly standings: Standings
+  readonly tenures: Tenures
   readonly owned: OwnedRecords
   readonly rpcs: Rpcs
   /** Reads and sends copies as background work. The parts that serve requests get one that has a request's priority and timeout. */

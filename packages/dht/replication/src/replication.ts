@@ -28,6 +28,7 @@ import {
   type Millis,
   type NodeId,
   type ReadScope,
+  Tenures,
   withVotes
 } from '@halley/model'
 import { Background } from './background.ts'
@@ -73,6 +74,8 @@ export interface ReplicationInit {
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
   readonly standings?: Standings | undefined
+  /** The instance that `standings` uses, if any. */
+  readonly tenures?: Tenures
   /** Default: no signature is valid. */
   readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
   readonly emit: (effect: ReplicationEffect) => void
@@ -160,6 +163,7 @@ export class Replication {
       trees,
       preferences,
       standings,
+      tenures: init.tenures ?? new Tenures({ ...init, now }),
       owned,
       rpcs,
       remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),

@@ -1,7 +1,7 @@
 // When a node doubts that a key is free, and when it ceases to.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEFAULT_QUORUM, type Message, positionOf } from '@halley/model'
+import { DEFAULT_QUORUM, type Message, positionOf, Tenures } from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { notice } from '../src/repair/inheritance.ts'
 import { readMissingHomes } from '../src/repair/missing-homes.ts'
@@ -18,19 +18,22 @@ class Observer {
   readonly outages: Outages
   readonly options
   readonly #shift: number
+  readonly #tenures: Tenures
   #now = 0
 
   constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
     this.options = { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: !isPrivate }
+    const clocks = { now: () => this.#now, wall: () => this.#now }
+    this.#tenures = new Tenures({ self, options: { graceMs: DAY }, ...clocks })
     this.outages = new Outages({
+      tenures: this.#tenures,
       standings: TRUSTED_MEMBERS,
       self,
       options: this.options,
       stored,
       isCatchingUp: () => this.isCatchingUp,
-      now: () => this.#now,
-      wall: () => this.#now,
+      ...clocks,
       send: (_, message) => this.sent.push(message),
       changed: () => this.stores.push(this.outages.stored)
     })
@@ -44,6 +47,8 @@ class Observer {
       position.writeUInt32BE((positionOf('key').high ^ (id.charCodeAt(0) << this.#shift)) >>> 0)
       return { id, position }
     })
+    this.#tenures.setHomes(neighbours)
+    this.#tenures.setUp(neighbours)
     this.outages.update(neighbours, this.#now)
     this.#now += ms
     this.outages.tick(this.#now)

@@ -42,7 +42,8 @@ import {
   type Key,
   type Message,
   type Millis,
-  type NodeId
+  type NodeId,
+  Tenures
 } from '@halley/model'
 import { type ClassGuard, Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
 import { type Electorate, groupOf, type IndexCatalog, type OrderDisk } from '@halley/order'
@@ -163,10 +164,12 @@ export class Node {
       stored: init.versions,
       emit: (effect) => this.#onPeers(effect)
     })
+    const tenures = new Tenures({ ...init, wall, now: () => this.#now })
     if (options.placement === 'xor')
       this.standing = new Standing({
         self,
         options,
+        tenures,
         isDown: (node) => this.isDown(node),
         isFresh: init.uptime === undefined,
         readsEarly: (node) => this.peers.versions.reads(node, FORMS.release05),
@@ -181,6 +184,7 @@ export class Node {
       ...init,
       epoch,
       standings,
+      tenures,
       wall,
       clockAhead,
       isSigned: verifier?.isSigned,

@@ -34,9 +34,11 @@ import {
   type Message,
   type Millis,
   type NodeId,
+  OUTAGE_MS,
   OUTCOME_UNKNOWN,
   orderedKey,
-  sha256
+  sha256,
+  TRANSITION_MS
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
@@ -102,12 +104,6 @@ export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
 /** After the disk has refused a write, the members start again from what it has. */
 const REOPEN_MS = 1_000
 
-/** On an open network, any node may recover a group that has had no leader for this long. */
-const ABANDONED_MS = 24 * 3_600_000
-
-/** New groups have found their members within this time. */
-const FORMING_MS = 600_000
-
 export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
@@ -165,7 +161,7 @@ export class Order {
       ...init,
       memberOf: (group) => this.#members?.groupOf(group)?.raft,
       mayBeCreator: (node) =>
-        node === this.creationFacts.creator || init.now() < this.#learnedAt + FORMING_MS,
+        node === this.creationFacts.creator || init.now() < this.#learnedAt + TRANSITION_MS,
       ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
     })
     this.transport = new NodeTransport(this.#router, init.emit)
@@ -442,9 +438,9 @@ export class Order {
   #speaksForGroup(message: GroupMessage): boolean {
     const { group, epoch } = message
     const raft = this.#members?.groupOf(group)?.raft
-    // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after ABANDONED_MS.
+    // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after OUTAGE_MS.
     if (message.type === 'recover') {
-      const waitMs = raft === undefined ? this.#init.options.electionMs : ABANDONED_MS
+      const waitMs = raft === undefined ? this.#init.options.electionMs : OUTAGE_MS
       return (this.#members?.leaderlessMs(group) ?? 0) < waitMs
     }
     if (epoch > (this.#members?.epochOf(group) ?? epoch)) return true

@@ -16,16 +16,25 @@
 // Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How long this node has known another affects only
 // its local decisions: when to drop an old copy, when to move a group that it leads, and how many nodes to ask before it says that an object does not exist.
 import {
+  ARRIVAL_MS,
   type Deadline,
-  HANDOVER_AT_MOST_MS,
+  ESTABLISHED_AFTER,
+  EXPLORE_MS,
+  FIXTURE_AFTER,
+  HANDOVER_MS,
+  INTRODUCTION_MS,
   LruMap,
+  MEETING_MS,
   type Millis,
   type Neighbour,
   type NodeId,
   type PeerRules,
   type Quorum,
   type QuorumSettings,
-  sha256
+  SHORTAGE_MS,
+  SUCCESSION_MS,
+  sha256,
+  type Tenures
 } from '@halley/model'
 import { BUCKET_SIZE, nearestTo } from './distance.ts'
 
@@ -51,6 +60,7 @@ export type StandingEffect =
 export interface StandingInit {
   readonly self: NodeId
   readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
+  readonly tenures: Tenures
   readonly isDown: (node: NodeId) => boolean
   /** Whether this node has started without any stored data. */
   readonly isFresh: boolean
@@ -60,52 +70,16 @@ export interface StandingInit {
   readonly emit: (effect: StandingEffect) => void
 }
 
-/** A network is established once N homes have been there for this fraction of `probationMs`. Nodes that start together need no probation. */
-const ESTABLISHED_AFTER = 1 / 5
-
-/** A home that has been there for this multiple of `probationMs` is treated like a node of a private cluster. */
-const FIXTURE_AFTER = 6
-
 /**
  * A network is short of homes with fewer than N, or once it has shrunk below this multiple of N. With no more than N, all objects are on the
  * same nodes, and no stand-in can take a copy when one of them fails.
  */
 const RESERVE = 2
 
-/**
- * How long a shortage of homes has to last before it ends a probation. A node that has been on probation longer reacts sooner. So the others usually see it
- * become a home, and keep waiting.
- */
-const SHORTAGE_MS = { least: 2_000, most: 12_000 }
-
-/** Takes the place of SHORTAGE_MS while a home that leaves waits for its successor. */
-const SUCCESSION_MS = { least: 200, most: 1_500 }
-
-/** The homes that this node meets within this time of the first one were there before it, or came with it. */
-const ARRIVAL_MS = 5_000
-
-/** A new node waits this long for the neighbours that it has heard of, but not reached. */
-const JOINING_MS = 60_000
-
-/** How often a visiting node looks for new homes: during the first part of a shortage, and otherwise. */
-const EXPLORE_MS = { short: 1_000, usual: 30_000 }
-
-/**
- * The timing of a leaving node's handover, which is checked at the interval `every`. It is given up when nothing has moved for `stalled` (for `lonely` if
- * there are fewer than N other homes), or after `most` in all. A handover that the operator has asked for may take any time, and stall for `most`.
- */
-const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
-
 /** As many visiting nodes are remembered as a node may have connections. */
 const VISITORS = 8_192
 
 const NOBODY: readonly NodeId[] = []
-
-/**
- * A leaving node stays this long after a successor has become a home. Successors may know no other node, and find each other through it by their second
- * lookup.
- */
-const INTRODUCTION_MS = 2_000
 
 interface Handover {
   /** The operator has asked for it. */
@@ -122,9 +96,7 @@ interface Handover {
 export class Standing {
   #role: Role
   readonly #init: StandingInit
-  /** The homes that this node knows, itself included, and since when. */
-  #since = new Map<NodeId, Millis>()
-  /** The same homes. `metAs` is what one said of itself when the two met: `empty`, `late`, or else nothing. */
+  /** The homes that this node knows, itself included. `metAs` is what one said of itself when the two met: `empty`, `late`, or else nothing. */
   #neighbours = new Map<NodeId, Neighbour>()
   /** How many neighbours this node has heard of in its join, but not reached. Infinite while no bootstrap node has answered. */
   #unmet = 0
@@ -133,8 +105,6 @@ export class Standing {
   readonly #candidates = new Set<NodeId>()
   /** Connected homes that have become visiting nodes, and until when their handover may last. */
   readonly #leaving = new Map<NodeId, Millis>()
-  /** When this node first met another home. */
-  #metHomesAt: Millis | undefined
   /** Whether copies may have been stored before this node became a home. */
   #mayLackCopies = false
   #probationEndsAt: Millis = 0
@@ -162,7 +132,7 @@ export class Standing {
 
   /** Whether the node was among the last `neighbours`. */
   isHome(node: NodeId): boolean {
-    return this.#since.has(node)
+    return this.#neighbours.has(node)
   }
 
   /** Whether the node has become a home so lately, as far as this one has seen, that its keys may still be at their former homes. */
@@ -172,7 +142,7 @@ export class Standing {
 
   /** Whether the node is new, and not merely because this one is. A late node meets old and new nodes in any order, so it goes by their word. */
   isLatecomer(node: NodeId): boolean {
-    const since = this.#since.get(node) ?? Number.POSITIVE_INFINITY
+    const since = this.#init.tenures.homeSince(node) ?? Number.POSITIVE_INFINITY
     if (!this.isNew(node)) return false
     if (this.isLate && this.isHome(node)) {
       if (node === this.#init.self || this.#neighbours.get(node)?.metAs !== undefined) return true
@@ -204,7 +174,7 @@ export class Standing {
 
   get #hasJustArrived(): boolean {
     const now = this.#init.now()
-    return now < (this.#metHomesAt ?? now) + JOINING_MS
+    return now < (this.#metHomesAt ?? now) + MEETING_MS
   }
 
   get #missesQuorum(): boolean {
@@ -213,14 +183,14 @@ export class Standing {
 
   /** Whether latecomers may hide the former homes. A lookup finds only the k nearest nodes, so this node has to wait until the former homes hand over. */
   get #isInCrowd(): boolean {
-    const homes = [...this.#since.keys()]
+    const homes = [...this.#neighbours.keys()]
     const earlier = homes.filter((node) => !this.isLatecomer(node))
     return homes.length > BUCKET_SIZE && earlier.length < this.#init.options.quorum.n
   }
 
   /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
   cameAfter(node: NodeId, other: NodeId): boolean {
-    const [since, earlier] = [this.#since.get(node), this.#since.get(other)]
+    const [since, earlier] = [this.#init.tenures.homeSince(node), this.#init.tenures.homeSince(other)]
     if (since === undefined || earlier === undefined) return false
     return since > Math.max(earlier, this.#metHomesAt ?? since) + ARRIVAL_MS
   }
@@ -276,16 +246,14 @@ export class Standing {
 
   /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
   neighbours(neighbours: readonly Neighbour[], unmet = 0): boolean {
-    const { self, now, isDown } = this.#init
+    const { tenures, isDown } = this.#init
+    const before = this.#neighbours
+    this.#mayLackCopies ||= this.#meetsCopies(neighbours)
     this.#neighbours = new Map(neighbours.map((one) => [one.id, one]))
     this.#unmet = unmet
-    const homes = [...this.#neighbours.keys()]
-    if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
-    this.#mayLackCopies ||= this.#meetsCopies(neighbours)
-    const before = this.#since
-    this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
+    tenures.setHomes(neighbours)
     this.countHomes()
-    return before.keys().some((node) => !this.#since.has(node) && isDown(node))
+    return before.keys().some((node) => !this.#neighbours.has(node) && isDown(node))
   }
 
   /** Whether a newly met home already holds copies. Just after this node's arrival any home counts, and later only the nearest ones. */
@@ -383,7 +351,7 @@ export class Standing {
     if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
-    const others = [...this.#since.keys(), ...this.#candidates, ...this.#leaving.keys()].filter(
+    const others = [...this.#neighbours.keys(), ...this.#candidates, ...this.#leaving.keys()].filter(
       (node) => node !== self && !isDown(node)
     )
     if (left === 0) emit({ type: 'farewell', nodes: others })
@@ -430,8 +398,12 @@ export class Standing {
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
     // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole crowd would then skip its probation.
     const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0
-    const joinedAt = mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + JOINING_MS : shortSince
+    const joinedAt = mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + MEETING_MS : shortSince
     return Math.min(endsAt, Math.max(joinedAt, Math.ceil(shortSince + least + remaining * (most - least))))
+  }
+
+  get #metHomesAt(): Millis | undefined {
+    return this.#init.tenures.metAt
   }
 
   get #isWaiting(): boolean {
@@ -443,7 +415,7 @@ export class Standing {
   }
 
   get #homesUp(): NodeId[] {
-    return [...this.#since.keys()].filter((node) => !this.#init.isDown(node) && !this.isVisitor(node))
+    return [...this.#neighbours.keys()].filter((node) => !this.#init.isDown(node) && !this.isVisitor(node))
   }
 
   get #otherHomesUp(): number {
@@ -452,6 +424,6 @@ export class Standing {
 
   #isKnownFor(node: NodeId, ms: Millis): boolean {
     const now = this.#init.now()
-    return now - (this.#since.get(node) ?? now) >= ms
+    return now - (this.#init.tenures.homeSince(node) ?? now) >= ms
   }
 }

@@ -10,10 +10,7 @@
 //
 // Without a majority, the node falls back on the last time that it had reason to trust, as NTP does in holdover. While its own clock
 // differs from that, it is in doubt, and does nothing that cannot be undone. The doubt ends when peers confirm the new time, or times out.
-import { type ClockSample, LruMap, type Millis, type NodeId, TIMED_PING } from '@halley/model'
-
-/** Clocks that differ by less than this agree. Most machines are right to the second, and some are never corrected. */
-const MAX_CLOCK_SKEW_MS = 60_000
+import { CLOCK_SKEW_MS, type ClockSample, LruMap, type Millis, type NodeId, TIMED_PING } from '@halley/model'
 
 /** A doubt ends after this time, so that a machine which has slept and finds no peers works again. */
 const DOUBT_MS = 600_000
@@ -79,7 +76,7 @@ export class PeerClocks {
   askedAt(peer: NodeId, id: number, now: Millis): Millis | undefined {
     const at = id - CLOCK_PING
     const isAsked = at <= (this.#askedAt.get(peer) ?? Number.NEGATIVE_INFINITY)
-    return isAsked && at >= 0 && now - at < MAX_CLOCK_SKEW_MS ? at : undefined
+    return isAsked && at >= 0 && now - at < CLOCK_SKEW_MS ? at : undefined
   }
 
   /** To be called before each step of the node, so that the peers are asked as soon as the wall clock has jumped. */
@@ -112,7 +109,7 @@ export class PeerClocks {
    */
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
-    if (own > this.#ownOffset + MAX_CLOCK_SKEW_MS) {
+    if (own > this.#ownOffset + CLOCK_SKEW_MS) {
       this.#unasked.push(...this.#peerOffsets.keys())
       this.#peerOffsets.clear()
       this.samples.clear()
@@ -162,7 +159,7 @@ export class PeerClocks {
     let start = 0
     let largest = { start: 0, size: 0 }
     for (const [last, offset] of sorted.entries()) {
-      while (offset - (sorted[start] as Millis) > MAX_CLOCK_SKEW_MS) start++
+      while (offset - (sorted[start] as Millis) > CLOCK_SKEW_MS) start++
       const size = last - start + 1
       if (size > largest.size) largest = { start, size }
     }
@@ -186,5 +183,5 @@ export class PeerClocks {
 
 function skew(agreedOffset: Millis | undefined, ownOffset: Millis): Millis {
   const ahead = Math.round((agreedOffset ?? ownOffset) - ownOffset)
-  return Math.abs(ahead) < MAX_CLOCK_SKEW_MS ? 0 : ahead
+  return Math.abs(ahead) < CLOCK_SKEW_MS ? 0 : ahead
 }

@@ -5,7 +5,9 @@
 //   - A timer that runs only once is due at the earliest of the due times.
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
+
 import type { Key } from '../key.ts'
+import { CLOCK_SKEW_MS } from '../neighbour-times.ts'
 import type { NodeId } from '../request.ts'
 import { type Ticks, unpackTicks } from '../stored/local-state.ts'
 import type { Millis } from '../time.ts'
@@ -32,20 +34,17 @@ function merged(earlier: Timer, later: Timer): Timer {
   return { ...timer, due: before }
 }
 
-/** The tolerated clock skew between coordinators. */
-const MAX_CLOCK_SKEW_MS = 60_000
-
 /**
  * Corrects timers after the clocks were set back. Versions from before that seem to come from the future, and their repeating timers would
  * not tick until the clocks have caught up. So if the next tick of such a timer is further away than its interval, it becomes due now. The
  * exception is a timer whose first tick was already that far away when the version was written.
  */
 export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
-  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + MAX_CLOCK_SKEW_MS))
+  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCK_SKEW_MS))
     return versions
   return versions.map((version) => {
     const { writtenAt, timers } = version
-    if (timers === undefined || writtenAt <= now + MAX_CLOCK_SKEW_MS) return version
+    if (timers === undefined || writtenAt <= now + CLOCK_SKEW_MS) return version
     const isTooFarAway = ({ due, every = 0, on }: Timer): boolean => {
       // The interval, plus the largest jitter (timer.ts).
       const longest = every + every / 10

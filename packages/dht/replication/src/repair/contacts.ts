@@ -3,7 +3,7 @@
 //
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
 // been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
-import { LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
+import { CLOCK_SKEW_MS, LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]
@@ -33,9 +33,6 @@ export interface ContactsInit {
 
 /** These show that copies pass between the two nodes. Another request may arrive although nothing gets through in the other direction. */
 const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'sums'])
-
-/** Clocks may differ by this much before the nodes notice it. */
-const CLOCK_SKEW_MS = 60_000
 
 const CONTACTS = 256
 

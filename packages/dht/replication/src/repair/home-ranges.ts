@@ -10,6 +10,7 @@ import {
   type Deadline,
   Deadlines,
   earliest,
+  firstWord,
   getOrInsert,
   inRegion,
   type Key,
@@ -285,10 +286,6 @@ function splitByBit(
   const far: PositionedNode[] = []
   for (const node of nodes) (((node.word >>> (31 - bits)) & 1) === bit ? near : far).push(node)
   return [near, far]
-}
-
-export function firstWord(position: Uint8Array): number {
-  return new DataView(position.buffer, position.byteOffset, position.byteLength).getUint32(0)
 }
 
 /** The nodes by their distance from a position, as far as the first 32 bits tell. */

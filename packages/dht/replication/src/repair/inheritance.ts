@@ -10,6 +10,8 @@
 // To judge a claim, the receiver must therefore know which neighbours are newer than the teller. Nodes that join together cannot see that of each
 // other. So a newcomer that receives a claim tells its neighbours that it is new.
 import {
+  ARRIVAL_MS,
+  CLAIM_MS,
   type Deadline,
   type Failure,
   type Key,
@@ -21,7 +23,9 @@ import {
   type PeerRules,
   positionOf,
   type Range,
-  REGION_BITS
+  REGION_BITS,
+  type Tenures,
+  TRANSITION_MS
 } from '@halley/model'
 import type { Standings } from '../preference-lists.ts'
 import { XorRanges } from './home-ranges.ts'
@@ -37,7 +41,7 @@ export interface Doubt {
   /** When the missing nodes ceased to be the homes, by the wall clock. */
   readonly at: Millis
   readonly missing: readonly Word[]
-  /** The id of each missing node, if it is known. Only messages for people use them. */
+  /** The id of each missing node, if it is known. */
   readonly ids: readonly (NodeId | undefined)[]
   readonly spans: readonly Span[]
 }
@@ -63,6 +67,7 @@ export interface InheritanceInit {
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer' | 'cameAfter' | 'leaving'>
   /** Whether the node has had neighbours before this start. */
   readonly isRestarted: boolean
+  readonly tenures: Tenures
   readonly n: () => number
   /** The doubts that are at least this old. Undefined if the node has none at all. */
   readonly doubts: (ageMs: Millis) => readonly Doubt[] | undefined
@@ -86,15 +91,6 @@ export function notice(
   return { type: 'failed', id: 0, failure }
 }
 
-/** How long a node waits before it sends doubts or judges claims. By then it has met its neighbours, and their advice has ended mistaken doubts. */
-const SETTLING_MS = 5_000
-
-/** A claim is judged again for this long, because more neighbours may say that they are new. */
-const CLAIM_MS = 30_000
-
-/** A node says that it is new for this long. */
-const NEW_MS = 600_000
-
 /** The maximum number of doubts that are accepted from one node. */
 export const DOUBTS_OF_A_NODE = 16
 
@@ -106,18 +102,17 @@ const TELLERS = 256
 
 export class Inheritance {
   readonly #init: InheritanceInit
-  /** The homes that are up, and when this node met its first neighbour. */
+  /** The homes that are up. */
   #present: readonly Placed[] = []
-  #metAt: Millis | undefined
-  /** The nearest homes, when each came, and the doubts that it was told. */
-  #heirs = new Map<NodeId, { readonly cameAt: Millis; told: readonly string[] }>()
+  /** The nearest homes, and the doubts that each was told. */
+  #heirs = new Map<NodeId, readonly string[]>()
   #passAt: Millis | undefined
   #claims: Claim[] = []
   /** Until when each neighbour counts as new, because it has said so. */
   readonly #newcomers = new LruMap<NodeId, Millis>(TELLERS)
   #saysNew = false
-  /** Whether the node's whole cluster has come to another, at `#metAt`. */
-  #hasArrived = false
+  /** When the node's whole cluster came to another. */
+  #arrivedAt: Millis | undefined
 
   constructor(init: InheritanceInit) {
     this.#init = init
@@ -125,25 +120,23 @@ export class Inheritance {
 
   /** The homes that are up have changed. @param near those of them that are told this node's doubts */
   update(present: readonly Placed[], near: readonly Placed[]): void {
-    const { self, now, send } = this.#init
+    const { self, send } = this.#init
     const others = near.filter(({ id }) => id !== self)
     this.#present = present
-    if (others.length > 0) this.#metAt ??= now()
-    if (this.#saysNew && this.#isWithin(NEW_MS))
+    if (this.#saysNew && this.#isWithin(TRANSITION_MS))
       for (const { id } of others) if (!this.#heirs.has(id)) send(id, notice('new'))
-    this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? { cameAt: now(), told: [] }]))
+    this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? []]))
   }
 
   /** From now on this node counts as a newcomer, however long it has run. */
   arrive(): void {
-    this.#hasArrived = true
-    this.#metAt = this.#init.now()
+    this.#arrivedAt = this.#init.now()
     this.#saysNew = false
   }
 
   /** Schedules the next `tick`, which judges the claims and sends this node's doubts. */
   wake(): void {
-    this.#passAt ??= this.#init.now() + SETTLING_MS
+    this.#passAt ??= this.#init.now() + ARRIVAL_MS
   }
 
   /** The claims that came before this node knew enough neighbours to judge them. They hold until it does. */
@@ -165,7 +158,7 @@ export class Inheritance {
     if (word === undefined || !isHome || count >= DOUBTS_OF_A_NODE || this.#claims.length >= TELLERS) return
     this.#claims.push({ teller: { id: from, word }, doubt, until: now() + CLAIM_MS })
     this.wake()
-    if (!this.#saysNew && (!isRestarted || this.#hasArrived) && this.#isWithin(NEW_MS)) {
+    if (!this.#saysNew && (!isRestarted || this.#arrivedAt !== undefined) && this.#isWithin(TRANSITION_MS)) {
       this.#saysNew = true
       for (const id of this.#heirs.keys()) send(id, notice('new'))
     }
@@ -175,7 +168,7 @@ export class Inheritance {
   /** Handles a `new` notice. Tellers may then count as former homes of more keys, so the claims are judged again. */
   saidNew(node: NodeId): void {
     if (!this.#heirs.has(node) || this.#newcomers.get(node) !== undefined) return
-    this.#newcomers.set(node, this.#init.now() + NEW_MS)
+    this.#newcomers.set(node, this.#init.now() + TRANSITION_MS)
     this.#judge(this.#claims)
   }
 
@@ -188,34 +181,35 @@ export class Inheritance {
     if (this.#passAt === undefined || now < this.#passAt) return
     this.#judge(this.#claims)
     this.#claims = this.#claims.filter(({ until }) => now < until)
-    this.passOn(SETTLING_MS)
+    this.passOn(ARRIVAL_MS)
   }
 
   /** Tells each neighbour the doubts that it has not been told. @param settledMs younger doubts and neighbours wait for the next time */
   passOn(settledMs: Millis): void {
-    const { now, wall, send } = this.#init
+    const { tenures, now, wall, send } = this.#init
     const doubts = this.#init.doubts(settledMs)
-    this.#passAt = doubts === undefined && this.#claims.length === 0 ? undefined : now() + SETTLING_MS
+    this.#passAt = doubts === undefined && this.#claims.length === 0 ? undefined : now() + ARRIVAL_MS
     const latest = (doubts ?? []).toSorted((a, b) => b.at - a.at).slice(0, DOUBTS_OF_A_NODE)
     const texts = latest.map((doubt) => JSON.stringify(doubt))
-    for (const [id, heir] of this.#heirs) {
-      if (now() - heir.cameAt < settledMs) continue
+    for (const [id, told] of this.#heirs) {
+      if (now() - (tenures.upSince(id) ?? now()) < settledMs) continue
       for (const [index, { at, missing, ids, spans }] of latest.entries()) {
-        if (heir.told.includes(texts[index] as string)) continue
+        if (told.includes(texts[index] as string)) continue
         const details = { ageMs: wall() - at, homes: missing.join(' '), keys: spans.flat().join(' ') }
         send(id, notice('doubt', { ...details, nodes: writeIds(ids) }))
       }
-      heir.told = texts
+      this.#heirs.set(id, texts)
     }
   }
 
   /** Inherits the part of each claim that lies in the teller's own ranges. Those are computed without the nodes that joined after the teller. */
   #judge(claims: readonly Claim[]): void {
     const { self, standings, n, inherit, now } = this.#init
-    if (this.#isWithin(SETTLING_MS)) return
+    if (this.#isWithin(ARRIVAL_MS)) return
     for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
       const isLater = (node: NodeId): boolean => {
-        if (node === self) return standings.isNew(self) || (this.#hasArrived && this.#isWithin(NEW_MS))
+        if (node === self)
+          return standings.isNew(self) || (this.#arrivedAt !== undefined && this.#isWithin(TRANSITION_MS))
         const hasSaidNew = now() < (this.#newcomers.peek(node) ?? 0)
         const cameAfterTeller = standings.leaving.includes(id) || standings.cameAfter(node, id)
         return hasSaidNew || (standings.isLatecomer(node) && cameAfterTeller)
@@ -231,7 +225,8 @@ export class Inheritance {
 
   /** Whether this node has met its first neighbour less than `ms` ago. */
   #isWithin(ms: Millis): boolean {
-    return this.#metAt === undefined || this.#init.now() - this.#metAt < ms
+    const metAt = this.#arrivedAt ?? this.#init.tenures.metAt
+    return metAt === undefined || this.#init.now() - metAt < ms
   }
 }
 

@@ -16,7 +16,7 @@ import {
   type ObjectRecord,
   ownQuorum
 } from '@halley/model'
-import type { Doubt, UptimeRecord } from '../effects.ts'
+import type { LongAbsence, UptimeRecord } from '../effects.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
@@ -68,7 +68,7 @@ export class Absence {
   #since: Millis | undefined
   #seenAt: Millis | undefined
   #heardAt: Millis | undefined
-  #doubt: Doubt | undefined
+  #doubt: LongAbsence | undefined
   #homeOfAllAt: Millis | undefined
   #alone: UptimeRecord['alone']
   /** The time of the last uptime record, if the node had no leftovers then. */
@@ -199,7 +199,7 @@ export class Absence {
   }
 
   /** Undefined if no copy is in doubt. */
-  get doubt(): Doubt | undefined {
+  get doubt(): LongAbsence | undefined {
     return this.#doubt
   }
 

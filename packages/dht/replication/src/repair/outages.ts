@@ -28,8 +28,11 @@
 import {
   type Deadline,
   earliest,
+  firstWord,
+  HANDOVER_AT_MOST_MS,
   type Key,
   LruMap,
+  MEETING_MS,
   type Message,
   type Millis,
   mayExport,
@@ -38,11 +41,14 @@ import {
   type PeerRules,
   positionOf,
   type Quorum,
-  REPLICAS
+  REPLICAS,
+  type Tenures,
+  TRANSITION_MS,
+  VIEW_MS
 } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 import type { Standings } from '../preference-lists.ts'
-import { firstWord, nearestTo } from './home-ranges.ts'
+import { nearestTo } from './home-ranges.ts'
 import {
   covers,
   DOUBTS_OF_A_NODE,
@@ -82,6 +88,7 @@ export interface OutagesInit {
   /** Whether this node's copies end with its process. */
   readonly isVolatile?: boolean | undefined
   readonly standings: InheritanceInit['standings'] & Pick<Standings, 'largerQuorum'>
+  readonly tenures: Tenures
   readonly stored: StoredOutages | undefined
   /** Whether this node has yet to compare its copies with new homes. */
   readonly isCatchingUp: () => boolean
@@ -128,33 +135,15 @@ const CROWD = 32
 /** The limit on the views that this node has saved itself, and separately on inherited views. */
 const VIEWS = 64
 
-/** A node has met all its neighbours after this time. Two reports of the same outage differ by less than this time. */
-const MEETING_MS = 60_000
-
-/** Changes of neighbours within this time share a view. */
-const TOGETHER_MS = 250
-
-/**
- * `every`: how often an open view is checked. `most`: when it closes anyway, since under constant churn a node may never catch up. `handover`: how long an
- * inherited view stays open after a home has returned, so that the home can hand over its copies.
- */
-const OPEN_MS = { every: 1_000, most: 600_000, handover: 60_000 }
-
 /** Slow neighbours come and go every second, and keep all views changing. So after storing more than a few views, the node pauses before the next store. */
 const FEW_VIEWS = 4
 const STORE_MS_PER_VIEW = 100
-
-/** For this long after a restart, W missing nodes are enough for a doubt. */
-const RESTART_MS = 600_000
 
 /** How many of the nearest neighbours are asked for advice. Only the nearest have known the same nodes. */
 const ADVISERS = 10
 
 /** The most homes in a `tell` notice. A notice is sent as a failure (inheritance.ts), and each detail of that is cut off after 4,096 characters. */
 const TOLD_HOMES = 372
-
-/** A neighbour's advice counts only if it has been a home (`#inTouchAt`) since before the view began. This margin allows for the message's travel. */
-const TRANSIT_MS = 1_000
 
 /** The notice with which a leaving node says that it has handed over all its copies. */
 export const LEFT_NOTICE = notice('left')
@@ -172,7 +161,6 @@ export class Outages {
   readonly #ids: Map<Word, NodeId>
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
-  readonly #goneAt = new LruMap<Word, Millis>(4 * VIEW_NODES)
   /** The nodes that have said that they are volatile. Each is its own value, so that they can be listed. */
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   /** The deserted buckets, and since when by the wall clock. A far one may merely have lost its few contacts, but then nobody asks here for its keys. */
@@ -219,7 +207,7 @@ export class Outages {
     this.#present = present
     const near = present.slice(0, VIEW_NODES)
     for (const { id, word } of near) this.#words.set(id, word)
-    const closesAt = Math.max(settledAt, now() + OPEN_MS.every)
+    const closesAt = Math.max(settledAt, now() + VIEW_MS.every)
     const former = before?.slice(0, VIEW_NODES).map(({ word }) => word)
     if (former === undefined) this.#restore(closesAt)
     else if (former.length !== near.length || near.some(({ word }, at) => word !== former[at]))
@@ -234,7 +222,6 @@ export class Outages {
     // A node that is handing over drops its copies, so it must not count as a home that has stayed.
     if (!up.has(own)) for (const view of this.#views) setFate(view, own, undefined)
     const gone = before?.filter(({ word }) => !up.has(word)).map(({ word }) => word) ?? []
-    for (const word of gone) this.#goneAt.set(word, now())
     for (const view of this.#views) this.#follow(view, up, gone)
     this.#forgetUnused()
     for (const { id, word, machine } of near) {
@@ -419,9 +406,10 @@ export class Outages {
     if (due.length === 0) return
     const isCatchingUp = this.#init.isCatchingUp()
     // The views that stay open are checked together from now on.
-    const nextAt = now + OPEN_MS.every - (now % OPEN_MS.every)
+    const nextAt = now + VIEW_MS.every - (now % VIEW_MS.every)
+    // Under constant churn a node may never catch up, so an old view closes anyway.
     for (const view of due)
-      view.closesAt = isCatchingUp && this.#ageOf(view) < OPEN_MS.most ? nextAt : undefined
+      view.closesAt = isCatchingUp && this.#ageOf(view) < TRANSITION_MS ? nextAt : undefined
     this.#views = this.#views.filter((view) => view.closesAt !== undefined || this.#isDoubtful(view))
     this.#store()
   }
@@ -445,7 +433,11 @@ export class Outages {
   #open(homes: readonly Word[], closesAt: Millis): void {
     const own = this.#views.filter(({ spans }) => spans === undefined)
     const latest = own.at(-1)
-    if (latest?.closesAt !== undefined && latest !== this.#restart && this.#ageOf(latest) < TOGETHER_MS) {
+    if (
+      latest?.closesAt !== undefined &&
+      latest !== this.#restart &&
+      this.#ageOf(latest) < VIEW_MS.together
+    ) {
       latest.closesAt = Math.max(latest.closesAt, closesAt)
       return
     }
@@ -469,7 +461,7 @@ export class Outages {
     for (const word of view.missing) {
       if (!up.has(word)) continue
       setFate(view, word, 'returned')
-      const openMs = view.spans === undefined ? OPEN_MS.every : OPEN_MS.handover
+      const openMs = view.spans === undefined ? VIEW_MS.every : HANDOVER_AT_MOST_MS
       view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + openMs)
     }
   }
@@ -510,7 +502,7 @@ export class Outages {
   /** By the wall clock. */
   #waryUntil({ at }: View): Millis {
     const { now, wall, options } = this.#init
-    return Math.min(wall() - (now() - this.#restartedAt) + RESTART_MS, at + options.outageMs)
+    return Math.min(wall() - (now() - this.#restartedAt) + TRANSITION_MS, at + options.outageMs)
   }
 
   /** Whether the view may put some key in doubt. */
@@ -554,11 +546,15 @@ export class Outages {
   #doubtsOlderThan(ageMs: Millis): Doubt[] | undefined {
     const outages = this.#views.filter((view) => this.#isOutage(view))
     if (outages.length === 0) return undefined
-    const { standings, now } = this.#init
+    const { standings, tenures, now } = this.#init
     // A slow node will soon be heard again, and one that is handing over will say that it has left.
-    const leaving = standings.leaving.map((id) => this.#words.peek(id))
-    const isGone = (word: Word): boolean =>
-      now() - (this.#goneAt.peek(word) ?? Number.NEGATIVE_INFINITY) >= ageMs && !leaving.includes(word)
+    const isGone = (word: Word): boolean => {
+      const id = this.#ids.get(word)
+      if (id === undefined) return true
+      return (
+        now() - (tenures.wentAt(id) ?? Number.NEGATIVE_INFINITY) >= ageMs && !standings.leaving.includes(id)
+      )
+    }
     const doubts = outages.flatMap((view) => {
       const missing = [...view.missing].filter(isGone).sort()
       if (missing.length < this.#quorum.n || this.#ageOf(view) < ageMs) return []
@@ -589,7 +585,7 @@ export class Outages {
    */
   #isNews({ at, missing }: Doubt): boolean {
     const known = new Set(this.#words.values())
-    const unnoticedMs = missing.every((word) => known.has(word)) ? 0 : OPEN_MS.most
+    const unnoticedMs = missing.every((word) => known.has(word)) ? 0 : TRANSITION_MS
     return this.#inTouchMs <= this.#init.wall() - at + unnoticedMs && at > this.#givenUpAt
   }
 
@@ -649,10 +645,10 @@ export class Outages {
     this.#init.send(to, notice('tell', { inTouchMs: this.#inTouchMs, homes: [...homes].join(' ') }))
   }
 
-  /** Takes a neighbour's advice: a missing home that the neighbour does not list has been replaced. */
+  /** Takes a neighbour's advice: a missing home that the neighbour does not list has been replaced. The neighbour must have been a home before the view began. */
   #told(by: Word, inTouchMs: Millis, homes: readonly Word[]): void {
     for (const view of this.#views) {
-      if (!this.#mayAdvise(by, view) || !(inTouchMs > this.#ageOf(view) + TRANSIT_MS)) continue
+      if (!this.#mayAdvise(by, view) || !(inTouchMs > this.#ageOf(view) + VIEW_MS.transit)) continue
       if (view === this.#restart) this.#restart = undefined
       for (const word of view.missing) if (!homes.includes(word)) setFate(view, word, 'replaced')
     }

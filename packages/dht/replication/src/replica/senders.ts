@@ -12,7 +12,7 @@
 //   forged     supersedes one without naming its incarnation         a visitor imports over a guard  never
 //
 // The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the object
-// has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (tenures.ts).
+// has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (model/src/tenures.ts).
 //
 // Only methods may create an instance of a class. So a node that is far from the key, and was not its replica lately, cannot bring in a new one.
 //
@@ -20,6 +20,7 @@
 // ../repair/vouching.ts). An object that was deleted and put again out of the homes' reach has a new incarnation, and so looks forged. Such a record is refused
 // as late too, if its sender could add a rival anyway.
 import {
+  CLOCK_SKEW_MS,
   EMPTY_RECORD,
   type Failure,
   isOwned,
@@ -39,7 +40,6 @@ import {
 import type { Parts } from '../parts.ts'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
 import type { Decided, Roles } from './roles.ts'
-import type { Tenures } from './tenures.ts'
 
 export type Verdict = 'unguarded' | 'proved' | 'beside' | 'forged'
 
@@ -66,7 +66,6 @@ function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
 
 /** `tenures` knows who has been a replica lately, `roles` the homes of this node's keys, and `standings` which nodes store nothing or are leaving. */
 export interface SendersInit extends Parts {
-  readonly tenures: Tenures
   readonly roles: Roles
 }
 
@@ -87,18 +86,14 @@ interface Findings {
   isWithheld: boolean
 }
 
-/** Nodes that are remembered as having stored, and as having been down. */
+/** Nodes that are remembered as having been down. */
 const PEERS = 4_096
 
 /** The maximum number of offers that are being checked with other nodes at a time. */
 const INQUIRIES = 256
 
-/** Clocks may differ by this much before the nodes notice it. */
-const CLOCK_SKEW_MS = 60_000
-
 export class Senders {
   readonly #init: SendersInit
-  readonly #haveStored = new LruMap<NodeId, true>(PEERS)
   /** The nodes that have been down, and whether each still is. */
   readonly #missed = new LruMap<NodeId, boolean>(PEERS)
   /** Until then, an object may have been created by nodes that were out of this one's reach. */
@@ -110,10 +105,6 @@ export class Senders {
   }
 
   // ── what this node has seen of the others ──
-
-  stores(node: NodeId): void {
-    this.#haveStored.set(node, true)
-  }
 
   down(node: NodeId): void {
     if (this.#init.standings.isVisitor(node)) return
@@ -246,7 +237,7 @@ export class Senders {
   }
 
   #hasStored(node: NodeId): boolean {
-    return !this.#init.standings.isVisitor(node) || this.#haveStored.peek(node) === true
+    return !this.#init.standings.isVisitor(node) || this.#init.tenures.wasHome(node)
   }
 }
 

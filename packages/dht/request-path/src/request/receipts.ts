@@ -27,6 +27,7 @@ import {
   type Attempt,
   awaitsLateReply,
   type Caller,
+  CLOCK_SKEW_MS,
   type ClientRequest,
   type ClientResponse,
   Counts,
@@ -105,9 +106,6 @@ type Read = Pick<ReadObject, 'record'> & Partial<Pick<ReadObject, 'list'>>
 
 /** A retry may have been on its way for this long, which its age does not include. */
 const TRANSIT_MS = 10_000
-
-/** Clocks of nodes may differ by this much before the nodes notice it. */
-const CLOCK_SKEW_MS = 60_000
 
 /** After a pause, the node receives its whole backlog within this time. */
 export const BACKLOG_MS = 5_000

@@ -16,6 +16,7 @@ import {
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
+  MEETING_MS,
   mayExport,
   orderedKey,
   sandboxLimits,
@@ -378,16 +379,13 @@ async function joinNetwork(
 /** Milliseconds between two comparisons of the address book with the connected peers. Only changes are written. */
 const ADDRESS_BOOK_MS = 500
 
-/** By then a node has met the others that are up. */
-const SETTLED_MS = 60_000
-
 /** Keeps the address book, the electorate and the members' versions up to date. Returns a function that stops this, after a last update. */
 function keepAddressBook(
   { addressBook, electorate, versionsFile }: Opened,
   network: Network,
   node: Node
 ): () => Promise<void> {
-  const settledAt = steadyMs() + SETTLED_MS
+  const settledAt = steadyMs() + MEETING_MS
   const write = async (): Promise<void> => {
     const peers = network.peers().filter(({ visitor }) => !visitor)
     // The electorate matters only until the groups are created, and only outside a ring.

@@ -9,7 +9,7 @@
 //
 // If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
 // For ten minutes after this node has first learned of the groups, it takes any node for a possible creator (../order.ts).
-import { getOrInsert, LruMap, type Millis, type NodeId } from '@halley/model'
+import { getOrInsert, LruMap, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -44,9 +44,6 @@ const INQUIRY_MS = 30_000
 /** Nodes that are believed in one group: more than any has members. */
 const BELIEVED = 64
 
-/** A node may speak for a group, and deliver its messages, for this long after the witnesses have named it. */
-const LATELY_MS = 600_000
-
 /** The most pairs of a group and such a node that are remembered. */
 const SENDERS = 4_096
 
@@ -77,7 +74,7 @@ export class Witnesses {
     }
     if (now() < (this.#believed.get(group)?.get(node) ?? Number.NEGATIVE_INFINITY)) return true
     if (!this.#isNamed(group, node)) return false
-    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, now() + LATELY_MS)
+    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, now() + TRANSITION_MS)
     return true
   }
 
@@ -86,7 +83,7 @@ export class Witnesses {
     const { memberOf, now } = this.#init
     if (memberOf(group)?.leaderId !== undefined) return this.believes(group, node)
     const name = `${group} ${node}`
-    if (now() - (this.#namedAt.get(name) ?? Number.NEGATIVE_INFINITY) < LATELY_MS) return true
+    if (now() - (this.#namedAt.get(name) ?? Number.NEGATIVE_INFINITY) < TRANSITION_MS) return true
     if (!this.#isNamed(group, node)) return false
     const { list = [], witnesses } = this.#inquiries.get(group) as Inquiry
     if (!list.includes(node) && !witnesses.values().some(({ word }) => word?.named.includes(node)))
@@ -98,7 +95,7 @@ export class Witnesses {
   /** A node that is believed has said that it leads the group. Nodes that are no longer its members are no longer believed. */
   led(group: number, leader: NodeId, status: GroupStatus): void {
     const believed = new LruMap<NodeId, Millis>(BELIEVED)
-    for (const node of [leader, ...namedIn(status)]) believed.set(node, this.#init.now() + LATELY_MS)
+    for (const node of [leader, ...namedIn(status)]) believed.set(node, this.#init.now() + TRANSITION_MS)
     this.#believed.set(group, believed)
   }
 

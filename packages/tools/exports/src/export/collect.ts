@@ -9,7 +9,15 @@
 
 import { hasCode, keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
+import {
+  bareKey,
+  CLOCK_SKEW_MS,
+  FORMS,
+  hashBits,
+  isOrdered,
+  orderedKey,
+  RESERVED_PREFIX
+} from '@halley/model'
 import type { ExportedSend, ExportPage, Status } from 'halley'
 import { isRowsPart } from '../import/store-objects.ts'
 import { type Exported, markedKeyOf } from '../undo/classes.ts'
@@ -47,9 +55,6 @@ export interface Part {
 }
 
 type Page = Omit<ExportPage, 'objects'> & { readonly objects: readonly Exported[]; readonly ordered?: true }
-
-/** The allowed clock skew between nodes. An object that is older than the export by more than this existed when the export began. */
-const MAX_CLOCK_SKEW_MS = 60_000
 
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
 const CHECKED_BEYOND_MS = 3_000
@@ -143,7 +148,7 @@ export class Collector {
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients forever.
         const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await addIfMissing(key))
-        if (wasMissing && writtenAt < at - MAX_CLOCK_SKEW_MS) skipped++
+        if (wasMissing && writtenAt < at - CLOCK_SKEW_MS) skipped++
       }
     for (const key of checkpoint.unread) await addIfMissing(key)
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)

@@ -1,9 +1,8 @@
 // What a node that restarts knows of how long its neighbours have been up. B is nearer to the key than C, and N is 1.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { positionOf } from '@halley/model'
-import { firstWord } from '../src/repair/home-ranges.ts'
-import { Tenures, type TenuresInit } from '../src/replica/tenures.ts'
+import { firstWord, positionOf } from '../src/positions.ts'
+import { Tenures, type TenuresInit } from '../src/tenures.ts'
 
 const MINUTE = 60_000
 
@@ -19,14 +18,14 @@ it('a restart neither ends a tenure early nor prolongs it', () => {
     const startedAt = wall
     const clocks = { now: () => wall - startedAt, wall: () => wall }
     const tenures = new Tenures({ self: 'A', options: { graceMs: 60 * MINUTE }, uptime, ...clocks })
-    tenures.update(NEIGHBOURS)
+    tenures.setUp(NEIGHBOURS)
     return tenures
   }
   const homes = NEIGHBOURS.map(({ position }) => firstWord(position))
   let tenures = start(undefined)
   const isOverAfterRestart = (minute: number): boolean => {
     wall = minute * MINUTE
-    tenures = start({ outages: { homes, machines: [], views: [] }, arrivals: tenures.arrivals(homes) })
+    tenures = start({ outages: { homes }, arrivals: tenures.arrivals(homes) })
     return tenures.isOver('C', 'k', 1, () => false)
   }
   assert.deepEqual([1, 9, 11, 12].map(isOverAfterRestart), [false, false, true, true])
