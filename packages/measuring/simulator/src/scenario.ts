@@ -185,13 +185,17 @@ export interface Simulation {
   keys(node: NodeId): Key[]
 }
 
-export function createSimulation(given: SimulationOptions = {}): Simulation {
+/** @param buildNode lets a test run modified nodes */
+export function createSimulation(
+  given: SimulationOptions = {},
+  buildNode: Build = (init) => new Node(init)
+): Simulation {
   const { seed = 'scenario', nodes = 5, latencyMs = 1, time = EPOCH_MS, behindNat = [], story = true } = given
   const { handle = handleAtOnce, rejecting, classesOf, outside = NOTHING_OUTSIDE } = given
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
   const worldOptions = optionsOf(given, farthestMs)
-  const build: Build = (init) => new Node({ ...init, ...classesOf?.(init.self) })
+  const build: Build = (init) => buildNode({ ...init, ...classesOf?.(init.self) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
   if (!story) world.trace.listen(() => {})

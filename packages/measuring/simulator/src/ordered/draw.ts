@@ -52,8 +52,17 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const alwaysWritable = prng.chance(0.15) ? plan.keys[1]?.key : undefined
   if (hasLeague) plan = { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }
   if (hasCrowd) plan = withCrowd(prng.fork('crowd'), plan, spanMs)
+  if (prng.fork('open').chance(OPEN_SHARE)) plan = withOpenNetwork(plan)
   // The plan was drawn with bare keys.
   return withRenamedKeys(plan, (key) => (key === alwaysWritable ? key : orderedKey(key)))
+}
+
+const OPEN_SHARE = 0.2
+
+/** No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes need. */
+function withOpenNetwork({ world, ...plan }: Plan): Plan {
+  const node = { ...world.node, limitsCopies: true, isOpenNetwork: true, queriers: ['*'] }
+  return { ...plan, world: { ...world, node } }
 }
 
 /** The last digit of a seed decides what else its world has. */

@@ -1,5 +1,5 @@
 // Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all when the clients are done.
-import type { Millis, NodeId } from '@halley/model'
+import { type Millis, mayExport, type NodeId } from '@halley/model'
 import { addParticipant } from '../odd/oddities.ts'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'
@@ -74,6 +74,10 @@ export class Faults {
 
   /** An operator asks `node` to force the recovery of all groups that have lost their majority. */
   recover(node: NodeId, done = (): void => {}): void {
+    // On an open network, the operator first names that node in every node's `--allow-export`.
+    for (const { options } of this.#world.hosts.values())
+      if (!mayExport(options, node))
+        Object.assign(options, { exporters: [...(options.exporters ?? []), node] })
     const told = (report: Report): void => {
       const found = report.type === 'operator.surveyed' ? report.groups : []
       const lost = found.filter(({ state }) => state === 'lost').map(({ group }) => group)

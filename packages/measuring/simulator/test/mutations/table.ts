@@ -18,7 +18,7 @@ export interface Mutation {
   readonly caughtBy?: Run
 }
 
-/** A seed, or the name of a plan in ../../seeds. Most plans are cheaper, and a change of the product seldom moves them. */
+/** A seed, or the name of a plan in ../../seeds or of a world in ../open-worlds.ts. Most plans are cheaper, and a change of the product seldom moves them. */
 export type Run = number | string
 
 /** What the seeds begin with that may catch the fault. */
@@ -1156,6 +1156,58 @@ const ODD_PARTICIPANTS: readonly Mutation[] = [
   }
 ]
 
+export const OPEN_NETWORK: readonly Mutation[] = [
+  {
+    what: 'takes homes that have crashed for replaced',
+    caughtBy: 'a key stays taken while all its homes are down',
+    file: 'dht/replication/src/repair/outages.ts',
+    find: "this.#left.get(word) ? 'replaced' : 'missing'",
+    replace: "'replaced'"
+  },
+  {
+    what: 'inherits no doubt from the former homes',
+    caughtBy: 'a key stays taken when all that saw its homes go have left',
+    file: 'dht/replication/src/repair/inheritance.ts',
+    find: 'intersection(claim.doubt.spans, own)',
+    replace: '[]'
+  },
+  {
+    what: 'merges a record that supersedes a guard without naming it',
+    caughtBy: 'a stranger cannot write over a guard',
+    file: 'dht/replication/src/replica/senders.ts',
+    find: "return 'forged'",
+    replace: "return 'proved'"
+  },
+  {
+    what: 'never ends the tenure of a former home',
+    caughtBy: 'a node that once had a copy cannot write over a guard later',
+    file: 'dht/model/src/tenures.ts',
+    find: '.filter(isSteady).length >= n',
+    replace: '.filter(isSteady).length > n'
+  },
+  {
+    what: "screens a stranger's answer before the homes have answered",
+    caughtBy: 'a stranger cannot answer a read in place of slow homes',
+    file: 'dht/replication/src/coordinate/screening.ts',
+    find: 'isNext ? known() : undefined',
+    replace: 'known()'
+  },
+  {
+    what: 'believes a node that no witness names',
+    caughtBy: 'a stranger cannot end a group by announcing a later epoch, even during an election',
+    file: 'ordered/order/src/groups/witnesses.ts',
+    find: 'if (!this.#isNamed(group, node)) return false\n    getOrInsert',
+    replace: 'getOrInsert'
+  },
+  {
+    what: 'ends its probation at once',
+    caughtBy: 'a crowd that comes and crashes takes no write along',
+    file: 'dht/membership/src/overlay/standing.ts',
+    find: 'now() + options.probationMs',
+    replace: 'now()'
+  }
+]
+
 export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
@@ -1175,5 +1227,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...ORDERED,
   ...OUTBOX,
   ...INDEXES,
-  ...ODD_PARTICIPANTS
+  ...ODD_PARTICIPANTS,
+  ...OPEN_NETWORK
 ]

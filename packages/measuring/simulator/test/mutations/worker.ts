@@ -1,4 +1,5 @@
 // The thread of a search (search.ts). It loads the simulator with all faults of the table, and switches on those that it tries.
+import { AssertionError } from 'node:assert'
 import { readdirSync, readFileSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { Violation } from '../../src/check/story.ts'
@@ -11,6 +12,7 @@ const PLANS = new URL('../../seeds/', import.meta.url)
 const faultsOn = plantBehindSwitches(MUTATIONS)
 const { planOf, runPlan } = await import('../../src/run/run.ts')
 const { readPlan } = await import('../../src/plan/plan-text.ts')
+const { OPEN_WORLDS } = await import('../open-worlds.ts')
 
 const { indexes, seeds } = workerData as Task
 const uncaught = new Set(indexes)
@@ -49,15 +51,15 @@ function tryTogether(faults: readonly number[], family: string, run: Run): void 
 }
 
 function firstViolation(faults: readonly number[], family: string, run: Run): Violation | undefined {
-  const plan = typeof run === 'number' ? planOf(family + run, {}) : planIn(run)
   faultsOn.clear()
   for (const index of faults) faultsOn.add(index)
   try {
-    return runPlan(plan).violations[0]
+    if (run in OPEN_WORLDS) return void OPEN_WORLDS[run]?.()
+    return runPlan(typeof run === 'number' ? planOf(family + run, {}) : planIn(run)).violations[0]
   } catch (error) {
-    // The simulated disk shares code with the real one, and throws at what that could not store.
+    // A scripted world throws at a broken promise, and the simulated disk at what the real one could not store.
     if (faults.length === 0) throw error
-    return { check: 'threw', message: String(error) }
+    return { check: error instanceof AssertionError ? 'promise' : 'threw', message: String(error) }
   }
 }
 
