@@ -168,6 +168,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       importing: (...step) => time.during(classes.arrivals.importing(...step)),
       raising: { wall: () => simulation.clock(id), mayRaise: () => true },
       recovered: () => time.during(classes.arrivals.recovered()),
+      standing: { self: id, trust: init.trust },
       groups: () => simulation.groups(id)
     })
   const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')

@@ -9,7 +9,9 @@ import {
   isOwnKey,
   type Key,
   ModelError,
+  mayExport,
   orderedKey,
+  type PeerRules,
   parseClassName,
   parseKey,
   RESERVED_PREFIX
@@ -18,7 +20,7 @@ import type { GroupView } from '@halley/request-path'
 import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts'
 import { importOrdered } from '../backup/import.ts'
 import { exportOrdered } from '../backup/ordered.ts'
-import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
+import { checkMayImport, importSends, isSendId, readSendLines } from '../backup/outbox.ts'
 import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
 import { listRows } from '../backup/rows.ts'
 import { takeCut, withRaisedRevision } from '../backup/snapshot.ts'
@@ -43,6 +45,8 @@ export interface OrderedParts {
   readonly admit?: Arrivals['admit']
   /** For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves the revisions as they are. */
   readonly raising?: RaiseParts
+  /** This node's id, and the rules by which it expects the others to treat it. Default: a private cluster. */
+  readonly standing?: { readonly self: string; readonly trust: PeerRules }
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
@@ -62,6 +66,7 @@ export function orderedApi({
   missingHomes = () => 0,
   admit = async (_, versions) => ({ versions }),
   raising,
+  standing,
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<
   ClassParts,
@@ -94,6 +99,8 @@ export function orderedApi({
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
+    if (!dryRun && standing && !mayExport(standing.trust, standing.self))
+      checkMayRecover(standing.self, await groups())
     const missing = missingHomes()
     const before = await survey(dryRun ? 'order.survey' : 'order.recover')
     const recovery = {
@@ -142,6 +149,7 @@ export function orderedApi({
     },
     importSends: async (lines, { dryRun = false } = {}) => {
       const sends = readSendLines(lines)
+      if (standing?.trust.isOpenNetwork) await checkMayImport(ask, groupCount, sends)
       if (!dryRun) await importing(() => importSends(ask, groupCount, sends))
     },
     cut: (options) => takeCut(ask, groupCount, options),
@@ -168,6 +176,19 @@ export function orderedApi({
   }
   const findOrdered = (key: string) => listing.find(key)
   return { api, scanOrdered, findOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
+}
+
+/** A group ignores a stranger's recovery in silence, so the node refuses before it has recovered only some. @throws HalleyError NOT_A_HOME */
+function checkMayRecover(self: string, groups: readonly GroupView[]): void {
+  const isOwn = ({ revision, survivor, members, outgoing = [] }: GroupView): boolean =>
+    revision > 0 && (survivor === self || [...members, ...outgoing].some(({ node }) => node === self))
+  const lost = groups.filter(({ state }) => state === 'lost')
+  const { length } = lost.filter((group) => !isOwn(group))
+  if (length === 0) return
+  throw new HalleyError(
+    'NOT_A_HOME',
+    `this node is not a surviving member of ${length} of the ${lost.length} groups without a majority, so nothing was changed. On an open network, start every node, including this one, with --allow-export ${self}`
+  )
 }
 
 function checkedOrderedKey(key: string): Key {

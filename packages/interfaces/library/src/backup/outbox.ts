@@ -40,7 +40,7 @@ import {
   type SendsPage,
   sendError
 } from '@halley/request-path'
-import type { Ask } from './ask.ts'
+import { type Ask, askEachGroup } from './ask.ts'
 
 /** Prefixes the id of a failed send in an export, so that earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */
 const FAILED = 'failed:'
@@ -168,6 +168,30 @@ export function readSendLines(lines: readonly ExportedSend[]): (SavedSend | Dead
   })
 }
 
+async function bySendersGroup<T extends SavedSend>(
+  ask: Ask,
+  groupCount: () => Promise<number>,
+  sends: readonly T[]
+) {
+  // If all senders were deleted, no imported object has created the Raft groups. Any query creates them, even this empty one.
+  if (sends.length > 0 && (await groupCount()) === 0) await ask({ kind: 'resend', group: 0, sends: [] })
+  const groups = await groupCount()
+  return Map.groupBy(sends, ({ envelope }) => groupOf(orderedKey(envelope.from), groups))
+}
+
+/** Offers each sender's group an empty import, so that none stores its sends if another would refuse this node. @throws HalleyError NOT_A_HOME */
+export async function checkMayImport(
+  ask: Ask,
+  groupCount: () => Promise<number>,
+  sends: readonly SavedSend[]
+): Promise<void> {
+  const byGroup = await bySendersGroup(ask, groupCount, sends)
+  await askEachGroup(
+    await groupCount(),
+    async (group) => byGroup.has(group) && ask({ kind: 'resend', group, sends: [] })
+  )
+}
+
 /** Puts the sends into the outboxes of their senders' groups, in their order. */
 export async function importSends(
   ask: Ask,
@@ -179,10 +203,7 @@ export async function importSends(
     await ask({ kind: 'resend', group, sends: part.filter((send) => !('failedAt' in send)) })
     if (letters.length > 0) await ask({ kind: 'keep', group, letters })
   }
-  // If all senders were deleted, no imported object has created the Raft groups. Any query creates them, even this empty one.
-  if (sends.length > 0 && (await groupCount()) === 0) await resend(0, [])
-  const groups = await groupCount()
-  const byGroup = Map.groupBy(sends, ({ envelope }) => groupOf(orderedKey(envelope.from), groups))
+  const byGroup = await bySendersGroup(ask, groupCount, sends)
   await Promise.all(
     Array.from(byGroup, async ([group, own]) => {
       const part: SavedSend[] = []

@@ -231,6 +231,7 @@ function createClients(
     raising: { wall: wallMs, mayRaise: () => true },
     recovered: () => classes().arrivals.recovered(),
     missingHomes: () => node.missingHomes?.count ?? 0,
+    standing: { self: identity.id, trust },
     groups: () => node.groups
   })
   const proofs = new Proofs(settings.quorum, driver.now, verifier)
