@@ -8,6 +8,7 @@ import fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import type { ColumnTypes } from '../src/load/csv.ts'
 import { jsonRecords } from '../src/load/json.ts'
+import { numberIn } from '../src/load/numbers.ts'
 import { readRecords } from '../src/load/records.ts'
 
 function readerFor(t: TestContext) {
@@ -27,6 +28,9 @@ test('the same records are read from every usual form', async (t) => {
   const csv = 'id,name\n007,"Zoë\nB"\nb,"5"" disk"\n'
   const forms = [
     csv,
+    csv.replace('id,name', 'Id\nID,Name'),
+    csv.replace('id,name', 'ID,NAME').replace('b,', 'id,name\nb,'),
+    `ID\n${csv}`,
     `\ufeff${csv.replaceAll('\n', '\r\n')}`,
     csv.replaceAll('\n', '\r').replaceAll(',', '\t'),
     Buffer.from(`\ufeffsep=;\n${csv.replaceAll(',', ';')}`, 'utf16le'),
@@ -60,6 +64,34 @@ test('a column has the type that it is given, and no number is guessed', async (
     await assert.rejects(cell(text, 'number'), /line 2: /, text)
 })
 
+test('the command chooses the spelling of a column', async (t) => {
+  const types: ColumnTypes = new Map([
+    ['unitPrice', 'point-number'],
+    ['soldBy', 'text']
+  ])
+  const [record] = await readerFor(t)('ID,UNITPRICE,SOLDBY,MadeIn\na,"(1,250)",,Peru', types)
+  assert.deepEqual(record?.fields, { id: 'a', unitPrice: -1250, soldBy: '', madeIn: 'Peru' })
+})
+
+test('a number of any locale is read by its type, and the type number never misreads it', () => {
+  const locales = fc.constantFrom('en-US', 'en-IN', 'de-CH', 'de-DE', 'fr-FR', 'sv-SE')
+  const isRead = fc.property(locales, fc.integer(), fc.nat(9), fc.nat(3), (locale, seed, cut, decimals) => {
+    const value = Math.trunc(seed / 10 ** cut) / 10 ** decimals
+    const text = value.toLocaleString(locale)
+    const type = (0.5).toLocaleString(locale).includes(',') ? 'comma-number' : 'point-number'
+    const [declared, plain] = [numberIn(text, type, ';'), numberIn(text, 'number', ';')]
+    assert.equal('json' in declared && Number(declared.json), value)
+    if ('json' in plain) assert.deepEqual(plain, declared)
+    else assert.ok(plain.why.includes(type))
+  })
+  fc.assert(isRead, { seed: 1, numRuns: 500 })
+  const isJson = fc.property(fc.string({ unit: fc.constantFrom(...'0159,.-+() e') }), (text) => {
+    const read = numberIn(text, 'point-number', ',')
+    return 'why' in read || typeof JSON.parse(read.json) === 'number'
+  })
+  fc.assert(isJson, { seed: 1, numRuns: 1000 })
+})
+
 test('the dates of a column have one order of day and month', async (t) => {
   const read = readerFor(t)
   const dates = (...cells: string[]) =>
@@ -75,7 +107,8 @@ test('a mistake is refused with its line and its cause', async (t) => {
   const read = readerFor(t)
   const cases = [
     ['', /is empty/],
-    ['ID,name\na,b', /no line is a header with id/],
+    ['key,name\na,b', /no line is a header with id/],
+    ['ID,Id\na,b', /line 1: two columns/],
     ['id,price\na,1\nTotal,1\n', /line 3: .*a total/],
     ['id,id\na,b', /line 1: two columns/],
     ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],

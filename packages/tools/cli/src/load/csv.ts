@@ -5,16 +5,19 @@ import { pipeline } from 'node:stream'
 import { plural } from '@halley/cli-kit'
 import type { Value } from '@halley/model'
 import { type DateOrder, dateIn, orderOf } from './dates.ts'
+import { numberIn } from './numbers.ts'
 import { atLine, type FileRecord, jsonAt, RECORD_CHARACTERS } from './record.ts'
 
 export const COLUMN_TYPES = [
   'number',
+  'point-number',
   'comma-number',
   'boolean',
   'date',
   'dmy-date',
   'mdy-date',
-  'json'
+  'json',
+  'text'
 ] as const
 
 type ColumnType = (typeof COLUMN_TYPES)[number]
@@ -26,7 +29,7 @@ const DELIMITERS = [',', ';', '\t', '|']
 /**
  * @param head the beginning of the text
  * @param fields the header is the first line that has all of these
- * @param warn is told if the header may be a title
+ * @param warn is told if the header may be a title, and of columns that are renamed
  * @throws CliError FILE_INVALID
  */
 export async function* csvRecords(
@@ -56,6 +59,7 @@ export async function* csvRecords(
     parser,
     () => {}
   )
+  let header: string[] | undefined
   let names: string[] | undefined
   /** The line of the latest row, if that begins with a word such as "Total". Only the last row is refused for it. */
   let totalLine: number | undefined
@@ -67,16 +71,17 @@ export async function* csvRecords(
     for await (const { record: cells, info } of rows) {
       // The parser counts up to the row's last line, and a quoted cell may have several.
       const line = info.lines - cells.join('').split('\n').length + 1
-      names ??= checkedNames(cells, line)
+      header ??= cells.map((cell) => cell.trim())
+      names ??= checkedNames(respelt(header, named, line, warn), line)
       // Files that were joined repeat the header.
-      const isHeader = names.every((name, at) => name === cells[at]?.trim())
-      if (isHeader || cells.every((cell) => cell === '')) continue
+      if (repeats(header, cells) || cells.every((cell) => cell === '')) continue
       // The header may really be a title. The sign is a row that has all named fields, or, if none are named, a first record that has a word
       // where the second has digits.
       const followsWords =
         ++records === 2 &&
         previous?.cells.some((cell, at) => /^\D+$/.test(cell) && /\d/.test(cells[at] ?? ''))
-      const suggestsTitle = named.length > 0 ? named.every((name) => cells.includes(name)) : followsWords
+      const suggestsTitle =
+        named.length > 0 ? named.every((name) => cells.some((cell) => isAlike(cell, name))) : followsWords
       if (suggestsTitle && !hasWarnedOfTitle) {
         hasWarnedOfTitle = true
         warn?.(
@@ -102,21 +107,39 @@ export async function* csvRecords(
     throw atLine(totalLine, 'the last row looks like a total; remove it, or move it up if it is a record')
 }
 
-/** The first line that has all the fields, and the delimiter that splits it into the most names. */
+function isAlike(a: string, b: string): boolean {
+  return a.normalize().toUpperCase() === b.normalize().toUpperCase()
+}
+
+/** In a single column, another letter case is more likely a value. */
+function repeats(header: readonly string[], cells: readonly string[]): boolean {
+  const isSame = header.length > 1 ? isAlike : Object.is
+  return header.every((name, at) => isSame(name, cells[at]?.trim() ?? ''))
+}
+
+/**
+ * The first line that has all the fields, and the delimiter that splits it into the most names. A title may have the fields in another
+ * letter case, so the exact spelling wins, and otherwise the most columns.
+ */
 function findHeader(head: string, fields: readonly string[]): { line: number; delimiter: string } {
   const lines = head.split('\n')
-  for (const [at, text] of lines.entries()) {
-    const [best] = DELIMITERS.map((delimiter) => ({ delimiter, names: namesIn(text, delimiter) }))
-      .filter(({ names }) => names.some(Boolean) && fields.every((field) => names.includes(field)))
-      .sort((a, b) => b.names.length - a.names.length)
+  const candidates = lines.flatMap((text, at) =>
     // Excel takes the delimiter from a first line such as `sep=;`.
-    if (best !== undefined && !/^"?sep=/i.test(text)) return { line: at + 1, delimiter: best.delimiter }
-  }
-  const first = JSON.stringify(lines.find((text) => text.trim() !== '')?.slice(0, 200))
-  throw atLine(
-    1,
-    `no line is a header with ${fields.join(', ')}, in this spelling and case; the file begins with ${first}`
+    (/^"?sep=/i.test(text) ? [] : DELIMITERS)
+      .map((delimiter) => ({ line: at + 1, delimiter, names: namesIn(text, delimiter) }))
+      .filter(
+        ({ names }) =>
+          names.some(Boolean) && fields.every((field) => names.some((name) => isAlike(name, field)))
+      )
+      .sort((a, b) => b.names.length - a.names.length)
   )
+  const widthOf = ({ names }: { names: string[] }) => names.filter(Boolean).length
+  const best =
+    candidates.find(({ names }) => fields.every((field) => names.includes(field))) ??
+    candidates.toSorted((a, b) => widthOf(b) - widthOf(a))[0]
+  if (best !== undefined) return candidates.find(({ names }) => repeats(best.names, names)) ?? best
+  const first = JSON.stringify(lines.find((text) => text.trim() !== '')?.slice(0, 200))
+  throw atLine(1, `no line is a header with ${fields.join(', ')}; the file begins with ${first}`)
 }
 
 function namesIn(text: string, delimiter: string): string[] {
@@ -124,8 +147,35 @@ function namesIn(text: string, delimiter: string): string[] {
   return text.split(delimiter).map((name) => unquoted(name).trim())
 }
 
-function checkedNames(cells: readonly string[], line: number): string[] {
-  const names = cells.map((cell) => cell.trim())
+/**
+ * The names of the record's fields. If the header's letter case is not that of the command, the named columns get the command's spelling,
+ * and the others that of JavaScript's properties: NAME and UnitPrice become name and unitPrice.
+ */
+function respelt(
+  header: string[],
+  named: readonly string[],
+  line: number,
+  warn?: (doubt: string) => void
+): string[] {
+  if (named.every((field) => header.includes(field))) return header
+  const names = header.map((name) => {
+    if (named.includes(name)) return name
+    const lowered =
+      name === name.toUpperCase() ? name.toLowerCase() : name.replace(/^./u, (first) => first.toLowerCase())
+    return named.find((field) => isAlike(field, name)) ?? lowered
+  })
+  const lacking = named.find((field) => !names.includes(field))
+  if (lacking !== undefined)
+    throw atLine(line, `no column is left for ${lacking}; spell each column in one way`)
+  const others = names.filter((name, at) => name !== header[at] && !named.includes(name))
+  if (others.length > 0)
+    warn?.(
+      `has its header in another letter case, so records get the fields ${others.join(', ').slice(0, 200)}; --types NAME=text chooses another spelling`
+    )
+  return names
+}
+
+function checkedNames(names: string[], line: number): string[] {
   const repeated = names.find((name, at) => name !== '' && names.indexOf(name) < at)
   if (repeated !== undefined) throw atLine(line, `two columns have the name ${repeated}`)
   return names
@@ -145,11 +195,11 @@ function fieldsOf(
       `the row has ${plural(cells.length, 'cell')}, and the header ${columns}; a cell that contains ${JSON.stringify(delimiter)} needs quotes`
     )
   const entries = names.flatMap((name, at): [string, Value][] => {
-    const [cell = '', type] = [cells[at], types.get(name)]
+    const [cell = '', type = 'text'] = [cells[at], types.get(name)]
     if (name === '' && cell !== '')
       throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
-    if (name === '' || (type !== undefined && cell.trim() === '')) return []
-    return [[name, type === undefined ? cell : typed(cell.trim(), type, { name, delimiter, line })]]
+    if (name === '' || (type !== 'text' && cell.trim() === '')) return []
+    return [[name, type === 'text' ? cell : typed(cell.trim(), type, { name, delimiter, line })]]
   })
   return Object.fromEntries(entries)
 }
@@ -165,15 +215,9 @@ function checkOrder(orders: Map<string, DateOrder>, name: string, cell: string, 
   orders.set(name, earlier ?? order)
 }
 
-/** Digits, which may be in groups of three, and a fraction. */
-const NUMBERS = {
-  number: /^([-+]?)(\d*|[1-9]\d{0,2}(?:[,'\s]\d{3})+)(?:\.(\d+))?(e[-+]?\d+)?$/i,
-  'comma-number': /^([-+]?)(\d*|[1-9]\d{0,2}(?:[.'\s]\d{3})+)(?:,(\d+))?(e[-+]?\d+)?$/i
-}
-
 function typed(
   cell: string,
-  type: ColumnType,
+  type: Exclude<ColumnType, 'text'>,
   { name, delimiter, line }: { name: string; delimiter: string; line: number }
 ): Value {
   const refuse = (why: string): never => {
@@ -184,20 +228,10 @@ function typed(
     return /^(?:true|yes|1|false|no|0)$/i.test(cell)
       ? /^[ty1]/i.test(cell)
       : refuse('is none of true, false, yes, no, 1 and 0')
-  if (type !== 'number' && type !== 'comma-number') {
+  if (type === 'date' || type === 'dmy-date' || type === 'mdy-date') {
     const date = dateIn(cell, ({ date: undefined, 'dmy-date': 'day', 'mdy-date': 'month' } as const)[type])
     return typeof date === 'string' ? refuse(date) : date
   }
-  // Spreadsheets write semicolons where the comma is the decimal mark.
-  const isAmbiguous =
-    /^[-+]?[1-9]\d{0,2},\d{3}$/.test(cell) || (delimiter === ';' && /^[-+]?[1-9]\d{0,2}\.\d{3}$/.test(cell))
-  if (type === 'number' && isAmbiguous)
-    refuse(
-      'is ambiguous; use the type comma-number for a decimal comma, or json for a decimal point and no separators'
-    )
-  const [, sign, whole, fraction, exponent = ''] = NUMBERS[type].exec(cell.replace('\u2212', '-')) ?? []
-  if (!whole && !fraction) refuse(`is no ${type}; the type number reads 1234.5, and comma-number 1234,5`)
-  const digits = BigInt(String(whole).replace(/\D/g, ''))
-  const json = `${sign === '-' ? '-' : ''}${digits}${fraction ? `.${fraction}` : ''}${exponent}`
-  return jsonAt(line, json, `the column ${name}`)
+  const number = numberIn(cell, type, delimiter)
+  return 'why' in number ? refuse(number.why) : jsonAt(line, number.json, `the column ${name}`)
 }
