@@ -219,7 +219,9 @@ export function localChange(facts: EventFacts): { local?: EncodedValue } {
 
 /** The step that fails a request because the handler has refused it. */
 export function refused(handler: string, details: Failure['details'] = {}): Step {
-  const message = `the object refused: its ${handler} said no`
+  const how =
+    handler === 'onPut' ? ' by returning null. To give a reason, it can throw a Refusal instead' : ''
+  const message = `the object refused: its ${handler} said no${how}`
   return { do: 'fail', failure: { code: 'REFUSED', message, details: { handler, ...details } } }
 }
 

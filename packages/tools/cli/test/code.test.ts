@@ -69,3 +69,17 @@ test('source names each of several versions, and prints no control characters', 
     `// version a:1, sha256 ${PIN}\n// \\u{1b}[2J\\u{202e}\n// version b:1, sha256 ${PIN}\n// b`
   )
 })
+
+test('code that sends is stored with a warning, unless it is ordered', async (t) => {
+  const { ask } = await served(t)
+  const file = join(temporaryFolder(t), 'k.aso.js')
+  await writeFile(file, `export default { onUpdate() { comet.send('shop/1').buy() } }`)
+  for (const words of [
+    ['put', 'k', '--code', file],
+    ['deploy', 'k', file]
+  ]) {
+    const [plain, ordered] = [await ask(...words), await ask(...words, '--ordered')]
+    assert.match(plain.err, /^warning: this code uses comet.send.*add --ordered/)
+    assert.deepEqual([plain.code, ordered.code, ordered.err], [0, 0, ''])
+  }
+})

@@ -51,7 +51,7 @@ import {
   upload
 } from '@halley/project'
 import type { ClassView } from 'halley'
-import { showWritten } from './write.ts'
+import { showWritten, warnOfSends } from './write.ts'
 
 interface DeployCommand extends ObjectOptions, SaveOptions {
   readonly dryRun?: boolean
@@ -268,6 +268,7 @@ async function deployObject(deploy: Deploy, key: string, file: string, code: str
   const { dryRun: isDryRun = false, signature, pin, update } = options
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
+  warnOfSends(code, options, terminal)
   const warnings = await check(code)
   if (!options.json) for (const line of showWarnings(messagesIn(code))) terminal.err(line)
   if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)

@@ -21,6 +21,7 @@ import {
   parseOr,
   pinArgument,
   printableLine,
+  printWarning,
   quoted,
   type Reply,
   readCode,
@@ -98,13 +99,22 @@ export function addPut(program: Command, terminal: Terminal): void {
       checkContext(command, key, ifMatch, '--if-match')
       const path = withQuery('', conditionQuery(options))
       const body = await bodyOf(options)
+      warnOfSends(body.code, options, terminal)
       const reply = await askObject(options, key, { method: 'PUT', path, body, context, pin, update })
       if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       terminal.out(showWritten(key, reply, { file: options.code }))
     })
 }
 
-async function bodyOf(options: PutCommand): Promise<object> {
+/** The node refuses a send only when it runs, which may be long after the code was stored. */
+export function warnOfSends(code: string | undefined, options: ObjectOptions, terminal: Terminal): void {
+  const [, call] = /\bcomet\d*\.(send|webhook)\(/.exec(code ?? '') ?? []
+  if (call === undefined || options.ordered) return
+  const warning = `this code uses comet.${call}, which fails in an always-writable object; add --ordered`
+  printWarning(terminal, options, warning, 'warning')
+}
+
+async function bodyOf(options: PutCommand) {
   const { code: file, signature, value, valueFile, n, r, w, ttl } = options
   const given = valueFile === undefined ? value?.value : parseJson(await readText(valueFile), valueFile)
   const code = file === undefined ? undefined : await readCode(file)
