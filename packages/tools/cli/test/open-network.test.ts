@@ -49,4 +49,22 @@ test('a deploy warns of its index, and the listings succeed with what the node c
   await writeFile(file, player('level = 1'))
   const others = [await halley('class', 'instances', 'player'), await halley('deploy', file, '--dry-run')]
   for (const { err } of [status, ...others]) assert.match(err, /^note: this is partial/m)
+
+  await t.test(
+    'an import whose sends would be refused stores nothing, unless it leaves them out',
+    async () => {
+      const send = {
+        ...{ send: 'msg_1', kind: 'message', from: `player/${id}`, to: 'player/0', method: 'win' },
+        ...{ isInstance: true, wantsAnswer: false, allowance: 1, sentAt: 1, attempts: 0 }
+      }
+      await writeFile(file, `{"key":"colour","ordered":true,"value":"blue"}\n${JSON.stringify(send)}`)
+      for (const words of [['import'], ['restore'], ['import', '--if-absent']]) {
+        const { err } = await captured(...words, file, '--no-save', '--node', gateway.url)
+        assert.match(err, /--allow-export.*nothing was changed.*NOT_A_HOME/)
+      }
+      assert.equal((await first.ordered.get('colour')).value, undefined)
+      await halley('import', file, 'colour', '--no-save')
+      assert.match((await halley('import', file, '--if-absent')).err, /left out 1 send/)
+    }
+  )
 })

@@ -1,7 +1,9 @@
-// Money moves between accounts during a bad deploy and its undo, and the sum has to stay the same.
+// Money moves between accounts during a bad deploy and the ways back, and the sum has to stay the same.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -62,7 +64,7 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
     const { id } = await node.ordered.cut({ isImport: true, leaseMs: 600_000 })
     return () => node.ordered.cut({ id, isImport: true, leaseMs: 0 })
   }
-  await deploy(files)
+  if (Object.keys(files).length > 0) await deploy(files)
   for (const key of keys) await call(key, 'earn', 1)
   return { folder, node, url: gateway.url, attempt, halley, deploy, call, balances, holdMessages }
 }
@@ -337,7 +339,7 @@ test('an undo among other deploys', async (t) => {
   const code = (onUpgrade: string) => account(onUpgrade).replace(/^ {2}(?:static senders|transfer).*$/gm, '')
   const [good, bad] = [code('this.balance += 1'), code('this.balance = 0')]
   const shop = (edition: number) => `export default class { read() { return ${edition} } }`
-  const { node, halley, deploy, call, balances } = await bank(t, { account: good, shop: shop(1) }, keys)
+  const { node, url, halley, deploy, call, balances } = await bank(t, { account: good, shop: shop(1) }, keys)
   const whole = keys.map(() => 1001)
   const spoilt = keys.map((key) => (isInShare(key, 40) ? 0 : 1001))
   assert.deepEqual(new Set(spoilt), new Set([0, 1001]))
@@ -381,5 +383,153 @@ test('an undo among other deploys', async (t) => {
     assert.match(said, /the latest deploy of shop .* stays; "halley class rollback shop" takes it back/)
     assert.match(said, /account was deployed again later .* taken back too/)
     assert.deepEqual([await balances(), await call('shop/a', 'read')], [whole, 2])
+    await captured('class', 'rollback', 'shop', '--node', url)
+    assert.equal(await call('shop/a', 'read'), 1)
   })
+})
+
+const SALE = `import { comet } from 'halley-dht/object'
+export default async function sale() {
+  await comet.object<any>('account', '0').earn(-30)
+  await comet.receive('confirm')
+  await comet.object<any>('account', '1').earn(30)
+}`
+
+test('a restore into a running cluster', async (t) => {
+  const keys = keysOf('account', 2)
+  const { node, url, attempt, halley, deploy, balances } = await bank(
+    t,
+    { account: account(''), sale: SALE },
+    keys
+  )
+  const folder = temporaryFolder(t)
+  const [before, during] = [join(folder, 'before'), join(folder, 'during')]
+  const sale = node.workflow('sale', '7')
+  await captured('export', before, '--node', url)
+  assert.equal((await attempt('restore', before)).err, '')
+  await sale.start()
+  await until(async () => (await sale.status()).state === 'waiting')
+  await captured('export', during, '--node', url)
+  const RISK = /a transfer may be lost.* 1 of sale .*halley undo.*into an empty cluster/
+
+  await t.test('warns of a newer run, and the undo that it advises mends the transfer', async () => {
+    for (const words of [
+      ['restore', before],
+      ['import', before, 'account/0', '--json']
+    ]) {
+      const said = await halley(...words)
+      assert.match(said, RISK)
+      assert.equal(/not imported stay, including 1 of sale/.test(said), words[0] === 'restore')
+      assert.deepEqual(await balances(), [1001, 1001])
+      await halley('undo', '--yes')
+      assert.deepEqual(await balances(), [971, 1001])
+    }
+  })
+
+  await t.test(
+    'warns for a pipe too',
+    { skip: process.platform === 'win32' && 'this machine has no mkfifo' },
+    async () => {
+      const pipe = join(folder, 'pipe')
+      execFileSync('mkfifo', [pipe])
+      const [said] = await Promise.all([halley('import', pipe), writeFile(pipe, readFileSync(before))])
+      assert.match(said, RISK)
+      await halley('undo', '--yes')
+    }
+  )
+
+  await t.test('is quiet if it breaks nothing', async () => {
+    for (const words of [[before, '--if-absent'], [during], [during, 'account/0']])
+      assert.equal((await attempt('restore', ...words)).err, '')
+  })
+
+  await t.test('is not what an undo advises: an empty cluster finishes the transfer', async (t) => {
+    await deploy({ account: ZEROING })
+    await sale.signal('confirm')
+    await sale.result()
+    assert.match((await attempt('undo', '--yes')).err, /sale cannot go back.*into an empty cluster/)
+    const empty = await bank(t, {}, [])
+    assert.equal((await empty.attempt('restore', during)).err, '')
+    await empty.node.workflow('sale', '7').signal('confirm')
+    await empty.node.workflow('sale', '7').result()
+    assert.deepEqual(await Promise.all(keys.map((key) => empty.call(key, 'read'))), [971, 1031])
+  })
+
+  await t.test('names the runs that repeat steps, and the code that stays', async () => {
+    await deploy({ sale: SALE.replaceAll('30', '40') })
+    assert.match(
+      await halley('restore', during),
+      /may repeat steps.* 1 of sale .*\n.*present code of sale stays/
+    )
+    assert.match(
+      (await captured('class', 'rollback', 'sale', '--node', url)).err,
+      /runs of sale that have begun keep their code/
+    )
+  })
+})
+
+test('the undo of an import brings back the sends that the import has cancelled', async (t) => {
+  const keys = keysOf('account', 2)
+  const { folder, node, url, halley, call, balances, holdMessages } = await bank(
+    t,
+    { account: account() },
+    keys
+  )
+  const code = `export default { n: 0, onUpdate() { this.n++; comet.send('single').count() }, onMessage() {} }`
+  await node.ordered.put('single', { code })
+  const file = join(folder, 'all.jsonl')
+  await captured('export', file, '--node', url)
+  const release = await holdMessages()
+  await call('account/0', 'transfer', 'account/1', 5)
+  await node.ordered.set('single', 1)
+  for (const key of ['account/0', 'single']) {
+    assert.equal(
+      /may be lost.*objects without a class/.test(await halley('import', file, key)),
+      key === 'single'
+    )
+    assert.match(await halley('undo', '--yes'), /1 message or webhook that waited then continues/)
+  }
+  await release()
+  assert.deepEqual(await balances(), [996, 1006])
+})
+
+test('code that goes back without the state shortens no list in silence', async (t) => {
+  const lot = (field: string, more = '') => `import { indexes, query } from 'halley-dht/object'
+    export default class Lot {
+      ${field} = 0
+      static indexes = indexes({ all: { key: ['${field}'] } })
+      static async list() { const { items, isProvisional } = await query(Lot, 'all'); return isProvisional ? 'provisional' : items.length }
+      earn(amount: number) { this.${field} += amount }
+      ${more}
+    }`
+  const renamed = lot(
+    'bid',
+    'onUpgrade(old: any) { this.bid = old.price ?? this.bid; delete (this as any).price }'
+  )
+  const { folder, node, url, halley, deploy, call } = await bank(t, { lot: lot('price') }, keysOf('lot', 12))
+  const list = async () => (await node.classes.callQuery('lot', 'list')).value
+  const file = join(folder, 'all.jsonl')
+  await captured('export', file, '--node', url)
+  const MISFIT = /instances? of lot cannot take its present code, so queries may be incomplete/
+
+  for (const follow of [() => halley('undo', '--yes'), () => deploy({})]) {
+    await deploy({ lot: renamed }, '--percent', '30')
+    const { code, out, err } = await captured('rollback', '--node', url)
+    assert.match(err, MISFIT)
+    assert.match(err, /deploy the newer code again, or .*"halley undo"/)
+    assert.doesNotMatch(out + err, /all instances|roll back/)
+    assert.deepEqual([code, await list()], [0, 'provisional'])
+    await follow()
+    assert.equal(await list(), 12)
+  }
+
+  await call('lot/new', 'earn', 1)
+  assert.match(await halley('restore', file), /may misread their state: 1 of lot .*--class lot deletes/)
+  await halley('restore', file, '--class', 'lot', '--yes')
+  assert.equal(await list(), 12)
+
+  await deploy({ lot: lot('bid', 'onUpgrade(old: any) { if (old.price) throw new Error("too old") }') })
+  assert.match(await halley('import', file), MISFIT)
+  await deploy({ lot: renamed })
+  assert.equal(await list(), 12)
 })

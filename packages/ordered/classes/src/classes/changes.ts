@@ -71,7 +71,9 @@ export async function changesOf(
       'comet.object fails in an always-writable class; only ordered ones can read other instances'
     )
   if (closed.length > 0)
-    warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
+    warnings.push(
+      `clients can no longer call ${closed.join(', ')}; if some still do, or runs that have begun, deploy the code that has ${closed.length === 1 ? 'it' : 'them'} again`
+    )
   if (former === undefined || former.code === next.code) return { newMethods, warnings }
   warnings.push(...changesOfMeaning(former, next))
   const [before, after] = [await tried(parts, name, former), await tried(parts, name, next)]

@@ -52,6 +52,8 @@ export type Obstacle = Misfit & { readonly failed?: number }
 
 export interface Computed extends Correction {
   readonly instances: number
+  /** The highest version of an instance whose upgrade fails, or 0. */
+  readonly failedVersion: number
   readonly failing: Obstacle | undefined
   /** Set if instances of a later version are left out. */
   readonly later: Misfit | undefined
@@ -177,6 +179,7 @@ export function computedFrom(rows: readonly Row[]): Computed {
     entries: rows.flatMap(({ entries }) => entries).sort(byPosition),
     leftOut: new Map(left.map(({ id, reason }) => [id, reason])),
     later: left.find(({ later }) => later)?.later,
+    failedVersion: failures.reduce((highest, { version }) => Math.max(highest, version), 0),
     failing:
       first && failures.length > Math.max(1, rows.length / 2)
         ? {

@@ -4,8 +4,8 @@
 // It does that for the whole class (computed-index.ts), or for the instances that a page returns (index-pages.ts). After the sweep of a
 // large class, it fetches only the instances that the sweep failed to upgrade.
 //
-// An instance whose upgrade fails is left out. If that is true of most, the result is provisional. After a rollback, the newer query functions
-// answer instead (queries/queries.ts), because these instances still run the newer code.
+// An instance whose upgrade fails is left out. The result is provisional if that is true of most, or if the upgrade is a rollback. If both hold,
+// the newer query functions answer instead (queries/queries.ts), because these instances still run the newer code.
 //
 //   reader       the version of the class whose query function reads the index
 //   verdict      whether the reader may use the stored entries of another version: a `misfit`, or yes with the fields that they lack (`missing`).
@@ -135,19 +135,23 @@ export class IndexCopies {
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
     // Two obstacles: `later` if some instances have a later version that the reader cannot read, and `failing` if the upgrade fails for most.
     const { later, failing, isProvisional } = computed
+    const provisional = { ...computed, isProvisional: true }
     // The reader answers without the later instances only if the latest code cannot answer either: it has the index, but the upgrade to it fails for most.
     if (later !== undefined) {
       const latest = latestOf(record)
       if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
-      return (await this.#computed({ ...reading, reader: latest })).failing === undefined ? later : computed
+      return (await this.#computed({ ...reading, reader: latest })).failing === undefined
+        ? later
+        : provisional
     }
     // A provisional index may be incomplete. The class may only now be known to be large, so the cheaper correction gets another chance.
-    if (failing === undefined) return (isProvisional && (await cheaply())) || computed
+    if (failing === undefined)
+      return (
+        (isProvisional && (await cheaply())) ||
+        (isRollbackFrom(computed.failedVersion, reading) ? provisional : computed)
+      )
     // The upgrade fails for most. After a rollback, the obstacle lets the newer code answer (see the header).
-    const isRollback = record.versions.some(
-      (one) => one.hash === reader.hash && one.version < failing.version
-    )
-    return isRollback ? failing : { ...computed, isProvisional: true }
+    return isRollbackFrom(failing.version, reading) ? failing : provisional
   }
 
   /** The index of only these instances, as their upgrades will leave them. @throws HalleyError */
@@ -209,6 +213,7 @@ export class IndexCopies {
     return {
       ...verdict,
       isWhole: false,
+      isProvisional: failed.some(({ stub }) => isRollbackFrom(stub.version, { record, reader })),
       leftOut: new Map(failed.map(({ id }) => [id, 'its upgrade fails'])),
       entries: failed
         .map(({ id, stored }) => indexer.of(id, stored.state, undefined))
@@ -276,6 +281,11 @@ export class IndexCopies {
     for (const instance of instances) rows.push(await rowOf(instance))
     return rows
   }
+}
+
+/** Whether the reader's code is from before this version. */
+function isRollbackFrom(version: number, { record, reader }: Pick<Reading, 'record' | 'reader'>): boolean {
+  return record.versions.some((one) => one.hash === reader.hash && one.version < version)
 }
 
 function nameOf({ record, reader, index }: Reading): string {

@@ -56,9 +56,12 @@ export async function tryIndexes(
     if (misfitsOf(reader, replaced).length === 0) return { warnings }
     const { trial, failed, isComplete } = await observe(parts, shapes, deploy, reader)
     const misfits = misfitsOf({ ...reader, trial }, replaced)
+    const advice = replaced.some(({ origin }) => origin > reader.origin)
+      ? 'These keep the newer code, so queries may be provisional; deploy that code again, or use "halley undo"'
+      : 'Queries leave these out; correct onUpgrade, or roll back'
     if (failed.length > 0)
       warnings.push(
-        `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out; correct onUpgrade, or roll back`
+        `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. ${advice}`
       )
     const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
     const isSmall = isComplete && trial.instances < LARGE_CLASS.instances

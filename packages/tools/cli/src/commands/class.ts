@@ -41,6 +41,7 @@ import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } 
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { countRuns } from '../runs/requests.ts'
 import { showCounts } from '../runs/show.ts'
+import { AFTER_ROLLBACK, checkRollback } from './rollback.ts'
 
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500
@@ -89,7 +90,10 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated } = status
       if (failures.length > 0) {
-        const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
+        const advice = status.versions.at(-2)?.isRolledBack
+          ? AFTER_ROLLBACK
+          : 'deploy a correction, or roll back'
+        const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; ${advice}`
         throw new CliError('UPGRADE_FAILED', message, { outdated })
       }
       if (options.wait && status.migrating !== undefined) {
@@ -173,12 +177,13 @@ function addRollback(parent: Command, terminal: Terminal): Command {
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
       // This is not retried, because a second rollback would go back further.
       const view = await postJson<ClassView>(options, classPath(name, 'rollback'), { version: options.to })
-      if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
+      const [followed] = await Promise.all([withStall(options, view), checkRollback(view, options, terminal)])
+      if (options.json) return terminal.out(JSON.stringify(followed))
       const hash = view.versions.at(-1)?.hash
       const first = view.versions.find((one) => one.hash === hash)?.version
       terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
       for (const line of showWarnings(view.warnings)) terminal.err(line)
-      warnOfStall(terminal, await withStall(options, view))
+      warnOfStall(terminal, followed)
     })
 }
 

@@ -11,6 +11,7 @@ import {
   markedKeyOf,
   noticingMistakes,
   prepareInstances,
+  Review,
   readExport,
   type Save,
   type SaveOptions,
@@ -35,7 +36,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const contents = (await isStream(file)) ? undefined : await Contents.of(read())
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
       const retries = new Retries(options, terminal)
-      if (contents) await checkImport(read(), contents, retries, options)
+      if (contents) await checkImport(read(), contents, retries, { ...options, keys })
       const readAll = keys.length > 0 ? () => read({ keys: [] }) : undefined
       const addClasses = contents && (await prepareInstances(read(), contents, readAll, retries, warn))
       if (contents?.hashes.size && !options.json)
@@ -51,14 +52,17 @@ export function addImport(program: Command, terminal: Terminal): void {
         save = await saveFirst('import', scope, options, terminal)
       }
       if (isSaved) await saveNow()
+      const review = new Review({ ...options, keys }, terminal, save !== undefined)
+      if (contents) await review.checkFile(read({ keys: [] }), contents)
       await addClasses?.()
       const lines = noticingMistakes(readExport(file, selection, warn), retries, warn)
       const resumption = {
         hasTimers: contents?.hasTimers ?? true,
         beforeRepeat: options.ifAbsent ? undefined : saveNow
       }
-      const noted = contents ? lines : noting(lines, () => save)
+      const noted = contents ? lines : noting(review.checkingPipe(lines), () => save)
       await storeObjects(noted, { ...options, keys }, terminal, resumption)
+      await review.finish()
     })
   withSaveOptions(withStoreOptions(command)).examples(
     'halley import monday.jsonl',

@@ -23,6 +23,7 @@ import {
   type Line,
   noticingMistakes,
   prepareInstances,
+  Review,
   readExport,
   renumbered,
   type Selection,
@@ -102,7 +103,7 @@ async function restore(
   if (earlier.length < upgrading.length || (upgrading.length > 0 && options.ifAbsent)) {
     const names = upgrading.map(({ name }) => name).join()
     command.error(
-      `error: nothing was changed, because the present onUpgrade of ${names} would run on the restored instances. Restore the whole class with --class ${names}, or roll it back first, or accept that with --keep-code`
+      `error: nothing was changed, because the present onUpgrade of ${names} would run on the restored instances. Restore the whole class with ${upgrading.map(({ name }) => `--class ${name}`).join(' ')}, or roll it back first, or accept that with --keep-code`
     )
   }
   // Throws if the backup lacks some of that code.
@@ -113,8 +114,10 @@ async function restore(
   const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries, warn)
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
   const scope = { classes: [], code: upgrading, keys: contents.keys }
-  const save = async () => void (await saveFirst('restore', scope, options, terminal))
-  if (options.after === undefined && !options.ifAbsent) await save()
+  const save = () => saveFirst('restore', scope, options, terminal)
+  const isSaved = options.after === undefined && !options.ifAbsent && (await save()) !== undefined
+  const review = new Review(options, terminal, isSaved)
+  await review.checkFile(untilDamage((readAll ?? lines)()), contents)
   await addClasses()
   await bringBackCode(earlier, contents, options, retries)
   for (const [at, view] of options.json ? [] : earlier.entries())
@@ -122,6 +125,7 @@ async function restore(
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
   const restored = renumbered(noticingMistakes(lines(), retries, warn), await classes())
   await storeObjects(restored, options, terminal, resumption)
+  await review.finish()
 }
 
 /** The lines without the error for damaged objects, which comes after all others. Only the pass that stores the objects reports that error. */

@@ -8,9 +8,12 @@ import {
   latestVersion,
   type NodeOptions,
   postJson,
+  printWarning,
+  Retries,
   showWarnings,
   type Terminal
 } from '@halley/cli-kit'
+import { misfits } from '@halley/exports'
 import { currentOf, RELEASES_PATH, releasesAt, showPage } from '@halley/project'
 import type { ClassView, Release } from 'halley'
 
@@ -33,17 +36,23 @@ export function addRollback(program: Command, terminal: Terminal): void {
         )
       if (options.list) return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
       const body = await postJson(options, `${RELEASES_PATH}/rollback`)
-      if (options.json) return terminal.out(JSON.stringify(body))
       const { release, classes } = body as { release: Release; classes: ClassView[] }
+      const areBack = await Promise.all(classes.map((view) => checkRollback(view, options, terminal)))
+      if (options.json) return terminal.out(JSON.stringify(body))
       terminal.out(`release ${release.number} of ${new Date(release.at).toISOString()} is current again`)
       const undone = currentOf(releases)
-      for (const view of classes) {
+      for (const [at, view] of classes.entries()) {
         const hadShare = undone?.classes.some(({ name, share }) => name === view.name && share)
-        const { name, percent, stable } = view
+        const { name, percent, stable, isWorkflow } = view
+        const reached = isWorkflow
+          ? 'new runs'
+          : areBack[at]
+            ? 'all instances'
+            : 'the instances that can take it'
         terminal.out(
           percent < 100
-            ? `  ${name} has its earlier share again: version ${latestVersion(view)} for ${percent} % of the instances, ${stable} for the others`
-            : `  ${name} has its earlier code for all instances, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
+            ? `  ${name} has its earlier share again: version ${latestVersion(view)} for ${percent} % of the ${isWorkflow ? 'new runs' : 'instances'}, ${stable} for the others`
+            : `  ${name} has its earlier code for ${reached}, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
         )
         for (const line of showWarnings(view.warnings)) terminal.err(line)
       }
@@ -54,6 +63,23 @@ export function addRollback(program: Command, terminal: Terminal): void {
       else if (classes.length === 0)
         terminal.out('  no code has changed; a class that was new stays until "halley class remove"')
     })
+}
+
+export const AFTER_ROLLBACK =
+  'deploy the newer code again, or bring back the earlier state with "halley undo" if that deploy made a save'
+
+/** Warns of what the rollback of a class has not reached. Resolves to true if there is nothing. */
+export async function checkRollback(
+  view: ClassView,
+  options: NodeOptions,
+  terminal: Terminal
+): Promise<boolean> {
+  const { name, isWorkflow } = view
+  const warnings = isWorkflow
+    ? [`runs of ${name} that have begun keep their code; "halley run list ${name}" lists them`]
+    : await misfits([view], AFTER_ROLLBACK, options, new Retries(options, terminal))
+  for (const warning of warnings) printWarning(terminal, options, warning, isWorkflow ? 'note' : 'warning')
+  return warnings.length === 0
 }
 
 function show(releases: readonly Release[]): string {

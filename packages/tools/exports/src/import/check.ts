@@ -1,11 +1,25 @@
 // Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
 
-import { CliError, lacksDryRuns, type Retries, resumable, type Target } from '@halley/cli-kit'
-import { RESERVED_PREFIX } from '@halley/model'
-import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
+import { CliError, hasCode, lacksDryRuns, type Retries, resumable } from '@halley/cli-kit'
+import { bareKey, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
+import {
+  type Contents,
+  classOf,
+  deployedClasses,
+  inspected,
+  type Line,
+  sourceHashOf
+} from '../undo/classes.ts'
 import { Batches, windowsOf } from './batches.ts'
 import { DRY_RUN } from './instances.ts'
-import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from './store-objects.ts'
+import {
+  isRowsPart,
+  type ObjectToStore,
+  type Selection,
+  type StoreOptions,
+  skipThrough,
+  withLocation
+} from './store-objects.ts'
 
 /** Lines in flight. */
 const WINDOW = 128
@@ -19,7 +33,7 @@ export async function checkImport(
   lines: AsyncIterable<Line>,
   contents: Contents,
   retries: Retries,
-  options: Target & { readonly after?: string }
+  options: StoreOptions & Partial<Selection>
 ): Promise<void> {
   const batches = new Batches(options, DRY_RUN)
   const checkOne = async (line: ObjectToStore): Promise<void> => {
@@ -34,11 +48,38 @@ export async function checkImport(
     for await (const window of windowsOf(skipThrough(options.after, objects), WINDOW))
       for (const result of await Promise.allSettled(window.map(checkOne)))
         if (result.status === 'rejected') throw result.reason
-    for await (const window of windowsOf(sends, WINDOW))
-      await retries.post('/v1/sends', { sends: window, dryRun: true })
+    await checkSends(sends, retries).catch(async (error: unknown) => {
+      if (!hasCode(error, 'NOT_A_HOME') || !(await isPartial(contents, retries, options))) throw error
+      // A partial import leaves out the sends that wait (sends.ts), so it needs no permission for them.
+      await checkSends(
+        sends.filter((send) => 'failure' in send),
+        retries
+      )
+    })
   } catch (error) {
     if (!lacksDryRuns(error)) throw resumable(error, 'nothing was changed')
   }
+}
+
+async function checkSends(sends: readonly object[], retries: Retries): Promise<void> {
+  for await (const window of windowsOf(sends, WINDOW))
+    await retries.post('/v1/sends', { sends: window, dryRun: true })
+}
+
+/** Whether keys are named, or --if-absent will skip an ordered object. */
+async function isPartial(
+  contents: Contents,
+  retries: Retries,
+  { keys = [], ifAbsent }: StoreOptions & Partial<Selection>
+): Promise<boolean> {
+  if (keys.length > 0) return true
+  if (!ifAbsent) return false
+  // The source of a class is an ordered object too.
+  const hashes = (await deployedClasses(retries)).flatMap(({ versions }) => versions.map(({ hash }) => hash))
+  if (contents.sources.keys().some((key) => hashes.includes(sourceHashOf(orderedKey(key))))) return true
+  for (const key of contents.keys.values().filter(isOrdered).map(bareKey))
+    if ((await inspected(retries, key))?.versions.length) return true
+  return false
 }
 
 /** Yields the objects among the lines, each after its check, and adds the sends to `sends`. */

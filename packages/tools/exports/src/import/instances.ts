@@ -129,7 +129,7 @@ async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise
 }
 
 /** Listing the classes needs a majority, and an import of always-writable objects must not. */
-function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
+export function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
   return deployedClasses({ ask: retries.askAtMostOnce.bind(retries) }).catch((error: unknown) => {
     if (!isTransient(error)) throw error
     return []

@@ -28,7 +28,7 @@ export interface Resumption {
   /** Whether the source may have ordered objects with timers. */
   readonly hasTimers: boolean
   /** Is called before objects are imported a second time. Undefined if they must not be replaced. */
-  readonly beforeRepeat: (() => Promise<void>) | undefined
+  readonly beforeRepeat: (() => Promise<unknown>) | undefined
 }
 
 export class SendsImport {

@@ -4,6 +4,7 @@
 //
 //   goes back    the message since     so
 //   sender       still waits           it waits again
+//   sender       was cancelled         it waits again. An import cancels without a trace, so this shows only if nothing has reached the class
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
@@ -25,13 +26,17 @@ export interface Books {
   readonly senders: readonly string[]
   /** The marked keys of partners that stay, and may have exchanged messages with the others since the save. */
   readonly atRisk: readonly string[]
+  /** The marked keys of runs that go back, and have changed since the save. */
+  readonly rewound: readonly string[]
 }
 
 export interface Sides {
   /** Whether the object with this marked key goes back. */
   goesBack(key: string): boolean
-  /** Whether instances of an ordered class go back. */
-  readonly hasSenders: boolean
+  /** The workflows whose runs may go back. */
+  readonly workflows: readonly string[]
+  /** The classes that are not partners, so that no message of those that go back has reached them. */
+  readonly unreached?: readonly string[]
   /** The partners that have instances which stay. */
   readonly staying: readonly string[]
 }
@@ -39,21 +44,44 @@ export interface Sides {
 /** Ends the id of a message that is delivered again. Its sender may still have the first one, with the answer. */
 const AGAIN = '-again'
 
-export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries: Retries): Promise<Books> {
-  const goesBack = (key: string): boolean => sides.goesBack(orderedKey(key))
-  const stays = (key: string): boolean => sides.staying.includes(classOf(key)) && !goesBack(key)
-  const [saved, now] = [new Ledger(stays), new Ledger(stays)]
-  for await (const line of lines) saved.add('object' in line ? line.object : 'send' in line ? line.send : {})
-  const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
-  const crosses = (send: ExportedSend) => isInFlight(send) && goesBack(send.from) !== goesBack(send.to)
-  // `now` gets the present sends and the partners that stay, by an export that is written nowhere.
-  if (sides.hasSenders || waited.some(crosses)) {
-    const part = { has: () => true, classes: sides.staying }
-    await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(now.add) })
-  }
+/** Compares a save with the cluster. @param hasSenders instances of an ordered class go back */
+export async function booksOf(
+  lines: AsyncIterable<Line>,
+  sides: Sides,
+  hasSenders: boolean,
+  retries: Retries
+): Promise<Books> {
+  const { stays, isRun, crosses } = rolesIn(sides)
+  const isCompared = (key: string): boolean => stays(key) || isRun(key)
+  const [saved, now] = [new Ledger(isCompared), new Ledger(isCompared)]
+  for await (const line of lines) saved.addLine(line)
+  if (hasSenders || saved.sends.values().some(crosses))
+    await now.addCluster([...sides.staying, ...sides.workflows], retries)
+  return compared(saved, now, sides)
+}
 
+/** Tests of keys that are not marked, and of sends. */
+function rolesIn(sides: Sides) {
+  const goesBack = (key: string): boolean => sides.goesBack(orderedKey(key))
+  return {
+    goesBack,
+    stays: (key: string) => sides.staying.includes(classOf(key)) && !goesBack(key),
+    isRun: (key: string) => sides.workflows.includes(classOf(key)),
+    crosses: (send: ExportedSend) => isInFlight(send) && goesBack(send.from) !== goesBack(send.to)
+  }
+}
+
+export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
+  const { goesBack, stays, isRun, crosses } = rolesIn(sides)
+  const hasChanged = (key: string): boolean => saved.digests.get(key) !== now.digests.get(key)
+  const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
   const sends = waited.flatMap((send) => {
-    if (crosses(send)) return settled(send, now.sends.get(send.send), goesBack(send.from))
+    const isCancelled =
+      send.isInstance &&
+      goesBack(send.from) &&
+      !now.sends.has(send.send) &&
+      sides.unreached?.includes(classOf(send.to))
+    if (crosses(send) && !isCancelled) return settled(send, now.sends.get(send.send), goesBack(send.from))
     return goesBack(send.from) ? [send] : []
   })
   // A partner may have exchanged messages if it has changed, if a message has reached it since the save, or if it has sent a new one.
@@ -63,7 +91,7 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
   )
   const keys = [...saved.digests.keys(), ...now.digests.keys()]
   const active = new Set([
-    ...keys.filter((key) => saved.digests.get(key) !== now.digests.get(key)),
+    ...keys.filter(hasChanged),
     ...arrived.map(({ to }) => to),
     ...sentSince.map(({ from }) => from)
   ])
@@ -71,7 +99,10 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
   return {
     sends,
     senders: [...senders].filter(goesBack).map(orderedKey),
-    atRisk: [...active].filter(stays).map(orderedKey)
+    atRisk: [...active].filter(stays).map(orderedKey),
+    rewound: [...now.digests.keys()]
+      .filter((key) => isRun(key) && goesBack(key) && saved.digests.has(key) && hasChanged(key))
+      .map(orderedKey)
   }
 }
 
@@ -93,7 +124,7 @@ function settled(send: ExportedSend, since: ExportedSend | undefined, isSender: 
 }
 
 /** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
-class Ledger {
+export class Ledger {
   /** By their ids, without the prefix that an export gives to those of failed sends. */
   readonly sends = new Map<string, ExportedSend>()
   readonly digests = new Map<string, string>()
@@ -105,15 +136,27 @@ class Ledger {
     this.#isWanted = isWanted
   }
 
-  readonly add = (line: object): void => {
+  addLine(line: Line): void {
+    if ('object' in line) this.#add(line.object)
+    else if ('send' in line) this.#add(line.send)
+  }
+
+  /** Adds all present sends and the instances of these classes, by an export that is written nowhere. */
+  async addCluster(classes: readonly string[], retries: Retries): Promise<void> {
+    const part = { has: () => true, classes }
+    await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(this.#add) })
+  }
+
+  readonly #add = (line: object): void => {
     if ('send' in line) this.sends.set(String(line.send).replace(/^failed:/, ''), line as ExportedSend)
     if (!('ordered' in line)) return
     const key = bareKey(markedKeyOf(line))
     if (!this.#isWanted(key)) return
-    const { value, rows = [] } = line as Partial<Exported>
+    const { value, rows } = line as Partial<Exported>
     const hash = this.#unfinished.get(key) ?? createHash('sha256')
-    // The connections of a room are exported among the rows, but are no part of the state.
-    for (const row of rows) if (!('connection' in row)) hash.update(JSON.stringify(row))
+    // The connections of a room are exported among the rows, but are no part of the state. Malformed rows are for the node to refuse.
+    for (const row of Array.isArray(rows) ? rows : [])
+      if (row?.connection === undefined) hash.update(JSON.stringify(row))
     if (isRowsPart(line)) return void this.#unfinished.set(key, hash)
     this.#unfinished.delete(key)
     this.digests.set(key, hash.update(JSON.stringify(value ?? null)).digest('base64'))

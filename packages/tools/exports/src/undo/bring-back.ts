@@ -16,6 +16,7 @@ import {
   grouped,
   plural,
   printableLine,
+  printWarning,
   Retries,
   resumable,
   type Terminal,
@@ -28,7 +29,16 @@ import { HeldCut } from '../export/cut.ts'
 import { levelOf } from '../export/revisions.ts'
 import { checkImport } from '../import/check.ts'
 import { storeSends } from '../import/sends.ts'
-import { bringBackCode, Contents, classOf, honoursPauses, type Line, markedKeyOf } from './classes.ts'
+import {
+  bringBackCode,
+  Contents,
+  classOf,
+  deployedClasses,
+  honoursPauses,
+  type Line,
+  markedKeyOf
+} from './classes.ts'
+import { misfits } from './harm.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
 import { contextsOf, replaceObjects } from './replace.ts'
@@ -151,6 +161,10 @@ export async function bringBack(
   })
   const result = { ...summaryOf(done, contents), changed: true }
   terminal.out(options.json ? JSON.stringify(result) : `the ${action} is complete`)
+  const isCodeOnly = ({ name }: ClassView) => result.code.some((one) => one.name === name)
+  const codeOnly = result.code.length === 0 ? [] : (await deployedClasses(retries)).filter(isCodeOnly)
+  for (const warning of await misfits(codeOnly, 'deploy the newer code again', options, retries))
+    printWarning(terminal, options, warning, 'warning')
   return true
 }
 

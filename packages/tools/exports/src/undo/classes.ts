@@ -9,6 +9,7 @@ import {
   CliError,
   classPath,
   latestVersion,
+  objectPath,
   type Retries,
   type Target,
   unless,
@@ -24,7 +25,7 @@ import {
   stubOf,
   type Value
 } from '@halley/model'
-import type { ClassView, VersionView } from 'halley'
+import type { ClassView, Inspection, VersionView } from 'halley'
 import { levelOf } from '../export/revisions.ts'
 import type { Remark, SendToStore } from '../import/sends.ts'
 import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
@@ -89,15 +90,17 @@ export class Contents {
 
   static async of(lines: AsyncIterable<Line>): Promise<Contents> {
     const contents = new Contents()
-    for await (const line of lines) {
-      if ('flaw' in line) contents.flaws.push(line.flaw)
-      else if ('source' in line) contents.at ??= line.source.at
-      else if ('object' in line && !isRowsPart(line.object)) contents.#add(line.object as Exported)
-    }
+    for await (const line of lines) contents.add(line)
     return contents
   }
 
-  #add(object: Exported): void {
+  add(line: Line): void {
+    if ('flaw' in line) this.flaws.push(line.flaw)
+    else if ('source' in line) this.at ??= line.source.at
+    else if ('object' in line && !isRowsPart(line.object)) this.#addObject(line.object as Exported)
+  }
+
+  #addObject(object: Exported): void {
     const key = markedKeyOf(object)
     if (key === CATALOG_KEY) this.#catalog = { ...(object.value as object) }
     if (sourceHashOf(key) !== '') this.sources.set(object.key, object)
@@ -173,6 +176,13 @@ export async function exported(
   ordered: boolean
 ): Promise<Exported | undefined> {
   return (await retries.get<{ objects: Exported[] }>(withQuery('/v1/export', { ordered, key }))).objects[0]
+}
+
+/** What any client may know of an ordered object. Undefined if it is absent or damaged. */
+export function inspected(retries: Retries, key: string): Promise<Inspection | undefined> {
+  return retries
+    .get<Inspection>(objectPath(key, '/inspect', true))
+    .catch(unless('NOT_FOUND', 'STORAGE_FAILED'))
 }
 
 /** The classes of the cluster. A node of a version without classes has none. */

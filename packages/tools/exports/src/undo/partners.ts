@@ -57,6 +57,19 @@ export function possibleLinks(versions: readonly ClassCode[]): string[][] {
   )
 }
 
+/** The pairs that have ever exchanged messages, or whose code could. @param coming code that is about to be deployed */
+export async function knownLinks(
+  present: readonly ClassView[],
+  traffic: Traffic | undefined,
+  retries: Retries,
+  coming: readonly ClassCode[] = []
+): Promise<string[][]> {
+  return [
+    ...possibleLinks([...(await runningCode(present, retries)), ...coming]),
+    ...linksSince({}, traffic ?? {})
+  ]
+}
+
 /** The classes in `names` that have a link, and all their partners. */
 export function partnersOf(names: readonly string[], links: readonly string[][]): string[] {
   const linkedTo = (name: string): string[] => links.filter((ends) => ends.includes(name)).flat()

@@ -5,15 +5,7 @@
 //   spared    an instance that the undo leaves alone, such as one that never had the deployed version
 //   books     the waiting sends that have to be stored again, and the partners' instances that stay although they may have exchanged messages (`atRisk`)
 
-import {
-  CliError,
-  checkOwner,
-  grouped,
-  joinPresent,
-  plural,
-  type Retries,
-  type Target
-} from '@halley/cli-kit'
+import { CliError, checkOwner, joinPresent, plural, type Retries, type Target } from '@halley/cli-kit'
 import { bareKey, isOrdered } from '@halley/model'
 import { type EarlierRelease, earlierRelease } from '@halley/project'
 import type { ClassView } from 'halley'
@@ -27,6 +19,7 @@ import {
   showCode,
   targetsOf
 } from './classes.ts'
+import { brokenTransfers, INTO_EMPTY, repeatedSteps } from './harm.ts'
 import { notesOf } from './notes.ts'
 import {
   type ClassCode,
@@ -139,7 +132,14 @@ export async function planOf(
   const isWhole = (name: string) =>
     classes.some(({ view, scope }) => view.name === name && scope.spared.length === 0)
   const staying = partners.filter((name) => !isWhole(name))
-  const books = await booksOf(wanted.lines(), { goesBack, hasSenders: senders.length > 0, staying }, retries)
+  const workflows = senders.filter(({ isWorkflow }) => isWorkflow).map(({ name }) => name)
+  const unreached = present.flatMap(({ name, ordered }) => (ordered && !partners.includes(name) ? name : []))
+  const books = await booksOf(
+    wanted.lines(),
+    { goesBack, staying, unreached, workflows },
+    senders.length > 0,
+    retries
+  )
   const isIdle = keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
   const flaw = partners.length > 0 ? save?.about.flaw : undefined
   return {
@@ -148,8 +148,11 @@ export async function planOf(
     absent: [...keys].filter((key) => !contents.keys.has(key)),
     // An undo also restores the earlier page, because the new one would call methods that the earlier code lacks.
     release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
-    notes: save === undefined ? [] : notesOf(save, wanted.later ?? [], contents, code, present),
-    risk: isIdle ? undefined : riskOf(books, flaw, mayGoBack)
+    notes: [
+      ...(save ? notesOf(save, wanted.later ?? [], contents, code, present) : []),
+      ...repeatedSteps(books)
+    ],
+    risk: isIdle ? undefined : (flaw ?? riskOf(books, mayGoBack))
   }
 }
 
@@ -177,20 +180,13 @@ function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
   return contents.hasClasses && contents.classNamed(name) === undefined
 }
 
-function riskOf({ atRisk }: Books, flaw: string | undefined, mayGoBack: (name: string) => boolean) {
-  if (flaw !== undefined) return flaw
-  if (atRisk.length === 0) return undefined
-  const byClass = Map.groupBy(atRisk.map(bareKey), classOf)
-  const counts = Array.from(
-    byClass,
-    ([name, keys]) => `${grouped(keys.length)} of ${name} (such as ${keys[0]})`
-  )
-  const fixed = [...byClass.keys()].filter((name) => !mayGoBack(name))
-  const all =
+function riskOf(books: Books, mayGoBack: (name: string) => boolean): string | undefined {
+  const fixed = [...new Set(books.atRisk.map(bareKey).map(classOf))].filter((name) => !mayGoBack(name))
+  const advice =
     fixed.length === 0
       ? '--all takes them back too, which keeps every transfer whole and loses their later writes'
-      : `${fixed.join(', ')} cannot go back, as a workflow or because the save lacks it; a restore of a whole backup keeps every transfer whole`
-  return `a transfer may be lost or made twice, because instances that stay as they are may have exchanged messages with those that go back: ${counts.join(', ')}. ${all}`
+      : `${fixed.join(', ')} cannot go back, as a workflow or because the save lacks it; ${INTO_EMPTY}`
+  return brokenTransfers(books, advice)[0]
 }
 
 /** @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier code */
@@ -221,7 +217,7 @@ export function summaryOf(plan: Plan, { at }: Contents) {
   const { classes, code, present, keys, absent, release, books, risk, notes } = plan
   const codeOf = (view: ClassView) => {
     const now = present.find(({ name }) => name === view.name)
-    return { name: view.name, code: showCode(view, now) }
+    return { name: view.name, code: showCode(view, now), ...(view.isWorkflow && { isWorkflow: true }) }
   }
   return {
     at,
@@ -250,7 +246,10 @@ export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): 
   return joinPresent([
     `${title}:`,
     ...classes.map((one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}${others(one.spared)}`),
-    ...code.map((one) => `  ${one.name}: ${one.code}; its instances keep their state`),
+    ...code.map(
+      (one) =>
+        `  ${one.name}: ${one.code}; ${one.isWorkflow ? 'runs that have begun keep their code and their state' : 'its instances keep their state'}`
+    ),
     objects.restored + objects.deleted > 0 && `  ${counts(objects, 'object')}`,
     sends > 0 &&
       `  ${plural(sends, 'message or webhook that waited then continues', 'messages and webhooks that waited then continue')}`,

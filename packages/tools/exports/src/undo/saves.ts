@@ -30,16 +30,8 @@ import { Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
-import { CATALOG_KEY, classOf, deployedClasses, markedKeyOf, sourceHashOf } from './classes.ts'
-import {
-  type ClassCode,
-  linksSince,
-  partnersOf,
-  possibleLinks,
-  runningCode,
-  type Traffic,
-  trafficOf
-} from './partners.ts'
+import { CATALOG_KEY, classOf, deployedClasses, inspected, markedKeyOf, sourceHashOf } from './classes.ts'
+import { type ClassCode, knownLinks, partnersOf, type Traffic, trafficOf } from './partners.ts'
 import { isInstanceOf } from './scope.ts'
 
 export interface SaveOptions extends NodeOptions {
@@ -274,15 +266,14 @@ async function partnersIn(
   if (keys !== 'unknown' && !present.some(({ name }) => names.has(name))) return {}
   const traffic = await trafficOf(retries)
   if (keys === 'unknown') return { partners: present, traffic }
-  const possible = possibleLinks([...(await runningCode(present, retries)), ...coming])
-  const partners = partnersOf([...names], [...possible, ...linksSince({}, traffic ?? {})])
+  const partners = partnersOf([...names], await knownLinks(present, traffic, retries, coming))
   return { partners: present.filter(({ name, ordered }) => ordered && partners.includes(name)), traffic }
 }
 
 async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {
   const output = await openOutput(file, terminal)
   try {
-    const { part, ordered } = partOf(scope)
+    const { part, ordered } = partOf(scope, await hasWaitingSends(scope, retries))
     const found = await new Collector(retries, ordered, part).collect(output)
     await output.finish(true)
     return found
@@ -292,11 +283,22 @@ async function write(file: string, scope: Scope, retries: Retries, terminal: Ter
   }
 }
 
+/** Whether any of a few keys has sends that wait. An import cancels them, and only a listing can save them. */
+async function hasWaitingSends({ keys }: Scope, retries: Retries): Promise<boolean> {
+  if (typeof keys !== 'object' || keys.size > FEW_KEYS) return false
+  for (const key of keys.values().filter(isOrdered))
+    if ((await inspected(retries, bareKey(key)))?.outbox?.size) return true
+  return false
+}
+
 /**
  * What to export for a scope. `has` selects the objects, and the rest only saves reading: `keys` are fetched one by one, `classes` limits the
  * listing to their instances, and `ordered` to the ordered objects (true) or the always-writable ones (false). Otherwise all objects are read.
  */
-function partOf({ classes, code = [], keys = new Set() }: Scope): { part: Part; ordered?: boolean } {
+function partOf(
+  { classes, code = [], keys = new Set() }: Scope,
+  withSends = false
+): { part: Part; ordered?: boolean } {
   if (keys === 'unknown') return { part: { has: () => true } }
   const views = [...classes, ...code]
   const hashes = new Set(views.flatMap(({ versions }) => versions.map(({ hash }) => hash)))
@@ -306,7 +308,7 @@ function partOf({ classes, code = [], keys = new Set() }: Scope): { part: Part; 
     isInstance(key) ||
     (views.length > 0 && key === CATALOG_KEY) ||
     hashes.has(sourceHashOf(key))
-  if (views.length === 0 && keys.size <= FEW_KEYS) return { part: { has, keys } }
+  if (views.length === 0 && keys.size <= FEW_KEYS && !withSends) return { part: { has, keys } }
   if (keys.values().every(isInstance) && classes.every(({ ordered }) => ordered))
     return { part: { has, classes: classes.map(({ name }) => name) }, ordered: true }
   const isAllPlain = views.length === 0 && !keys.values().some(isOrdered)

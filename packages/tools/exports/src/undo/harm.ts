@@ -1,0 +1,90 @@
+// The checks that all ways back share: undo, restore, import and rollback. Taking back only a part of an application can do three kinds of harm:
+//
+//   a transfer breaks     one end of a message goes back, and the other stays (books.ts)
+//   a run repeats steps   its journal goes back, and the outside world does not
+//   a list gets shorter   code and state come from different times, so an instance fails to upgrade, or no longer fits an index
+import {
+  CliError,
+  classPath,
+  grouped,
+  LISTING_MS,
+  plural,
+  type Retries,
+  type Target,
+  withStall
+} from '@halley/cli-kit'
+import { bareKey } from '@halley/model'
+import type { ClassStatus, ClassView } from 'halley'
+import type { Books } from './books.ts'
+import { classOf } from './classes.ts'
+
+export const INTO_EMPTY = 'a restore of a whole backup into an empty cluster keeps every transfer whole'
+
+/** Counts marked keys by class: `2 of shop (such as shop/7)`. */
+export function showByClass(keys: readonly string[]): string {
+  const byClass = Map.groupBy(keys.map(bareKey), classOf)
+  return Array.from(byClass, ([name, own]) => `${grouped(own.length)} of ${name} (such as ${own[0]})`).join(
+    ', '
+  )
+}
+
+export function brokenTransfers({ atRisk }: Books, advice: string): string[] {
+  if (atRisk.length === 0) return []
+  return [
+    `a transfer may be lost or made twice, because instances that stay as they are may have exchanged messages with those that go back: ${showByClass(atRisk)}. ${advice}`
+  ]
+}
+
+export function repeatedSteps({ rewound }: Books): string[] {
+  if (rewound.length === 0) return []
+  return [
+    `runs that have changed since go back, and may repeat steps, including requests to outside services: ${showByClass(rewound)}`
+  ]
+}
+
+/**
+ * Follows the sweeps of classes whose code or instances have gone back without the other, and reports the instances that do not fit.
+ * The command has succeeded by now, so a failure of this check is only a warning too.
+ */
+export async function misfits(
+  views: readonly ClassView[],
+  advice: string,
+  target: Target,
+  retries: Retries
+): Promise<string[]> {
+  const check = async (view: ClassView): Promise<string[]> => {
+    const later = `"halley class status ${view.name} --wait" shows whether all instances fit its code`
+    try {
+      await withStall(target, view)
+      const { body } = await retries.askAtMostOnce<ClassStatus>({
+        method: 'GET',
+        path: classPath(view.name),
+        silenceMs: LISTING_MS
+      })
+      return misfitsIn(body, advice, later)
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      return [`${view.name} could not be checked (${error.message}); ${later}`]
+    }
+  }
+  return (await Promise.all(views.filter(({ isWorkflow }) => !isWorkflow).map(check))).flat()
+}
+
+function misfitsIn(
+  { name, outdated, failures: [failure], indexes = [] }: ClassStatus,
+  advice: string,
+  later: string
+): string[] {
+  const some = `${plural(outdated, 'instance')} of ${name}`
+  if (failure !== undefined) {
+    const lists = indexes.length === 0 ? '' : ', so queries may be incomplete'
+    return [`${some} cannot take its present code${lists} (${failure.id}: ${failure.message}); ${advice}`]
+  }
+  if (outdated > 0) return [`its present code has yet to reach ${some}; ${later}`]
+  return indexes
+    .filter(({ state, unindexed }) => state !== 'replaced' && unindexed > 0)
+    .map(
+      (index) =>
+        `queries of the index ${index.name} leave out ${plural(index.unindexed, 'instance')} of ${name}; ${later}`
+    )
+}
