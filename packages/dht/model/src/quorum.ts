@@ -26,6 +26,12 @@ export function parseQuorum(
   return { n, r, w }
 }
 
+/** What a program demands by naming some of the numbers. N brings its default R and W. Any other missing number is as low as it can be. */
+export function namedQuorum({ n, r, w }: { [Name in keyof Quorum]?: number | undefined }): Quorum {
+  const lowest = { n: Math.max(r ?? 1, w ?? 1), r: 1, w: 1 }
+  return parseQuorum({ n, r, w }, n === undefined ? lowest : DEFAULT_QUORUM)
+}
+
 /** The higher of each number, or undefined if none of `wanted` is higher. */
 export function raisedQuorum({ n, r, w }: Quorum, wanted: Quorum | undefined): Quorum | undefined {
   if (wanted === undefined || (wanted.n <= n && wanted.r <= r && wanted.w <= w)) return undefined

@@ -48,7 +48,7 @@ export interface Caller extends Extensible {
   readonly request?: string
   /** Names the request, so that its coordinator recognizes a retry (packages/dht/request-path/src/request/receipts.ts). Handlers do not see it. */
   readonly attempt?: Attempt
-  /** The (N, R, W) of the node `id`, for objects without their own. A coordinator never goes below them. */
+  /** The (N, R, W) that the node `id` demands for objects without their own. A coordinator never goes below them. */
   readonly quorum?: Quorum
   /** The handler runs for a watcher, so its changes are discarded. In requests this is GetRequest.watching. */
   readonly watching?: true

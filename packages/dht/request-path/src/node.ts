@@ -237,6 +237,8 @@ export class Node {
       ...parts,
       hasParted: (node) => this.peers.hasParted(node),
       isJoining: () => this.standing?.isJoining === true,
+      // A node that coordinates reads with its own R, and so relies on its own W, named or not.
+      demandedQuorum: () => (parts.declines() === undefined ? options.quorum : options.namedQuorum),
       serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
       answer: (id, response) => this.#answered(id, response)
     })

@@ -1,5 +1,6 @@
 // All options of a node, with their defaults: those of this package, and those of the state machines (cores) that it connects.
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '@halley/membership'
+import type { Quorum } from '@halley/model'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '@halley/objects'
 import { ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from '@halley/order'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
@@ -20,6 +21,8 @@ export interface NodeOptions
   readonly placement: Placement
   /** This node takes part in the overlay without storing. */
   readonly isVisitor?: boolean
+  /** As much of `quorum` as the program has named. Default: all of it. */
+  readonly namedQuorum?: Quorum
 }
 
 export const NODE_DEFAULTS: NodeOptions = {

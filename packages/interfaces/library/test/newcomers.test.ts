@@ -28,6 +28,19 @@ test('newcomers with another quorum stay visitors, however short their probation
   for (const newcomer of newcomers) assert.equal(newcomer.status().role, 'probation')
 })
 
+test('a visitor of a single node demands only the numbers that it has named', async (t) => {
+  const home = await start(t, { n: 1 })
+  const visit = (named: CreateNodeOptions) =>
+    start(t, { ...named, bootstrap: home.addresses(), visitor: true })
+  for (const named of [{}, { w: 1 }]) {
+    const visitor = await visit(named)
+    await visitor.set(visitor.id, 1)
+    assert.equal((await visitor.get(visitor.id)).value, 1)
+  }
+  for (const named of [{ w: 2 }, { n: 3, r: 1 }])
+    await assert.rejects((await visit(named)).put('key', { value: 1 }), { code: 'WRITE_QUORUM_UNMET' })
+})
+
 test('a bootstrap node without its folder rejoins its network, with a newcomer', async (t) => {
   const [address, data] = [[`/dns4/localhost/tcp/${await freePort()}`], temporaryFolder(t)]
   const first = await start(t, { listen: address, data: temporaryFolder(t) })

@@ -37,6 +37,7 @@ import {
   type Millis,
   type NodeId,
   OUTCOME_UNKNOWN,
+  type Quorum,
   TransitMap,
   withUnknownOutcome
 } from '@halley/model'
@@ -56,6 +57,8 @@ export interface OriginInit
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
+  /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
+  readonly demandedQuorum?: () => Quorum | undefined
   readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
   readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
@@ -335,7 +338,8 @@ export class Origin {
   // A node of 0.4.0 would show the fields that it does not know to its handlers.
   #callerFor(route: Route, to: NodeId): Caller {
     const caller = this.#callerOf(route)
-    if (!this.#init.isEarlier(to)) return { ...caller, quorum: this.#init.options.quorum }
+    if (!this.#init.isEarlier(to))
+      return { ...caller, quorum: this.#init.demandedQuorum?.() ?? this.#init.options.quorum }
     const { declined: _declined, isInDoubt: _isInDoubt, cleared: _cleared, ...known } = caller
     return known
   }

@@ -6,6 +6,7 @@ import {
   limitsByAuthor,
   MEMBER_ZONE_CHARACTERS,
   NODE_OPTIONS,
+  namedQuorum,
   OBJECT_LIMITS,
   type ObjectLimits,
   type OptionRow,
@@ -59,6 +60,7 @@ export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> ext
       NodeOptions,
       | keyof PeerRules
       | 'quorum'
+      | 'namedQuorum'
       | 'placement'
       | 'strict'
       | 'limits'
@@ -120,6 +122,7 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     ...tuning,
     ...limitsOf(options.limits ?? {}),
     quorum: parseQuorum({ n, r, w }),
+    namedQuorum: namedQuorum(options),
     placement: placementOf(options),
     strict: options.strict === true,
     isVisitor: options.visitor === true,
