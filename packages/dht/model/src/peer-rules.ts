@@ -4,6 +4,9 @@
 //   requires a secret                          no             no
 //   has none, but stays on loopback            yes            no
 //   has none, and strangers can reach it       yes            yes
+//
+// Strangers also reach a node on loopback through its peers. So it moves to the last row when it meets a node that they can reach
+// (network/src/cluster/gate.ts). Read `isOpenNetwork` at each use, and keep no copy.
 import type { NodeId } from './request.ts'
 
 export interface PeerRules {

@@ -38,14 +38,15 @@ export class QuorumVote {
   /** The quorum that this node has to yield to, if any. */
   outvotedBy: QuorumSettings | undefined
   abstains = false
+  /** A private cluster can become an open network (peer-rules.ts). */
+  isOpen: boolean
   readonly #own: Vote & { readonly quorum: QuorumSettings }
-  readonly #isOpen: boolean
   /** The quorum that this node follows as a newcomer (rule 4). A home forgets it once no other home has it. */
   #told: QuorumSettings | undefined
 
   constructor(self: NodeId, quorum: QuorumSettings, isOpen: boolean) {
     this.#own = { node: self, quorum, isTrusted: false }
-    this.#isOpen = isOpen
+    this.isOpen = isOpen
   }
 
   /** Called at a newcomer with the agreed quorum that the first node it met has reported (rule 4). */
@@ -64,7 +65,7 @@ export class QuorumVote {
     if (!isHeld && isHome) this.#told = undefined
     const { winner, isAgreed } = isFollowing ? { winner: told, isAgreed: true } : this.#tally(others)
     this.outvotedBy = quorumsDiffer(own, winner) ? winner : undefined
-    this.agreed = this.#isOpen && isAgreed ? winner : undefined
+    this.agreed = this.isOpen && isAgreed ? winner : undefined
     this.abstains = isFollowing && this.outvotedBy !== undefined
   }
 
@@ -75,7 +76,7 @@ export class QuorumVote {
       .filter(({ quorum }) => quorum !== undefined && needed(quorum) <= others.length + 1)
       .sort((a, b) => (a.node < b.node ? -1 : 1))
     const groups = [...Map.groupBy(votes, ({ quorum }) => quorum?.join()).values()]
-    const needsTrust = this.#isOpen || needed(own.quorum) === 1
+    const needsTrust = this.isOpen || needed(own.quorum) === 1
     const [majority = []] = groups.sort((a, b) => b.length - a.length)
     const ownGroup = groups.find((group) => group.includes(own)) ?? [own]
     const winners = needsTrust && !majority.some(isTrusted) ? ownGroup : majority

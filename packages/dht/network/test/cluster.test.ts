@@ -212,6 +212,19 @@ describe('a cluster', () => {
   })
 })
 
+it('a peer that does not say that strangers can reach it is judged by its addresses', async () => {
+  const exposedBy: string[] = []
+  const isConfined = (address: string): boolean => !address.includes('/ws')
+  const node = await start([], {
+    exposure: { isExposed: false, isConfined, onExposed: (peer) => exposedBy.push(peer) }
+  })
+  await connected(node, await start([node]))
+  assert.equal(exposedBy.length, 0)
+  const older = await start([node], {}, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+  await connected(node, older)
+  assert.deepEqual(exposedBy, [`${older.network.self} at /ip4/127.0.0.1`])
+})
+
 describe('an outdated node', () => {
   const whyOutdated = (agent: string) => (agent === 'new' ? undefined : `it runs ${agent}`)
   const startNew = (seeds: readonly Started[] = [], tuning: Tuning = {}) =>

@@ -114,6 +114,8 @@ export type Input =
    * `membership.departed`.
    */
   | { readonly type: 'membership.leave'; readonly id: number; readonly member: NodeId }
+  /** The driver has changed the node's options from those of a private cluster to those of an open network. */
+  | { readonly type: 'cluster.opened' }
   /** The node has adopted the id of another cluster. `wasEmpty`: it held no data. */
   | { readonly type: 'cluster.rejoined'; readonly wasEmpty: boolean }
   /** Answers `order.write`: all of it is durable, or none. */

@@ -484,6 +484,8 @@ export class Node {
       case 'cluster.misfit':
         this.#clusterMismatch = input.reason
         return this.standing?.outvoted(input.outvotedBy)
+      case 'cluster.opened':
+        return this.peers.versions.opened()
       case 'cluster.rejoined':
         return replication.background(now).outages.rejoined(input.wasEmpty)
       case 'placement.found':

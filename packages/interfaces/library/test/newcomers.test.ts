@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { counterCode } from '../../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { freePort } from '../../../../test/support/program.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
@@ -66,4 +67,33 @@ test('a joiner does not say "not found" if its only contact has yet to reach the
   const joiner = await start(t, { bootstrap: stranded.addresses() })
   await until(() => joiner.status().peers === 1)
   await assert.rejects(joiner.get('key'), { code: 'READ_QUORUM_UNMET' })
+})
+
+const LOOPBACK = { listen: ['/ip4/127.0.0.1/tcp/0'], n: 1 }
+const isPrivate = (node: HalleyNode): boolean => node.status().deployedLimits !== undefined
+
+test('a node that joins an open network by loopback is on probation like any other', async (t) => {
+  const port = await freePort()
+  await start(t, { n: 1, listen: [`/dns4/localhost/tcp/${port}`], tuning: { probationMs: 1 } })
+  const second = await start(t, { ...LOOPBACK, bootstrap: [`/ip4/127.0.0.1/tcp/${port}`] })
+  await until(() => second.status().role === 'probation', 'its probation')
+  assert.equal(isPrivate(second), false)
+})
+
+test('a cluster on loopback is private until strangers can reach one of its nodes', async (t) => {
+  const port = await freePort()
+  const first = await start(t, { ...LOOPBACK, listen: [`/ip4/127.0.0.1/tcp/${port}`] })
+  await first.put('guarded', { code: 'export default { secret: 1, onGet() { return 0 } }' })
+  const visiting = { ...LOOPBACK, visitor: true, bootstrap: first.addresses() }
+  const second = await start(t, visiting)
+  await (await start(t, { ...visiting, bootstrap: [`/dns4/localhost/tcp/${port}`] })).get('guarded')
+  assert.deepEqual([first, second].map(isPrivate), [true, true])
+  assert.equal((await second.export()).objects.length, 1)
+
+  const stranger = await start(t, { ...visiting, listen: ['/dns4/localhost/tcp/0'] })
+  await until(() => ![first, second].some(isPrivate), 'both to follow')
+  assert.equal((await stranger.get('guarded')).value, 0)
+  assert.deepEqual((await stranger.export()).objects, [])
+  const { warnings } = await first.classes.deploy('counter', { code: await counterCode(1) })
+  assert.match(String(warnings), /open network/)
 })

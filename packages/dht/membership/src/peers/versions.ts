@@ -33,7 +33,7 @@ const NODES = 8_192
 const ABSENT_MS = 60_000
 
 export class PeerVersions {
-  readonly #init: PeerVersionsInit
+  #init: PeerVersionsInit
   readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
   /** The other members. A member that this node has never met has no version. */
   #members: Map<NodeId, PeerVersion | undefined>
@@ -95,6 +95,12 @@ export class PeerVersions {
     if (cluster === 'ring' || !this.#members.has(node) || this.#absent.has(node)) return
     if (cluster === 'open overlay') this.#forget(node)
     else this.#absent.set(node, now + ABSENT_MS)
+  }
+
+  /** The private cluster has become an open network. */
+  opened(): void {
+    if (this.#init.cluster !== 'ring') this.#init = { ...this.#init, cluster: 'open overlay' }
+    this.#summary = undefined
   }
 
   ringChanged(joined: readonly NodeId[]): void {

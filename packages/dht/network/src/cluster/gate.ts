@@ -109,6 +109,8 @@ class PeerState {
   introduced: Introduced | undefined
   /** The peer's greeting. Undefined if it has not sent one. */
   greeting: Greeting | undefined
+  /** The addresses that the peer announces. Recorded only while this node is not exposed. */
+  addresses: readonly string[] = []
   /** Whether the peer has proved that it knows the secret. */
   knowsSecret = false
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
@@ -154,6 +156,7 @@ export class Gate {
   /** Why the cluster that this node wants to join has refused it. */
   #refusal: ClusterClash | undefined
   #exclusionReason: string | undefined
+  #isExposed: boolean
   #stopped = false
 
   constructor(
@@ -178,6 +181,7 @@ export class Gate {
     this.#isFounder = isFounder
     void options.firstWrite?.then(() => this.#declareData())
     this.#vote = options.quorum && new QuorumVote(this.#self, options.quorum, options.isOpen === true)
+    this.#isExposed = options.exposure?.isExposed === true
     this.#keys = (options.secrets ?? []).map(keyOf)
   }
 
@@ -192,6 +196,9 @@ export class Gate {
       await this.passed(connection)
       if (stream.readStatus === 'paused') stream.resume()
       next(stream, connection)
+    })
+    this.#host.addEventListener('peer:identify', ({ detail: { connection, listenAddrs } }) => {
+      if (!this.#isExposed) this.#stateOf(connection).addresses = listenAddrs.map(String)
     })
     const few = streamLimit(STREAMS_PER_CONNECTION)
     await this.#host.handle(HANDSHAKE_PROTOCOL, (stream, from) => this.#handshake(stream, from, 1), few)
@@ -404,6 +411,7 @@ export class Gate {
       if (this.#stored !== before) return
       peerState.greeting = other
       peerState.knowsSecret = knowsSecret
+      this.#noteExposure(connection, other)
       // Neither node has a cluster id yet. The verdict stays open until one of them gets an id, and repeats the handshake.
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
@@ -432,6 +440,18 @@ export class Gate {
   /** Whether the peer is untrusted, runs 0.4.0 or earlier, and has another quorum than the agreed one. As a home it would coordinate with its own. */
   #isUnfitAsHome(peer: NodeId, { quorum, abstains }: Greeting): boolean {
     return abstains === undefined && quorumsDiffer(quorum, this.#vote?.agreed) && !this.#isTrusted(peer)
+  }
+
+  /** An exposed peer exposes this node, which tells its other peers. A node of 0.5.0 shows that it is exposed only by its addresses. */
+  #noteExposure(connection: Connection, other: Greeting): void {
+    const { exposure, placement } = this.#options
+    if (this.#isExposed || exposure === undefined || other.secret === 'required') return
+    const addresses = [connection.remoteAddr.toString(), ...this.#stateOf(connection).addresses]
+    if (!other.isExposed && addresses.every(exposure.isConfined)) return
+    this.#isExposed = true
+    if (this.#vote !== undefined) this.#vote.isOpen = placement === 'xor'
+    exposure.onExposed(nameOf(connection))
+    this.#repeatHandshakes(({ verdict, greeting }) => verdict !== false && greeting !== other)
   }
 
   #noteRole(connection: Connection, isVisitor: boolean): void {
@@ -463,6 +483,7 @@ export class Gate {
       isFree: isShared ? isFollowing : isJoining,
       ...(this.#isFounder && isEmpty() && { isReclaimable: true }),
       ...(isEmpty() && { isEmpty: true }),
+      ...(this.#isExposed && { isExposed: true }),
       ...(reclaims && { reclaims }),
       ...defined({ name }),
       placement,

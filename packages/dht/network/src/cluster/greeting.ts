@@ -41,6 +41,16 @@ export interface ProbeFrames {
   readonly isAnswer: (frame: Uint8Array) => boolean
 }
 
+/** A node is exposed if strangers can reach it: at its own addresses, or through a peer that is exposed. */
+export interface Exposure {
+  /** Whether the node's own addresses expose it. */
+  readonly isExposed: boolean
+  /** Whether only programs on this machine can use an address. */
+  readonly isConfined: (address: string) => boolean
+  /** Called before the first peer that exposes the node is admitted. @param peer its id and address */
+  readonly onExposed: (peer: string) => void
+}
+
 export interface ClusterOptions {
   /** What the node remembers of its cluster. */
   readonly kept: StoredCluster
@@ -55,6 +65,8 @@ export interface ClusterOptions {
   readonly quorum?: QuorumSettings
   /** Whether strangers may join the overlay. Default: false. */
   readonly isOpen?: boolean
+  /** Absent if the node requires a secret. */
+  readonly exposure?: Exposure | undefined
   /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
   readonly probe?: ProbeFrames
   /** Why a node with this agent string is too old to be admitted, or undefined. Default: none is. */
@@ -81,6 +93,8 @@ export interface Greeting extends RoleClaim {
   readonly reclaims?: true
   /** Whether the node has no objects. Absent up to 0.4.0. */
   readonly isEmpty?: true
+  /** See `Exposure`. Absent up to 0.5.0. */
+  readonly isExposed?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
@@ -232,7 +246,7 @@ export const CLUSTER_NAME_CHARACTERS = 100
 const MAX_FORMER = 16
 /** The optional fields of a greeting that are names, and those that are either true or absent. */
 const NAMES = ['id', 'name', 'founder', 'maker'] as const
-const FLAGS = ['isReclaimable', 'reclaims', 'isEmpty', 'isLate', 'isEstablished'] as const
+const FLAGS = ['isReclaimable', 'reclaims', 'isEmpty', 'isExposed', 'isLate', 'isEstablished'] as const
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {

@@ -189,7 +189,9 @@ export class Origin {
     this.#view = {
       self,
       quorum: options.quorum,
-      isOpenNetwork: options.isOpenNetwork,
+      get isOpenNetwork() {
+        return options.isOpenNetwork
+      },
       knowsOnlyHomes: options.isVisitor && options.placement === 'xor',
       hints,
       isDown: replication.shared.isDown,

@@ -62,7 +62,7 @@ interface Parts {
   readonly requests: OperatorRequests
   readonly logs: Logs
   readonly health: Health
-  readonly deployedLimits: ObjectLimits | undefined
+  readonly deployedLimits: () => ObjectLimits | undefined
   readonly close: (leave?: boolean) => Promise<void>
 }
 
@@ -188,7 +188,7 @@ function statusOf(parts: Parts, startedAt: number): Status {
     ...defined({ reach: network.reach?.() }),
     quorum: settings.quorum,
     limits: settings.limits,
-    ...defined({ deployedLimits }),
+    ...defined({ deployedLimits: deployedLimits() }),
     programs: programsView(node.peers.versions),
     peers: network.peers().filter(({ connected }) => connected).length,
     ...defined({ coordinates: node.peers.coordinates.own }),

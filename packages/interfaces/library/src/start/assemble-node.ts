@@ -34,7 +34,7 @@ import { isSigned } from '../auth/signatures.ts'
 import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
 import { steadyNow } from '../driver/clock.ts'
-import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
+import { clusterOptions, creationFactsOf, networkOpened } from '../driver/cluster/cluster.ts'
 import {
   everyChange,
   handoverError,
@@ -138,7 +138,8 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   closers.push(() => poster?.close())
 
   const boot = firstMessageId()
-  const trust = trustOf(options, [...addressBook.nodes.values()].flat())
+  // All parts share this object, because `connect` changes it if the node meets an open network.
+  const trust = { ...settings, ...trustOf(options, [...addressBook.nodes.values()].flat()) }
   const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
   const node = new Node({
     self: identity.id,
@@ -151,7 +152,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     uptime: readUptime(storage),
     isVolatile: options.data === undefined,
     versions: versionsFile.initial,
-    options: { ...settings, ...trust },
+    options: trust,
     disk: orderDisk(storage),
     sources: diskSources(storage),
     electorate: () => electorate.current,
@@ -204,8 +205,8 @@ function createClients(
   assembled: Promise<HalleyNode>,
   stopping: AbortSignal
 ) {
-  const deployedLimits = trust.isPrivate ? settings.deployedLimits : undefined
-  const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits
+  const deployedLimits = () => (trust.isPrivate ? settings.deployedLimits : undefined)
+  const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits()
   const clientWith = (mark?: (key: Key) => Key): Client =>
     new Client(
       driver,
@@ -253,10 +254,12 @@ function createClients(
       onPrice: publishPrice,
       secret: randomBytes(32).toString('hex')
     },
-    isPrivate: trust.isPrivate === true,
-    ...(!trust.isPrivate && {
-      open: { limits: settings.limits, exporters: trust.exporters, queriers: trust.queriers }
-    }),
+    get isPrivate() {
+      return !trust.isOpenNetwork
+    },
+    get open() {
+      return trust.isOpenNetwork ? trust : undefined
+    },
     rooms: {
       ask: (group, query) => ask({ ...query, group }),
       groups: () => node.groups,
@@ -289,13 +292,22 @@ async function connect(
       audience.kept = kept
       feed({ type: 'order.creationFacts', ...creationFactsOf(kept, identity.id, isJoining) })
     },
+    onExposed: (peer) => {
+      if (trust.isOpenNetwork) return
+      Object.assign(trust, { isOpenNetwork: true, isPrivate: false })
+      health.log(networkOpened(peer))
+      feed({ type: 'cluster.opened' })
+      // Some parts follow the neighbours only on an open network.
+      neighbours?.repeat()
+    },
     onRejoined: (wasEmpty) => feed({ type: 'cluster.rejoined', wasEmpty })
   })
   const { standing } = node
   let neighbours: ReturnType<typeof watchNeighbours> | undefined
   const role = {
     stores: !settings.isVisitor,
-    isNewcomer: () => standing !== undefined && trust.isOpenNetwork && countHeld() === 0,
+    // Only the answer to its first greeting may show that the network is open. A private cluster lets no newcomer wait.
+    isNewcomer: () => standing !== undefined && !settings.isClosed && countHeld() === 0,
     isEstablished: () => standing?.isEstablished === true,
     isLate: () => standing?.isLate === true
   }

@@ -145,7 +145,7 @@ export function isPrivate(options: CreateNodeOptions, remembered: readonly strin
   return isClosed(options) || (mdns !== true && addresses.every(isConfined))
 }
 
-/** How far the node trusts its peers. @param remembered as for `isPrivate` */
+/** How far the node trusts its peers at its start. @param remembered as for `isPrivate` */
 export function trustOf(
   options: CreateNodeOptions,
   remembered: readonly string[]

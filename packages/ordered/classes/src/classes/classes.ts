@@ -118,7 +118,8 @@ export class NodeClasses {
   constructor(parts: ClassParts) {
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.sources = new Sources(parts, this.catalog)
-    this.#parts = { ...parts, sources: this.sources }
+    // Not a copy, because `isPrivate` and `open` change if the node meets an open network.
+    this.#parts = Object.assign(parts, { sources: this.sources })
     this.guard = guardOf(parts, this.catalog)
     this.#sweeps = new Sweeps(this.#parts, this.catalog)
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(this.#parts, this.catalog))

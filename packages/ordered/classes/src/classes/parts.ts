@@ -47,11 +47,13 @@ export interface ClassParts {
   /** Whether no stranger can run a node, so that classes have the limits of deployed code. Default: false. */
   readonly isPrivate?: boolean
   /** On an open network: the limits of all code, and the nodes that may list all copies or read all indexes. */
-  readonly open?: {
-    readonly limits: ObjectLimits
-    readonly exporters: readonly string[]
-    readonly queriers?: readonly string[]
-  }
+  readonly open?:
+    | {
+        readonly limits: ObjectLimits
+        readonly exporters: readonly string[]
+        readonly queriers?: readonly string[]
+      }
+    | undefined
   /** The latest protocol level that all members read. Default: this node's own. */
   readonly readByAll?: () => number
   /** Texts that survive a restart. A failed write only costs the next start a read over the network. */

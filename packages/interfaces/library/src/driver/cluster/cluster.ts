@@ -21,7 +21,8 @@ import {
 import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import type { DiskHealth } from '../../health/disk-health.ts'
-import type { CreateNodeOptions } from '../../start/options.ts'
+import type { UntimedEvent } from '../../health/event-monitor.ts'
+import { type CreateNodeOptions, isConfined } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
 import { noteChange, readJsonNote, tryWrite, writeNote } from '../disk/notes.ts'
 import { hasOrder } from '../disk/order-disk.ts'
@@ -52,6 +53,8 @@ export interface ClusterInit {
   readonly onKept: (kept: StoredCluster) => void
   /** The node has exchanged its cluster's id for that of another. */
   readonly onRejoined: (wasEmpty: boolean) => void
+  /** Strangers can reach the node through this peer. */
+  readonly onExposed: (peer: string) => void
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
   readonly onUnwritten: () => void
 }
@@ -85,6 +88,7 @@ export async function clusterOptions(init: ClusterInit) {
     isEmpty,
     firstWrite: firstWrite(init.health.disk, isEmpty),
     isOpen: isOpen && settings.placement === 'xor',
+    exposure: settings.isClosed ? undefined : exposureOf(init),
     known: others,
     probe: PROBE,
     whyOutdated,
@@ -92,6 +96,26 @@ export async function clusterOptions(init: ClusterInit) {
     quorum: quorumSettingsOf(settings),
     ...clusterSettings(options)
   } as const
+}
+
+function exposureOf({ options: { listen = [], announce = [] }, onExposed }: ClusterInit) {
+  return {
+    isExposed: ![...listen, ...announce].every(isConfined),
+    // A program that dials a private cluster as `localhost` must not open it.
+    isConfined: (address: string) =>
+      isConfined(address.replace(/^\/dns[46]?\/localhost\//i, '/ip4/127.0.0.1/')),
+    onExposed
+  }
+}
+
+export function networkOpened(peer: string): UntimedEvent {
+  return {
+    level: 'warn',
+    event: 'network-open',
+    message: 'this node follows the rules of an open network from now on',
+    cause: `strangers can reach it through the node ${peer}`,
+    remedy: 'If the cluster should be private, start all nodes with --secret-file'
+  }
 }
 
 /** Resolves as soon as the database is not empty. */

@@ -21,7 +21,7 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
 
 /**
  * Tells the cores the node's neighbours now, and whenever they change. They determine for which keys the node is a home.
- * `check` looks for a change at once, instead of at the next poll.
+ * `check` looks for a change at once, instead of at the next poll. `repeat` tells them even without one.
  */
 export function watchNeighbours(network: Network, feed: (input: Input) => void) {
   /** What the cores were last told, as text for comparing. */
@@ -34,8 +34,12 @@ export function watchNeighbours(network: Network, feed: (input: Input) => void) 
     reported = found
     feed({ type: 'placement.neighbours', neighbours, unmet })
   }
+  const repeat = (): void => {
+    reported = undefined
+    check()
+  }
   check()
-  return { check, stop: everyChange(network, POLL_MS, check) }
+  return { check, repeat, stop: everyChange(network, POLL_MS, check) }
 }
 
 export function onProbation(probation: string): UntimedEvent {
