@@ -4,7 +4,7 @@
 #   echo "operate $(openssl rand -hex 24)" >deploy/tokens
 #   openssl rand -hex 32 >deploy/secret
 #   docker run --publish 127.0.0.1:7070:7070 --volume halley:/data --volume "$PWD/deploy/tokens:/tokens:ro" \
-#       --volume "$PWD/deploy/secret:/secret:ro" --env HALLEY_TOKENS=/tokens --env HALLEY_SECRET_FILE=/secret --stop-timeout 80 halley
+#       --volume "$PWD/deploy/secret:/secret:ro" --env HALLEY_TOKENS=/tokens --env HALLEY_SECRET_FILE=/secret --stop-timeout 21600 halley
 
 FROM node:24-bookworm-slim AS package
 WORKDIR /halley

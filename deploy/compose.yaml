@@ -12,8 +12,8 @@ x-node: &node
     context: ..
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
-  # A node lets open requests finish: docs/operate/operating.md says how long that can take.
-  stop_grace_period: 80s
+  # A stop takes under three minutes. With --leave-on-stop it takes as long as the data needs.
+  stop_grace_period: 6h
   read_only: true
   tmpfs: /tmp
   secrets: [tokens, secret]

@@ -128,6 +128,8 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
       checks: [{ group: index, epoch: 0, term, nonce: member.slice(0, NONCE_DIGITS) }]
     },
     { type: 'confirmed', round, denied: [index] },
+    { type: 'stopping' },
+    { type: 'excused', term: round },
     {
       type: 'ask',
       ...query,

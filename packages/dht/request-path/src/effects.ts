@@ -24,6 +24,8 @@ export type Effect =
   | OrderEffect
   /** Answers `order.survey` and `order.recover`. */
   | { readonly type: 'operator.surveyed'; readonly id: number; readonly groups: readonly GroupView[] }
+  /** Answers `order.stop`: the node may stop. `left` groups still needed it when the time ran out. */
+  | { readonly type: 'operator.excused'; readonly id: number; readonly left: number }
   /** Answers `order.ask`. */
   | { readonly type: 'operator.answered'; readonly id: number; readonly answer: AnswerTo<Question> | Failure }
   /** Answers `client.request`, once. */

@@ -123,6 +123,8 @@ export type Input =
   | { readonly type: 'order.unwritten' }
   /** What the network knows about which node founded the cluster. It comes at the start and after each change. */
   | ({ readonly type: 'order.creationFacts' } & CreationFacts)
+  /** This node is about to stop, and keeps the memberships that its groups can do without. Answered by `operator.excused`. */
+  | { readonly type: 'order.stop'; readonly id: number }
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }

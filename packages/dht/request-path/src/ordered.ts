@@ -40,7 +40,10 @@ import type { Parts } from './parts.ts'
 import { allowancesOf } from './request/declining.ts'
 
 export interface OrderedInit
-  extends Pick<Parts, 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings'> {
+  extends Pick<
+    Parts,
+    'isDown' | 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings'
+  > {
   readonly boot: number
   readonly secret: string
   readonly options: NodeOptions
@@ -99,6 +102,7 @@ export class Ordered {
         versions,
         isMisfit: init.isMisfit,
         hasLeft,
+        isDown: init.isDown,
         hasProved: (node) => standings.hasProved(node),
         machineOf: (node) => standings.machineOf(node)
       },
@@ -184,11 +188,20 @@ export class Ordered {
         return order[input.type === 'order.survey' ? 'statusPoll' : 'recover']((groups) =>
           emit({ type: 'operator.surveyed', id: input.id, groups })
         )
+      case 'order.stop':
+        return this.#stop((left) => emit({ type: 'operator.excused', id: input.id, left }))
       case 'order.ask':
         return order.ask(input.question, (answer) =>
           emit({ type: 'operator.answered', id: input.id, answer })
         )
     }
+  }
+
+  #stop(done: (left: number) => void): void {
+    const { isOpenNetwork, quorum } = this.#init.options
+    // An operator who chooses an N that survives no failure accepts the outage of a restart. Otherwise each restart would move all the node's groups.
+    if (!isOpenNetwork && failuresSurvived(quorum.n) === 0) done(0)
+    else this.order.stop(done)
   }
 
   /** False if a handler of the turn's batch has read damaged rows. */

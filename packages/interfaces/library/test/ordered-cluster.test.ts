@@ -101,6 +101,16 @@ test('the first node of a ring rejoins it after the loss of its folder, with its
   await until(async () => (await sees('e', 'old')) && (await sees('b', 'young')), 'both sides to be one')
 })
 
+test('two members that stop in turn leave their group a majority', async () => {
+  await using nodes = new Nodes({ tuning: { orderedGroups: 1 } })
+  await nodes.start('abcd')
+  await nodes.found()
+  const [first, second, third] = (await nodes.whole())[0]!.members.map(({ node }) => nodes.nameOf(node))
+  await nodes.stop(first)
+  await nodes.stop(second)
+  assert.equal(await nodes.draw(third!), 1)
+})
+
 test('two foundings that meet are logged, and each side keeps its own objects', async () => {
   await using nodes = new Nodes()
   await nodes.start('abcd')

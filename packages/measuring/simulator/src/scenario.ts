@@ -313,7 +313,7 @@ export function createSimulation(
       world.add(node, [via], clock, behindNat, machine)
     }),
     stop: fault((node, { leave = false } = {}) => {
-      if (!leave) world.close(node, false)
+      if (!leave) world.stop(node)
       else if (worldOptions.node.placement === 'ring') world.leave(node, node)
       else world.depart(node, true)
     }),

@@ -59,7 +59,7 @@ export interface TestNode
    */
   crash(options?: { readonly forGood?: boolean }): void
   /**
-   * Stops the node gracefully. It keeps its disk, like a node with a data folder. With `leave` it first hands over its data, and never comes back.
+   * Stops the node gracefully, once no Raft group needs it for a majority. It keeps its disk, like a node with a data folder. With `leave` it first hands over its data, and never comes back.
    * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has stopped, and can restart.
    * @throws Error if a ring does not let the node leave
    */

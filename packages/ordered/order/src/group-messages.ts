@@ -85,7 +85,10 @@ export const GROUP_MESSAGES = {
   confirm: struct({ round: whole(), checks: TERM_CHECKS }),
   confirmed: struct({ round: whole(), denied: GROUPS }),
   /** The sender's resource limits, so that a leader can hand over to a member that allows more (groups/allowances.ts). */
-  allows: struct({ allowances: ALLOWANCES })
+  allows: struct({ allowances: ALLOWANCES }),
+  /** The sender is about to stop, and the leader can do without it (groups/stopping.ts). */
+  stopping: struct({}),
+  excused: struct({ term: COUNTER })
 }
 
 export type GroupMessageBody = CaseOf<'type', typeof GROUP_MESSAGES>

@@ -51,6 +51,7 @@ import { epochAfter } from './groups/epoch.ts'
 import type { Group } from './groups/group.ts'
 import { groupOf } from './groups/group-of.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
+import { Stopping } from './groups/stopping.ts'
 import { Witnesses } from './groups/witnesses.ts'
 import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
@@ -126,6 +127,7 @@ export class Order {
   #groupSet: GroupSet | undefined
   /** When another node told this one of the group set. */
   #learnedAt: Millis = Number.NEGATIVE_INFINITY
+  #stopping: Stopping | undefined
   readonly #unsent = new Unsent()
   #ownMessages: GroupMessage[] = []
   readonly #queries = new RecentQueries()
@@ -265,6 +267,12 @@ export class Order {
     })
   }
 
+  /** The node is about to stop. `done` is called when it may, with the number of groups that it could not wait for. */
+  stop(done: (left: number) => void): void {
+    this.#stopping = new Stopping({ ...this.#init, groups: () => this.#members, send: this.#send, done })
+    this.#stopping.tick()
+  }
+
   // ── inputs ──
 
   receive(from: NodeId, body: Uint8Array): void {
@@ -322,6 +330,7 @@ export class Order {
   deadline(): Deadline | undefined {
     const at = Math.min(
       this.#members?.deadline ?? this.#reopenAt,
+      this.#stopping?.deadline ?? Number.POSITIVE_INFINITY,
       this.#router.deadline,
       this.#statusPoll.deadline,
       this.#indexServer.deadline,
@@ -336,6 +345,7 @@ export class Order {
     this.#tickedAt = now
     if (this.#members === undefined && now >= this.#reopenAt) this.#open()
     if (this.#members?.tick()) this.#unsent.urgeAll()
+    this.#stopping?.tick()
     this.#router.tick()
     this.#statusPoll.tick()
     this.#indexServer.tick()
@@ -422,6 +432,9 @@ export class Order {
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
     }
+    if (message.type === 'excused') return this.#stopping?.excused(from, message.group, message.term)
+    if (message.type === 'invite' && this.#stopping !== undefined)
+      return this.#stopping.tell(from, message.group, message.epoch)
     if (message.type === 'ask') return this.#asked(from, message)
     if (message.type === 'confirm' || message.type === 'confirmed')
       return this.#indexServer.receive(from, message)

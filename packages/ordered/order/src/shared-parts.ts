@@ -26,6 +26,8 @@ export interface Placement {
   }
   /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
   hasLeft(node: NodeId): boolean
+  /** Whether this node takes the other for down. Absent: it suspects none. */
+  isDown?(node: NodeId): boolean
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
   /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */

@@ -222,7 +222,8 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   readonly departed: Promise<void>
   /**
    * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
-   * [hands over](../operate/open-network.md#leaving) what it holds. Idempotent: the first call decides.
+   * [hands over](../operate/open-network.md#leaving) what it holds. A node that a Raft group needs for its majority waits up to a minute
+   * for a successor. Idempotent: the first call decides.
    * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped nevertheless.
    */
   stop(options?: StopOptions): Promise<void>

@@ -451,6 +451,7 @@ export class Driver {
       case 'operator.counted':
       case 'operator.collected':
       case 'operator.surveyed':
+      case 'operator.excused':
       case 'operator.answered':
         return this.#init.requests.note(effect)
       case 'invariant.broken':

@@ -54,6 +54,11 @@ export class OperatorRequests {
     return this.#left.promise
   }
 
+  /** Waits until no Raft group needs the node for its majority. Resolves to the number that still do when the time runs out. */
+  async excuse(): Promise<number> {
+    return (await this.#send<'operator.excused'>({ type: 'order.stop' })).left
+  }
+
   async repair(key: string | undefined): Promise<RepairReport> {
     return (await this.#send<'operator.repaired'>({ type: 'operator.repair', ...defined({ key }) })).report
   }

@@ -249,6 +249,13 @@ export class World {
       if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
   }
 
+  /** The node closes as soon as its Raft groups can do without it, and keeps its disk. A paused node cannot ask them. */
+  stop(id: NodeId): void {
+    const host = this.host(id)
+    if (host.isStalled || host.node?.groups === undefined) this.close(id, false)
+    else host.take({ type: 'order.stop', id: 0 })
+  }
+
   /**
    * The node hands over what it holds, closes its connections, and never returns.
    * @param forGood its operator has asked for that, and keeps the disk if the handover fails
@@ -439,6 +446,8 @@ export class World {
         return this.#roles.declare(host, effect.stores)
       case 'placement.explore':
         return this.overlay.lookAround(host.id)
+      case 'operator.excused':
+        return host.after(0, () => this.close(host.id, false))
       case 'placement.left':
         return this.#handedOver(host, effect.left)
       case 'membership.gone':

@@ -62,7 +62,7 @@ type Place =
  *   find ──► found      who leads? `creates`: a client waits. `stray`: the sender's member, which hears from no leader
  */
 type MemberMessage = GroupMessageOf<
-  'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover'
+  'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover' | 'stopping'
 >
 
 const PURGE_BATCH = 2_000
@@ -312,11 +312,12 @@ export class LocalGroups {
   #deliver(
     from: NodeId,
     group: Group,
-    message: GroupMessageOf<'raft' | 'vacant' | 'joined' | 'dismiss'>
+    message: GroupMessageOf<'raft' | 'vacant' | 'joined' | 'dismiss' | 'stopping'>
   ): void {
     const { raft, reconfiguration } = group
     this.#touched.add(message.group)
-    if (message.type === 'dismiss') {
+    if (message.type === 'stopping') reconfiguration?.stopping(from)
+    else if (message.type === 'dismiss') {
       // A later term may have given the member a vote again.
       if (message.member === raft.id && message.term >= raft.term) this.#purge(message.group, message.epoch)
     } else if (nodeOf(message.type === 'raft' ? message.from : message.member) !== from) return

@@ -8,7 +8,8 @@
 // over until it does. Once the members are right, the first of them gets the leadership, unless it is slow, or has handed over to
 // a member with higher limits.
 //
-// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
+// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced. A node that
+// merely stops is treated like one that leaves, until the leader excuses it (stopping.ts).
 //
 //   forming   a group that was just created or recovered, and serves no requests yet
 //   strict    a node whose resource limits (allowances) are lower in some respect than those of most nodes of the list
@@ -42,6 +43,8 @@ interface Newcomer {
   readonly invitedAt: Millis
   nextInvitationAt: Millis
   member?: MemberId | undefined
+  /** It has answered that it is stopping. */
+  hasDeclined?: boolean
 }
 
 /** A newcomer that has not answered within this time is passed over. */
@@ -59,6 +62,8 @@ export class Reconfiguration {
   readonly #newcomers = new Map<NodeId, Newcomer>()
   /** A late `dismiss` must not hit a member that has become a voter again, so this leader takes none of these back. */
   readonly #dismissed = new Set<MemberId>()
+  /** The members' nodes that are stopping, and when each last said so. */
+  readonly #stopping = new Map<NodeId, { readonly at: Millis; readonly isExcused: boolean }>()
   #list: readonly NodeId[] | undefined
   #isLookingUp = false
   /** The group's part of the last assignment that this leader has trusted. */
@@ -86,6 +91,9 @@ export class Reconfiguration {
   beat(): void {
     this.#commits = [this.#init.leader.commit, this.#commits[0]]
     this.#beats++
+    // By now such a node counts as silent, or has restarted.
+    for (const [node, { at }] of this.#stopping)
+      if (this.#init.now() - at > this.#init.options.electionMs) this.#stopping.delete(node)
     this.#lookUp()
     this.#review()
   }
@@ -130,6 +138,48 @@ export class Reconfiguration {
     const isInvited = this.#newcomers.has(nodeOf(member)) && !this.#dismissed.has(member)
     if (leader.isSettled && member !== own && !leader.followers.has(member) && !isInvited)
       this.#dismiss(member)
+  }
+
+  /** The node is about to stop. A voter is excused if the group keeps a majority without it, or cannot replace it. */
+  stopping(node: NodeId): void {
+    const { leader, self, now, send } = this.#init
+    const newcomer = this.#newcomers.get(node)
+    if (newcomer !== undefined) newcomer.hasDeclined = true
+    if (node === self || this.isMember(node)) {
+      leader.unquiesce()
+      if (!leader.isFresh) return
+      const isExcused = this.#stopping.get(node)?.isExcused === true || this.#mayExcuse(node)
+      this.#stopping.set(node, { at: now(), isExcused })
+      if (isExcused) return send(node, { type: 'excused', term: leader.term })
+    } else if (newcomer === undefined) return
+    this.#review()
+  }
+
+  #mayExcuse(node: NodeId): boolean {
+    const { leader, placement } = this.#init
+    const voters = leader.members.voters.map(nodeOf)
+    if (!leader.isSettled || !voters.includes(node)) return false
+    const remains = (member: MemberId): boolean =>
+      nodeOf(member) !== node &&
+      this.stateOf(member) === 'current' &&
+      !this.#isExcused(member) &&
+      !placement.isDown?.(nodeOf(member))
+    const isSuccessor = (other: NodeId): boolean => {
+      const member = this.#newcomers.get(other)?.member
+      if (voters.includes(other) || this.#isLeaving(other)) return false
+      return !this.#isAbsent(other) && !(member !== undefined && this.#isFull(member))
+    }
+    return (
+      isMajority(leader.members, remains) || placement.isMisfit() || this.#list?.some(isSuccessor) === false
+    )
+  }
+
+  #isExcused(member: MemberId): boolean {
+    return this.#stopping.get(nodeOf(member))?.isExcused === true
+  }
+
+  #isLeaving(node: NodeId): boolean {
+    return this.#init.placement.hasLeft(node) || this.#stopping.get(node)?.isExcused === false
   }
 
   /** This member's state is damaged. It leaves the group, and is invited again as a newcomer. Returns false if it is the only one. */
@@ -196,7 +246,10 @@ export class Reconfiguration {
     const isRight = wanted.length === voters.length && voters.every((member) => wanted.includes(member))
     if (isRight && isForming) this.#finishForming()
     else if (isRight) return this.#spread(wanted[0] as MemberId)
-    else if (wanted.every(isReady) && isMajority({ voters: wanted }, (member) => this.#answers(member))) {
+    else if (
+      wanted.every(isReady) &&
+      isMajority({ voters: wanted }, (member) => this.#answers(member) && !this.#isExcused(member))
+    ) {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
     }
@@ -239,7 +292,7 @@ export class Reconfiguration {
   #notAllStrict(nodes: readonly NodeId[], list: readonly NodeId[]): readonly NodeId[] {
     const { allowances, placement, options } = this.#init
     if (!nodes.some((node) => allowances.differs(node))) return nodes
-    const absent = nodes.filter((node) => placement.hasLeft(node) || this.#isAbsent(node))
+    const absent = nodes.filter((node) => this.#isLeaving(node) || this.#isAbsent(node))
     const usable = nodes.filter((node) => !absent.includes(node))
     const first = usable.slice(0, options.quorum.n)
     if (!first.every((node) => allowances.isStrict(node, list))) return nodes
@@ -254,10 +307,18 @@ export class Reconfiguration {
 
   /** Whether the node's member is silent, or the node has not answered its invitation in time. */
   #isAbsent(node: NodeId): boolean {
-    const { leader, now } = this.#init
+    const { leader } = this.#init
     const members = [...leader.followers.keys()].filter((member) => nodeOf(member) === node)
     if (members.length > 0) return !members.some((member) => this.#answers(member))
-    return now() - (this.#newcomers.get(node)?.invitedAt ?? now()) >= INVITATION_MS
+    return this.#isPassedOver(node)
+  }
+
+  /** Whether the node's invitation is no longer awaited. A stop does not wait for nodes that are down. */
+  #isPassedOver(node: NodeId): boolean {
+    const { placement, now } = this.#init
+    const { invitedAt = now(), hasDeclined = false } = this.#newcomers.get(node) ?? {}
+    if (this.#stopping.size > 0 && placement.isDown?.(node)) return true
+    return hasDeclined || now() - invitedAt >= INVITATION_MS
   }
 
   /** Keeps only the first nodes of each machine: no more than the group can lose at once, but at least one. */
@@ -275,17 +336,17 @@ export class Reconfiguration {
    * are still needed.
    */
   #wanted(list: readonly NodeId[]): (MemberId | undefined)[] {
-    const { leader, placement, options } = this.#init
+    const { leader, options } = this.#init
     const { n } = options.quorum
     const intact = leader.members.voters.filter((member) => this.stateOf(member) !== 'lost')
-    const voters = intact.filter((member) => !placement.hasLeft(nodeOf(member)))
+    const voters = intact.filter((member) => !this.#isLeaving(nodeOf(member)))
     const expected = voters.filter((member) => !this.#answers(member) && this.#isExpectedBack(member))
     const wanted: (MemberId | undefined)[] = []
     const invited = new Set<NodeId>()
     for (const node of list) {
       if (wanted.length + expected.length >= n) break
       const voter = voters.find((member) => nodeOf(member) === node)
-      if (voter === undefined && !placement.hasLeft(node)) {
+      if (voter === undefined && !this.#isLeaving(node)) {
         invited.add(node)
         wanted.push(...this.#invite(node))
       } else if (voter !== undefined && this.#answers(voter)) wanted.push(voter)
@@ -329,7 +390,7 @@ export class Reconfiguration {
         now() + Math.min(LONGEST_INVITATION_MS, Math.max(100, (now() - invitedAt) / 2))
       send(node, { type: 'invite', term: leader.term })
     }
-    return now() - invitedAt < INVITATION_MS ? [undefined] : []
+    return this.#isPassedOver(node) ? [] : [undefined]
   }
 
   /** Dismisses the members that neither vote nor are about to. */
