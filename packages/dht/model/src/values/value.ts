@@ -74,6 +74,13 @@ export function decoderOf(options: object): ResultDecoder {
   return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
+/** Marks the options of a query whose caller uses only the value, and so would not see `isProvisional` beside it. */
+export const VALUE_ONLY = Symbol('value only')
+
+export function withValueOnly<Options extends object>(options: Options): Options {
+  return { ...options, [VALUE_ONLY]: true }
+}
+
 const TYPE_TAGS: readonly number[] = [CBOR_TAG.date, CBOR_TAG.set, CBOR_TAG.map]
 
 /** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */

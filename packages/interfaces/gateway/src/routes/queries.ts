@@ -2,7 +2,7 @@
 // operators read any index directly.
 
 import { dateOfText, type IndexDefinition, type IndexFilter, type IndexQuery } from '@halley/class-model'
-import { isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
+import { isPlainObject, PAYLOAD_BYTES, type Value, withValueOnly } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -142,11 +142,9 @@ async function callQuery(classes: Classes, { call, query }: Asked): Promise<obje
   const [name = '', called = ''] = call.params
   const args = readArguments(call, query)
   try {
+    const given = resultsAsJson(call, callerOptions(call, query))
     // The clients of all releases call by WebSocket, and give their programs only the value.
-    const options = resultsAsJson(call, {
-      ...callerOptions(call, query),
-      valueOnly: call.socket !== undefined
-    })
+    const options = call.socket === undefined ? given : withValueOnly(given)
     const { value, ...rest } = await classes.callQuery(name, called, args, options)
     return { value: jsonWriterFor(call)(value), ...rest }
   } catch (error) {

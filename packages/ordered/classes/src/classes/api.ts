@@ -97,10 +97,7 @@ export interface Classes extends IndexReader, RoomCommands {
     name: string,
     queryFunction: string,
     args?: readonly (Value | undefined)[],
-    options?: QueryOptions & {
-      /** The caller uses only `value`, so a provisional result fails with INDEX_BUILDING unless that value shows the mark. */
-      readonly valueOnly?: boolean
-    }
+    options?: QueryOptions
   ): Promise<Pick<CallResult, 'value' | 'usage'> & { readonly isProvisional?: true }>
   /**
    * Watches a query function.

@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto'
 import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
 import { HalleyError } from '@halley/local-client'
-import { getOrInsert, isPlainObject, VALUE_DEPTH, type Value } from '@halley/model'
+import { getOrInsert, isPlainObject, VALUE_DEPTH, type Value, withValueOnly } from '@halley/model'
 import type { CallOptions, Classes, QueryOptions } from './api.ts'
 
 type Callable = Pick<Classes, 'call' | 'watch'>
@@ -91,7 +91,7 @@ export function queriesOf<Class = AnyQueries>(
 ): RemoteQueries<Class> {
   return remote({
     call: async (called, args) =>
-      (await classes.callQuery(name, called, args as Value[], { ...options, valueOnly: true })).value,
+      (await classes.callQuery(name, called, args as Value[], withValueOnly(options ?? {}))).value,
     watch: (called, args) => classes.watchQuery(name, called, args as Value[], options)
   }) as unknown as RemoteQueries<Class>
 }

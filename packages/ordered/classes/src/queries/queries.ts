@@ -29,6 +29,7 @@ import {
   priceOfWork,
   seenRead,
   sha256,
+  VALUE_ONLY,
   type Value
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
@@ -90,7 +91,7 @@ export class Queries {
     className: string,
     name: string,
     args: readonly (Value | undefined)[] = [],
-    options: Parameters<Classes['callQuery']>[3] = {},
+    options: QueryOptions = {},
     object?: string
   ): ReturnType<Classes['callQuery']> {
     const asked = askedOf(className, name, args)
@@ -105,7 +106,7 @@ export class Queries {
       return object !== undefined && found.provisional ? refused(question, found) : found
     }
     const outcome = await this.#run({ ...asked, caller, hidden: [] }, { time: once(wall), charge, answer })
-    const result = options.valueOnly ? await unlessMarkIsHidden(outcome, name) : outcome
+    const result = VALUE_ONLY in options ? await unlessMarkIsHidden(outcome, name) : outcome
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
       tally?.called(className, functions, name, steady() - since, 'error' in result)
