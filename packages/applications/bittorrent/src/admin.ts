@@ -2,10 +2,11 @@
 // the feed of their traffic. The HTTP gateway serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates it.
 //
 // `policy` has the settings and the lists. `table` has the swarms, and `traffic` each key's bytes. The `ledger` replicates both between the gateways.
-import { randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
 import { HalleyError } from 'halley'
+import { checkTrackerCode } from './choice/tracker-object.ts'
 import { BittorrentError, invalid } from './errors.ts'
 import type { Feed, FeedPage } from './feed/feed.ts'
 import type { Ledger } from './ledger/ledger.ts'
@@ -42,6 +43,8 @@ export interface Overview {
   readonly allowed: number
   readonly denied: number
   readonly keys: number
+  /** SHA-256 of the deployed tracker object. */
+  readonly object?: string
 }
 
 export interface KeyView {
@@ -62,6 +65,8 @@ interface Paging {
 const ENDED_OBJECTS = 100
 /** A list holds the second until which each name is listed. This value marks a removed name, and `NEVER` one that does not expire. */
 const REMOVED = 0
+/** A deployed tracker object is a part of the policy, which has to fit into one value. */
+const CODE_BYTES = 256 * 1_024
 
 export class TrackerAdmin {
   readonly #parts: AdminParts
@@ -79,7 +84,8 @@ export class TrackerAdmin {
       settings: policy.settings,
       allowed: allow.count(),
       denied: deny.count(),
-      keys: keys.count()
+      keys: keys.count(),
+      ...this.#deployed()
     }
   }
 
@@ -105,6 +111,24 @@ export class TrackerAdmin {
     const settings = await policy.set(changes)
     await passOn(enforced())
     return settings
+  }
+
+  /** Gives all gateways and swarms a tracker object. @throws HalleyError CODE_INVALID */
+  async deploy(code: unknown): Promise<Pick<Overview, 'object'>> {
+    if (typeof code !== 'string' || Buffer.byteLength(code) > CODE_BYTES)
+      throw invalid(`"code" has to be JavaScript of at most ${CODE_BYTES / 1_024} KiB`)
+    await this.#parts.policy.set({ object: await checkTrackerCode(code, this.#parts.now, true) })
+    return this.#deployed()
+  }
+
+  async removeObject(): Promise<object> {
+    await this.#parts.policy.set({ object: null })
+    return {}
+  }
+
+  #deployed(): Pick<Overview, 'object'> {
+    const { object } = this.#parts.policy
+    return object === undefined ? {} : { object: hash('sha256', object.code) }
   }
 
   /** @param hashes the lines of a list, or its text */

@@ -69,22 +69,27 @@ type BittorrentCount = keyof typeof BITTORRENT_COUNTS
 /** A client that can cause a fault must not be able to fill the log. */
 const REPORT_MS = 10_000
 
+/** Passes on one report every ten seconds at most. */
+export function throttled<T>(report: (what: T) => void, now = steadyMs): (what: T) => void {
+  let reportedAt = Number.NEGATIVE_INFINITY
+  return (what) => {
+    if (now() - reportedAt < REPORT_MS) return
+    reportedAt = now()
+    report(what)
+  }
+}
+
 export class BittorrentCounts extends Counts<BittorrentCount> {
   readonly #onFault: (error: unknown) => void
-  readonly #now: () => number
-  #reportedAt = Number.NEGATIVE_INFINITY
 
   constructor(onFault: (error: unknown) => void = () => {}, now = steadyMs) {
     super(BITTORRENT_COUNTS)
-    this.#onFault = onFault
-    this.#now = now
+    this.#onFault = throttled(onFault, now)
   }
 
   /** Counts an internal error, and reports one every ten seconds at most. */
   readonly fault = (error: unknown): void => {
     this.add('faults')
-    if (this.#now() - this.#reportedAt < REPORT_MS) return
-    this.#reportedAt = this.#now()
     this.#onFault(error)
   }
 }

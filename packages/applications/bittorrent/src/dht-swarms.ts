@@ -23,6 +23,10 @@ const LOOKUP_MS = 1_500
 /** @param store returns the store that is in use */
 export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
   return {
+    get timing() {
+      return store().timing
+    },
+
     async announce(infoHash, peer, what) {
       await rules.loading()
       if (!rules.admits(infoHash)) throw refused(UNREGISTERED)

@@ -2,18 +2,19 @@
 // `halley start --bittorrent … --tracker …` starts the gateway after the Halley node, and stops it before that node.
 //
 //   ledger          replicates tables between the gateways. `table` has the trackers' swarms (the peers of each torrent), and `traffic` each user's bytes
-//   keepers         store swarms in objects instead: those of the DHT, and those of the trackers if there is a `trackerObject`
+//   stores          serve the swarms from the tables or from objects, as the tracker object demands
 //   feed            a numbered list of the users' traffic, for a private tracker's web site. Its entries wait in the ledger until they are published
 //   policy          the settings, the allowed and denied torrents, and the users' keys. An enforcement removes the peers that it now refuses
 //   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves too
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import { defined, TRACKER_PREFIX } from '@halley/model'
+import { defined } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
+import { checkTrackerCode } from './choice/tracker-object.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
-import { dhtSwarms, TableSwarms } from './dht-swarms.ts'
+import { dhtSwarms } from './dht-swarms.ts'
 import { Feed } from './feed/feed.ts'
 import { joinGatewayList } from './gateway-list.ts'
 import { HalleyItems } from './items/halley-items.ts'
@@ -24,11 +25,11 @@ import { Enforcement, endedKeysPass } from './policy/enforcement.ts'
 import { Policy } from './policy/policy.ts'
 import { RecentKeys } from './policy/recent-keys.ts'
 import type { RateOptions } from './rates.ts'
+import { Stores } from './stores.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
 import { copyEarlierSwarms, hasSwarmObjects } from './table/earlier-swarms.ts'
 import { SwarmTable } from './table/swarm-table.ts'
 import { Traffic } from './table/traffic.ts'
-import { ObjectSwarms } from './tracker/object-swarms.ts'
 import { startTracker, type Tracker } from './tracker/start.ts'
 
 export interface BittorrentOptions {
@@ -44,7 +45,7 @@ export interface BittorrentOptions {
   readonly trackerProxies?: readonly string[]
   /** HOST:PORT of a relay for pkarr clients. Default: none. */
   readonly pkarr?: string
-  /** Code of the object that keeps a swarm, for swarms that are announced for the first time. Default: swarm.aso.js for the DHT, and no objects for the trackers. */
+  /** Code of the object that chooses the peers, unless one is deployed. Default: none. */
   readonly trackerObject?: string
   /** Accepted announcements per second, for the DHT and the trackers separately. Default: their limits.ts. */
   readonly rates?: RateOptions
@@ -73,12 +74,20 @@ export interface Bittorrent {
   stop(): Promise<void>
 }
 
-/** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
+/** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED; HalleyError CODE_INVALID */
 export async function startBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
-  const { mainline: listen = [], bootstrap = [], trackerObject, rates = {}, folder } = options
+  const {
+    mainline: listen = [],
+    bootstrap = [],
+    trackerObject,
+    rates = {},
+    folder,
+    onNotice = () => {}
+  } = options
   const { trackerProxies: proxies = [] } = options
   const trackers = [options.tracker ?? []].flat()
-  const code = trackerObject ?? (await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8'))
+  const given = trackerObject === undefined ? undefined : await checkTrackerCode(trackerObject, wallMs)
+  const code = await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8')
   const counts = new BittorrentCounts(options.onFault)
   const { now, stop: stopClock } = networkClock(node)
   const ledger = new Ledger(node, now, counts)
@@ -86,12 +95,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const dhtTable = new SwarmTable(ledger, 'dht')
   const feed = new Feed(ledger, node.ordered)
   const traffic = new Traffic(ledger, feed)
-  const dhtObjects = new SwarmKeeper(node, { code, counts })
-  const trackerObjects =
-    trackerObject === undefined
-      ? undefined
-      : new SwarmKeeper(node, { code, counts, prefix: `${TRACKER_PREFIX}swarm/` })
-  const keepers = trackerObjects === undefined ? [dhtObjects] : [dhtObjects, trackerObjects]
+  const earlier = new SwarmKeeper(node, { code, counts })
   let mainline: Mainline | undefined
   let gatewayList: { stop(): Promise<void> } | undefined
   let tracker: Tracker | undefined
@@ -107,13 +111,13 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     onKeysChange: () => keyEnforcement.begin()
   })
   const keyEnforcement: Enforcement = new Enforcement(endedKeysPass(policy, table))
+  const stores = new Stores({ node, policy, table, dhtTable, earlier, given, counts, now, onNotice })
   let publishing: Promise<void> | undefined
   /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
   let feedFailure: string | undefined
   const feedFailed = ({ message, code = message }: Error & { code?: string }) => {
     counts.add('feedFailures')
-    if (code !== feedFailure)
-      options.onNotice?.(`new entries wait to be added to the trackers’ feed: ${message}`)
+    if (code !== feedFailure) onNotice(`new entries wait to be added to the trackers’ feed: ${message}`)
     feedFailure = code
   }
   const publish = () => {
@@ -145,29 +149,22 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     // Publishes the feed a last time. Its entries are durable anyway, but an older Halley that takes over this gateway's log would drop them.
     const published = Promise.resolve(publishing).then(publish)
     await Promise.race([published, setTimeout(LAST_PUBLISH_MS, undefined, { ref: false })])
-    if (feed.hasUnpublished) options.onNotice?.(UNPUBLISHED)
-    await Promise.all([ledger.stop(), ...keepers.map((keeper) => keeper.settle())])
+    if (feed.hasUnpublished) onNotice(UNPUBLISHED)
+    await Promise.all([ledger.stop(), stores.stop()])
   }
   try {
     if (policy.isFirstStart && trackerObject === undefined && trackers.length > 0) {
-      const parts = { from: dhtObjects, to: table, rules: policy, signal: stopping.signal }
+      const parts = { from: earlier, to: table, rules: policy, signal: stopping.signal }
       await Promise.race([
         copyEarlierSwarms(node, parts).catch(counts.fault),
         setTimeout(COPYING_MS, undefined, { ref: false })
       ])
     }
     if (listen.length > 0) {
-      let objectsUntil = 0
-      const onEarlierGateway = () => {
-        objectsUntil = now() + 3_600_000
-      }
+      const onEarlierGateway = () => stores.includeEarlier()
       if (await hasSwarmObjects(node)) onEarlierGateway()
-      const own = trackerObjects
-        ? dhtObjects
-        : new TableSwarms(dhtTable, () => (now() < objectsUntil ? dhtObjects : undefined))
-      const joined = trackerObjects ?? new TableSwarms(table)
       mainline = await startMainline({
-        swarms: dhtSwarms(policy, () => (policy.settings.joinDht ? joined : own)),
+        swarms: dhtSwarms(policy, () => stores.dht),
         items,
         listen,
         bootstrap,
@@ -185,7 +182,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     }
     if (trackers.length > 0)
       tracker = await startTracker({
-        swarms: trackerObjects === undefined ? table : new ObjectSwarms(trackerObjects),
+        swarms: () => stores.trackers,
         shared: { table, ledger },
         rules: policy,
         secrets: () => policy.secrets,
@@ -209,11 +206,14 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     admin: new TrackerAdmin({
       ...{ policy, ledger, table, traffic, feed, now },
       enforced: () => enforcement.done().then(() => keyEnforcement.done()),
-      endObjects: (infoHash) => Promise.all(keepers.map((keeper) => keeper.end(infoHash)))
+      endObjects: (infoHash) => Promise.all(stores.keepers.map((keeper) => keeper.end(infoHash)))
     }),
     metrics: metricsOf(counts, () => ({
-      swarms: keepers.reduce((sum, { remembered }) => sum + remembered.swarms, dhtTable.index.totals.swarms),
-      peers: keepers.reduce(
+      swarms: stores.keepers.reduce(
+        (sum, { remembered }) => sum + remembered.swarms,
+        dhtTable.index.totals.swarms
+      ),
+      peers: stores.keepers.reduce(
         (sum, { remembered }) => sum + remembered.peers,
         dhtTable.index.totals.seeds + dhtTable.index.totals.leechers
       ),

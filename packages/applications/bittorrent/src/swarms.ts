@@ -1,6 +1,7 @@
 // The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of swarms: swarm/keeper.ts has them in objects of
 // Halley, and table/swarm-table.ts in the memory of every gateway. A swarm is the set of peers of one torrent, and is identified by the
 // torrent's info-hash of 20 bytes.
+import type { TrackerClient } from '@halley/aso'
 import type { Endpoint, Family } from './addresses.ts'
 
 export const HASH_BYTES = 20
@@ -14,6 +15,8 @@ export function swarmName(infoHash: Uint8Array, family: Family): string {
 export interface SwarmPeer extends Endpoint {
   /** Whether the peer has the complete download. */
   readonly seed: boolean
+  /** Round-trip time from this gateway, if it is known. */
+  readonly rttMs?: number
 }
 
 export interface Announcement {
@@ -23,7 +26,7 @@ export interface Announcement {
   readonly seed?: boolean | undefined
   /** With an event: the name that the client uses at each of its addresses, which is its peer id. */
   readonly client?: string | undefined
-  /** Round-trip time from this gateway to the peer, if it was measured. With it the peer gets network coordinates of its own. */
+  /** Round-trip time from this gateway to the peer, if it was measured. */
   readonly rttMs?: number | undefined
   /** The announcement came through the DHT, so the torrent is not private (BEP 27). */
   readonly isPublic?: boolean
@@ -56,6 +59,10 @@ export interface PeerQuery {
   readonly family: Family
   /** Whether seeds come first, as downloading peers need them. Absent if it is unknown what the client needs: then both are mixed. */
   readonly seedsFirst?: boolean
+  /** Default: `dht`. */
+  readonly protocol?: TrackerClient['protocol'] | undefined
+  /** Round-trip time from this gateway to the client, if it was measured. */
+  readonly rttMs?: number | undefined
 }
 
 export interface SwarmCounts {
@@ -70,6 +77,8 @@ export type FoundPeers = readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
 
 /** What the Mainline node needs. */
 export interface Swarms {
+  /** Set if the store uses round-trip times. With `probe`, they are worth a connection to the client (tracker/round-trips.ts). */
+  readonly timing?: 'cheap' | 'probe' | undefined
   /** Resolves when the announcement is durable (docs/more/bittorrent.md). */
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void>
   /** Peers for the client at `requester`: most of them near the client, and some at random. An unknown swarm has no peers. */
@@ -90,7 +99,7 @@ export interface Offer {
 }
 
 /** What the trackers need. */
-export interface TrackerSwarms extends Pick<Swarms, 'announce'> {
+export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
   /** Resolves when `offer` is as fresh as after an announcement. */
   catchUp(): Promise<void>

@@ -123,10 +123,18 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   )
   assert.deepEqual((await tracker('list', 'allow')).split('\n').sort(), [...many, a])
   assert.equal(await tracker('deny', '--file', list, '--skip-invalid'), 'the deny list has 1 torrent')
-  for (const wrong of [['deny', `${a},${b}`], ['deny'], ['set'], ['set', '--private', 'maybe']])
+  for (const wrong of [['deny', `${a},${b}`], ['deny'], ['deploy'], ['set'], ['set', '--private', 'maybe']])
     assert.equal((await halley('tracker', ...wrong)).code, 2, `${wrong}`)
   assert.match((await halley('tracker', 'set', '--interval', '2d')).err, /1 to 86400/)
   assert.match((await halley('tracker', 'revoke-key', 'typo')).err, /no such key/)
+  const object = join(folder, 'fixed.aso.ts')
+  await writeFile(object, 'export default { perClient: true, onGet: () => misspelt }')
+  assert.match((await halley('tracker', 'deploy', object)).err, /tracker object has a mistake.*misspelt/)
+  await writeFile(
+    object,
+    "export default { perClient: true, onGet: (): object => [{ ip: '65.66.67.68', port: 0x4546 }] }"
+  )
+  assert.match(await tracker('deploy', object), /^deployed tracker object \w{12}$/)
   await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
   const key = await tracker('add-key', '--ttl', '30d')
   for (const uploaded of [0, 1234])
@@ -135,6 +143,7 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   for (const [method, path] of [
     ['GET', 'tracker/keys'],
     ['GET', 'tracker/feed'],
+    ['DELETE', 'tracker/object'],
     ['GET', 'ordered/halley:tracker%2Ffeed'],
     ...['GET', 'DELETE'].map((one) => [one, 'objects/%68alley:tracker%2Fpolicy'])
   ])
@@ -162,6 +171,9 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   )
   assert.match(await tracker('swarms'), new RegExp(`${a} +1 +0 +0`))
   assert.match(await tracker('keys'), new RegExp(`${key} +valid +20\\S+ +1,234 +0`))
+  assert.match(await announce(`/${key}/announce`, 'a'), /5:peers6:ABCDEF/)
+  await tracker('deploy', '--remove')
+  assert.match(await announce(`/${key}/announce`, 'a'), /5:peers0:/)
   assert.match(await tracker('revoke-key', key), /revoked +- +1,234/)
   assert.match(await announce(`/${key}/announce`, 'a'), /passkey is revoked/)
 })

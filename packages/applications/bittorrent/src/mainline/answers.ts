@@ -66,7 +66,10 @@ export class Answers {
 
   /** Whether the answer depends on the round-trip time to the client. */
   needsRoundTrip({ method }: Query): boolean {
-    return this.#options.proximity !== undefined && (method === 'get_peers' || method === 'announce_peer')
+    const { proximity, swarms } = this.#options
+    return (
+      (proximity ?? swarms.timing) !== undefined && (method === 'get_peers' || method === 'announce_peer')
+    )
   }
 
   to(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
@@ -109,6 +112,7 @@ export class Answers {
     const want = {
       max: peersThatFit(nodes, from.family, isScrape),
       family: from.family,
+      rttMs: roundTrip?.ms,
       ...(leechersOnly ? { seedsFirst: false } : {})
     }
     const peers = swarms.peers(infoHash, from, want)
@@ -146,7 +150,11 @@ export class Answers {
     if (release === undefined) return BUSY
     const peer = { ip: from.ip, port }
     return swarms
-      .announce(infoHash, peer, { isPublic: true, ...(typeof seed === 'number' ? { seed: seed === 1 } : {}) })
+      .announce(infoHash, peer, {
+        isPublic: true,
+        rttMs: roundTrip?.ms,
+        ...(typeof seed === 'number' ? { seed: seed === 1 } : {})
+      })
       .then((): Answer => {
         if (roundTrip) proximity?.add(infoHash, { ...peer, seed: seed === 1 }, { ...from, roundTrip })
         return { id: nearest.self(from.family) }

@@ -4,11 +4,12 @@
 // If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private tracker must not open to everybody then,
 // so a gateway also saves the settings in its data folder.
 //
-// The settings and the secret are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
+// The settings, the secret and a deployed tracker object are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
 // A watch reports changes only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { TrackerCode } from '../choice/tracker-object.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { SharedMap, valuesOf } from '../shared-map.ts'
@@ -126,8 +127,14 @@ export class Policy implements Rules {
     if (entry !== undefined) await this.#options.recentKeys?.add(entry)
   }
 
+  /** The tracker object that was deployed, if any. The same value is returned until the next deploy. */
+  get object(): TrackerCode | undefined {
+    const object = this.#map.get('object') as TrackerCode | undefined
+    return typeof object?.code === 'string' ? object : undefined
+  }
+
   /** Resolves when the change is durable. @returns all settings */
-  async set(changes: Partial<Settings>): Promise<Settings> {
+  async set(changes: Partial<Settings & { object: TrackerCode | null }>): Promise<Settings> {
     await this.#map.write(changes)
     this.#isRead = true
     this.#apply()

@@ -1,4 +1,4 @@
-// The store of swarms for the Mainline DHT and `--tracker-object` (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
+// The store of swarms for a tracker object that keeps its peers itself (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
 // by an announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer for every swarm. This module is a
 // cache in front of those objects:
 //
@@ -8,8 +8,9 @@ import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { type Endpoint, type Family, familyOf } from '../addresses.ts'
 import { whileBusy, within } from '../busy.ts'
+import { clientOf } from '../choice/chooser.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { hasCode, isOutage, swarmError } from '../errors.ts'
+import { type BittorrentError, hasCode, isOutage, swarmError } from '../errors.ts'
 import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
 import {
   CACHED_PEERS,
@@ -21,14 +22,20 @@ import {
   VIEW_WAIT_MS
 } from './limits.ts'
 import { ObjectReads } from './reads.ts'
-import { knownPeer, mark, recordOf, type View } from './record.ts'
+import { type KnownPeer, knownPeer, mark, recordOf, type View } from './record.ts'
 import { Reports } from './reports.ts'
-import { Swarm, type SwarmObject, sumCounts } from './swarm.ts'
+import { interleave, Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Batch, Writes } from './writes.ts'
 
 export interface KeeperOptions {
   /** Code of the object that holds a swarm, for swarms that are announced for the first time. */
   readonly code: string
+  /** Whether the objects are asked for each client, instead of the cache. Default: false. */
+  readonly perClient?: boolean
+  /** See `Swarms.timing`. Default: false. */
+  readonly probe?: boolean
+  /** Called with each get and put that fails. */
+  readonly onError?: (error: BittorrentError) => void
   /** Beginning of the objects' keys. Default: `bittorrent/`. */
   readonly prefix?: string
   /** Milliseconds since 1970, for the records of peers. Default: the wall clock. */
@@ -39,10 +46,13 @@ export interface KeeperOptions {
   readonly counts?: BittorrentCounts
 }
 
-type Node = Pick<HalleyNode, 'put' | 'get' | 'coordinates'>
+export type KeeperNode = Pick<HalleyNode, 'put' | 'get' | 'coordinates'>
 
 export class SwarmKeeper implements Swarms {
-  readonly #node: Node
+  readonly timing: Swarms['timing']
+  readonly #isPerClient: boolean
+  readonly #failure: (key: string, error: unknown) => BittorrentError
+  readonly #node: KeeperNode
   readonly #code: string
   readonly #prefix: string
   readonly #wall: () => number
@@ -56,8 +66,15 @@ export class SwarmKeeper implements Swarms {
   /** Number of peers in all cached swarms. */
   #cached = 0
 
-  constructor(node: Node, options: KeeperOptions) {
+  constructor(node: KeeperNode, options: KeeperOptions) {
     const { code, prefix = 'bittorrent/', now, steady = now ?? steadyMs, counts } = options
+    this.#isPerClient = options.perClient === true
+    if (this.#isPerClient) this.timing = options.probe ? 'probe' : 'cheap'
+    this.#failure = (key, cause) => {
+      const error = swarmError(key, cause)
+      options.onError?.(error)
+      return error
+    }
     this.#prefix = prefix
     this.#node = node
     this.#code = code
@@ -65,7 +82,7 @@ export class SwarmKeeper implements Swarms {
     this.#now = steady
     this.#counts = counts ?? new BittorrentCounts()
     this.#writes = new Writes((object, batch) => this.#put(object, batch), steady)
-    this.#reads = new ObjectReads(node, steady, (...read) => this.#update(...read))
+    this.#reads = new ObjectReads(node, steady, (...read) => this.#update(...read), this.#failure)
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
@@ -96,6 +113,7 @@ export class SwarmKeeper implements Swarms {
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
     const swarm = this.#swarm(infoHash, want.family)
+    if (this.#isPerClient) return this.#askFor(swarm, requester, want)
     const age = this.#now() - swarm.root.viewedAt
     if (age > VIEW_STALE_MS || swarm.hasNewcomer || swarm.catchingUp !== undefined)
       return this.#freshen(swarm, requester.ip).then(() => swarm.pick(requester, want))
@@ -164,6 +182,22 @@ export class SwarmKeeper implements Swarms {
     return this.#writes.settle()
   }
 
+  /** Asks the root on behalf of one client, and one random branch of each level if the swarm has split. */
+  async #askFor(swarm: Swarm, requester: Endpoint, want: PeerQuery): Promise<SwarmPeer[]> {
+    const payload = { most: want.max, client: { ...clientOf(requester, want) } }
+    const lists: KnownPeer[][] = []
+    let object: SwarmObject | undefined = swarm.root
+    while (object !== undefined) {
+      const view = await this.#reads.view(object, payload, requester.ip)
+      this.#update(object, view, this.#now())
+      lists.push(payload.client.seed ? [...view.leechers, ...view.seeds] : [...view.seeds, ...view.leechers])
+      object = object.branches[Math.floor(Math.random() * object.branches.length)]
+    }
+    return interleave(lists)
+      .filter(({ ip, port }) => ip !== requester.ip || port !== requester.port)
+      .slice(0, want.max)
+  }
+
   /** Waits for new views. During an outage the old ones will do, if they have peers. */
   async #freshen(swarm: Swarm, ip: string): Promise<void> {
     const refreshed = this.#reads.catchUp(swarm, ip)
@@ -183,7 +217,7 @@ export class SwarmKeeper implements Swarms {
         hasCode(error, 'REFUSED') &&
         [...batch.peers.values()].some((record) => record !== undefined) &&
         (await this.#hasSplit(object))
-      if (!isFull) return batch.done.reject(swarmError(object.key, error))
+      if (!isFull) return batch.done.reject(this.#failure(object.key, error))
       // The object is full and has split (swarm.ts), so new peers go to its branches. Departures are sent to it again, without the new
       // peers.
       const { swarm } = object

@@ -6,7 +6,7 @@ import { Shares } from '@halley/membership'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
-import { BittorrentError, isOutage, swarmError } from '../errors.ts'
+import { BittorrentError, isOutage, type swarmError } from '../errors.ts'
 import { ownCopy, Serial, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
@@ -16,6 +16,7 @@ export class ObjectReads {
   readonly #node: Pick<HalleyNode, 'get'>
   readonly #now: () => number
   readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
+  readonly #failure: typeof swarmError
   readonly #inFlight = new Shares(MAX_READS)
   /** Gets take these queues in turn. */
   readonly #queues = Array.from({ length: MAX_CONCURRENT_GETS }, () => new Serial())
@@ -24,8 +25,10 @@ export class ObjectReads {
   constructor(
     node: Pick<HalleyNode, 'get'>,
     now: () => number,
-    update: (object: SwarmObject, view: View, askedAt: number) => void
+    update: (object: SwarmObject, view: View, askedAt: number) => void,
+    failure: typeof swarmError
   ) {
+    this.#failure = failure
     this.#node = node
     this.#now = now
     this.#update = update
@@ -124,7 +127,7 @@ export class ObjectReads {
     try {
       return viewOf(object, await this.#queues[this.#gets++ % MAX_CONCURRENT_GETS]!.run(get))
     } catch (error) {
-      throw swarmError(object.key, error)
+      throw this.#failure(object.key, error)
     } finally {
       release()
     }
@@ -135,5 +138,9 @@ function viewOf({ key, swarm }: SwarmObject, read: GetResult): View {
   if (!read.found) return NOTHING
   const views = valuesOf(read).flatMap((value) => readView(value, swarm.family) ?? [])
   if (views.length > 0) return mergeViews(views)
-  throw new BittorrentError('SWARM_REFUSED', `${key} did not answer with peers`, { key })
+  throw new BittorrentError(
+    'SWARM_REFUSED',
+    `${key} did not answer with peers: onGet has to return { seeds, leechers } as bytes, unless the object has "perClient: true" and no onUpdate`,
+    { key }
+  )
 }

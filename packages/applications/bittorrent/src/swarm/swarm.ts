@@ -166,7 +166,7 @@ export function sumCounts(all: readonly SwarmCounts[]): SwarmCounts {
 }
 
 /** Merges lists that are ordered by distance: the first of each list, then the second of each, and so on, which is nearly in order, too. */
-function interleave(lists: readonly (readonly KnownPeer[])[]): readonly KnownPeer[] {
+export function interleave(lists: readonly (readonly KnownPeer[])[]): readonly KnownPeer[] {
   if (lists.length === 1) return lists[0] as readonly KnownPeer[]
   const all = new Map<string, KnownPeer>()
   const longest = Math.max(...lists.map(({ length }) => length))

@@ -31,6 +31,7 @@ import {
   type Swarms,
   type TrackerSwarms
 } from '../swarms.ts'
+import { PeerTimes } from './peer-times.ts'
 import {
   COMPLETED_SECONDS,
   COMPLETION,
@@ -55,8 +56,8 @@ type Member = Endpoint | { readonly browser: Uint8Array }
  * left and not yet expired, and take 116 bytes each. Most peers of the DHT are alone in their swarm, which takes 124 more.
  */
 const STORES = {
-  trackers: { types: { peers: 1, completions: 2, downloads: 5, keys: 8 }, maxPeers: 8_000_000 },
-  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14 }, maxPeers: 2_000_000 }
+  trackers: { types: { peers: 1, completions: 2, downloads: 5, keys: 8, times: 15 }, maxPeers: 8_000_000 },
+  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14, times: 16 }, maxPeers: 2_000_000 }
 } as const
 /** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
 const MAX_COMPLETION_COUNTS = 4_000_000
@@ -75,6 +76,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   readonly #maxPeers: number
   readonly #peers: Peers
   readonly #peerKeys: Table
+  readonly #times: PeerTimes
   readonly #completions: Completions
   /**
    * The clients that have lately completed a download, each with a session (sessions.ts). Its `to[0]` is 1 after a completion, and 0 after a new start,
@@ -94,6 +96,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.index = new SwarmIndex(this.#downloads)
     this.#peers = ledger.add(new Peers(this.index, types.peers))
     this.#peerKeys = ledger.add(new Table({ ...PEER_KEYS, type: types.keys }))
+    this.#times = ledger.add(new PeerTimes(ledger, types.times))
     this.#completions = ledger.add(new Completions(this.index, types.completions))
   }
 
@@ -146,10 +149,12 @@ export class SwarmTable implements Swarms, TrackerSwarms {
 
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): SwarmPeer[] {
     const { bytes } = this.#peers
-    return this.#pick(this.index.find(infoHash), infoHash, requester, want).map((row) => ({
-      ...readCompact(bytes, row + PEER.address, want.family),
-      seed: (bytes[row + PEER.flags]! & FLAGS.SEED) !== 0
-    }))
+    return this.#pick(this.index.find(infoHash), infoHash, requester, want).map((row) => {
+      const { ip, port } = readCompact(bytes, row + PEER.address, want.family)
+      const seed = (bytes[row + PEER.flags]! & FLAGS.SEED) !== 0
+      const rttMs = this.#times.of(bytes, row)
+      return rttMs === undefined ? { ip, port, seed } : { ip, port, seed, rttMs }
+    })
   }
 
   async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
@@ -267,6 +272,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     copy(peerId ?? bytes, peerId === undefined ? row + PEER.id : 0, draft, PEER.id, HASH_BYTES)
     draft.writeUInt32BE(this.#ledger.seconds + Math.ceil(lifetimeMs / 1_000), PEER.expiry)
     this.#write(row)
+    if (what.rttMs !== undefined) this.#times.record(draft, what.rttMs)
     if (what.key !== undefined) this.#recordKey(what.key)
     if ((before ^ draft[PEER.flags]!) & FLAGS.COMPLETED) this.#recordDownload(infoHash, what)
   }

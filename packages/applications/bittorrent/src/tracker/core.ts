@@ -11,7 +11,8 @@ import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isOutage, refused, tolerateOutage } from '../errors.ts'
 import { OPEN, type Rules } from '../policy/rules.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import type { Announcement, Offer, Report, SwarmCounts, TrackerSwarms } from '../swarms.ts'
+import type { Announcement, Offer, PeerQuery, Report, SwarmCounts, TrackerSwarms } from '../swarms.ts'
+import { SwarmTable } from '../table/swarm-table.ts'
 import type { Traffic } from '../table/traffic.ts'
 import {
   MAX_IN_FLIGHT,
@@ -23,8 +24,13 @@ import {
   PEERS_DEFAULT,
   REQUEST_RATES
 } from './limits.ts'
+import { ClientTimes } from './round-trips.ts'
 
-export interface AnnounceRequest extends Pick<Announcement, 'peerId' | 'event' | 'rttMs'> {
+export interface AnnounceRequest
+  extends Pick<Announcement, 'peerId' | 'event' | 'rttMs'>,
+    Pick<PeerQuery, 'protocol'> {
+  /** The age of a new connection id, which is at least one round trip. */
+  readonly idAgeMs?: number | undefined
   readonly infoHash: Uint8Array
   /** The user's key, from the tracker's URL. */
   readonly passkey?: string | undefined
@@ -39,7 +45,8 @@ export interface AnnounceRequest extends Pick<Announcement, 'peerId' | 'event' |
 }
 
 export interface CoreOptions {
-  readonly swarms: TrackerSwarms
+  /** The store, or a function that returns the one in use. */
+  readonly swarms: TrackerSwarms | (() => TrackerSwarms)
   /** Whether a peer at this private address is accepted (private-peers.ts). */
   readonly acceptsLocal: (ip: string) => boolean
   /** Milliseconds of the monotonic clock. */
@@ -58,7 +65,7 @@ const NO_PEERS: SwarmCounts = { seeds: 0, leechers: 0, completed: 0 }
 export class TrackerCore {
   readonly counts: BittorrentCounts
   readonly rules: Rules
-  readonly swarms: TrackerSwarms
+  readonly #times: ClientTimes
   readonly #options: CoreOptions
   readonly #requestRate: RateLimit
   readonly #inFlight = new Shares(MAX_IN_FLIGHT)
@@ -67,10 +74,15 @@ export class TrackerCore {
 
   constructor(options: CoreOptions) {
     this.#options = options
-    this.swarms = options.swarms
+    this.#times = new ClientTimes(options.now)
     this.counts = options.counts ?? new BittorrentCounts()
     this.rules = options.rules ?? OPEN
     this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...options.rates })
+  }
+
+  get swarms(): TrackerSwarms {
+    const { swarms } = this.#options
+    return typeof swarms === 'function' ? swarms() : swarms
   }
 
   /**
@@ -81,6 +93,7 @@ export class TrackerCore {
     const leave = this.admit(peer.ip)
     try {
       await this.rules.loading(asked.passkey)
+      if (this.swarms.timing !== undefined) asked = await this.#timed(peer, asked)
       const outage = await this.#storePeer(peer, asked).then(() => undefined, tolerateOutage)
       if (outage !== undefined) return await this.offerInOutage(peer, asked, outage)
       this.counts.add('trackerAnnouncements')
@@ -90,12 +103,19 @@ export class TrackerCore {
     }
   }
 
+  /** Whether `announceInRound` can be used: the peers come straight from the table. */
+  get servesInRounds(): boolean {
+    return this.rules.loading() === undefined && this.swarms instanceof SwarmTable
+  }
+
   /**
    * Like `announce`, for a request that has passed `admit`, and synchronous: the caller runs it within a commit of the ledger, and sends the answer
    * once that commit is durable.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY
    */
   announceInRound(peer: Endpoint, asked: AnnounceRequest): Offer {
+    // A tracker object was deployed while the request waited.
+    if (!this.servesInRounds) throw TOO_MANY
     void this.#storePeer(peer, asked)
     return this.#offer(peer, asked) as Offer
   }
@@ -118,6 +138,13 @@ export class TrackerCore {
     return this.enter(ip)
   }
 
+  async #timed(peer: Endpoint, asked: AnnounceRequest): Promise<AnnounceRequest> {
+    // A client that the policy refuses must not cause a probe.
+    this.check(asked.passkey, asked.infoHash)
+    const mayProbe = this.swarms.timing === 'probe' && asked.event !== 'stopped'
+    return { ...asked, rttMs: await this.#times.of(peer, asked.idAgeMs, mayProbe) }
+  }
+
   #storePeer(peer: Endpoint, asked: AnnounceRequest): Promise<unknown> {
     const { infoHash } = asked
     // One and a half intervals, in milliseconds.
@@ -127,9 +154,16 @@ export class TrackerCore {
     )
   }
 
-  #offer(peer: Endpoint, { infoHash, event, isSeed, max = -1 }: AnnounceRequest): Offer | Promise<Offer> {
+  #offer(peer: Endpoint, asked: AnnounceRequest): Offer | Promise<Offer> {
+    const { infoHash, event, isSeed, protocol, rttMs, max = -1 } = asked
     const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
-    return this.swarms.offer(infoHash, peer, { max: wanted, family: familyOf(peer.ip), seedsFirst: !isSeed })
+    return this.swarms.offer(infoHash, peer, {
+      max: wanted,
+      family: familyOf(peer.ip),
+      seedsFirst: !isSeed,
+      protocol,
+      rttMs
+    })
   }
 
   /**
@@ -169,14 +203,14 @@ export class TrackerCore {
     ip: string,
     hashes: readonly Uint8Array[],
     passkey?: string,
-    swarms: Pick<TrackerSwarms, 'scrapeAll'> = this.swarms
+    swarms?: Pick<TrackerSwarms, 'scrapeAll'>
   ): Promise<SwarmCounts[]> {
     const leave = this.enter(ip, hashes.length)
     try {
       await this.rules.loading(passkey)
       const admitted = hashes.filter((infoHash) => this.rules.admits(infoHash))
       this.check(passkey, admitted[0] ?? hashes[0])
-      const all = await swarms.scrapeAll(admitted, ip)
+      const all = await (swarms ?? this.swarms).scrapeAll(admitted, ip)
       this.counts.add('trackerScrapes', hashes.length)
       return hashes.map((infoHash) => all[admitted.indexOf(infoHash)] ?? NO_PEERS)
     } finally {

@@ -81,7 +81,10 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
 
 async function announce(core: TrackerCore, ip: string, { query, passkey }: TrackerUrl): Promise<Encodable> {
   const announcement = parseAnnounce(query)
-  const offer = await core.announce({ ip, port: announcement.port }, { ...announcement, passkey })
+  const offer = await core.announce(
+    { ip, port: announcement.port },
+    { ...announcement, passkey, protocol: 'http' }
+  )
   const { peers, counts, interval = core.rules.settings.interval } = offer
   // The peers are all of the family that the client used for its request.
   const compact = familyOf(ip) === 4 ? { peers } : { peers: Buffer.alloc(0), peers6: peers }

@@ -1,4 +1,4 @@
-// The trackers' store of swarms (the peers of each torrent) when the operator passes `--tracker-object`. It serves them from Halley objects
+// The trackers' store of swarms (the peers of each torrent) for a tracker object that keeps its peers. It serves them from Halley objects
 // that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
 import { LruMap } from '@halley/model'
 import { compactOf, type Endpoint } from '../addresses.ts'
@@ -16,6 +16,10 @@ export class ObjectSwarms implements TrackerSwarms {
 
   constructor(swarms: CountedSwarms) {
     this.#swarms = swarms
+  }
+
+  get timing(): Swarms['timing'] {
+    return this.#swarms.timing
   }
 
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {

@@ -1,7 +1,7 @@
 // Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
 //
 // They only parse requests and format answers, and `TrackerCore` decides for all. The table has all swarms in memory, and the ledger replicates it between the
-// gateways. If the core stores its swarms in that table, the UDP tracker gets the ledger too, and serves announcements in the ledger's batches.
+// gateways. If the core stores its swarms in that table, the UDP tracker serves announcements in the ledger's batches.
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { steadyMs } from '@halley/clock'
@@ -55,7 +55,7 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
   const random = [randomBytes(16).toString('base64url')]
   const ids = new ConnectionIds(options.secrets ?? (() => random))
-  const udp = new UdpTracker(core, ids, shared?.table === options.swarms ? shared.ledger : undefined)
+  const udp = new UdpTracker(core, ids, shared?.ledger)
   const web = shared && new WebTracker(core, shared.table, shared.ledger)
   const fullScrape = shared && new FullScrape(shared.table, core.rules)
   const opened: Listening[] = []

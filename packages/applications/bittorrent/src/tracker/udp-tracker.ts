@@ -45,7 +45,7 @@ export class UdpTracker {
   readonly #ledger: Ledger | undefined
   #waiting: Waiting[] | undefined
 
-  /** @param ledger given only if the core stores its swarms in the ledger's table. Announcements are then served in batches */
+  /** @param ledger that of the core's table, with which announcements are served in batches */
   constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger) {
     this.#core = core
     this.#ids = ids
@@ -83,7 +83,7 @@ export class UdpTracker {
     if (age === undefined) {
       this.#core.counts.add('trackerStrangers')
       from.send(failed(packet, BAD_ID))
-    } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.rules.loading() === undefined)
+    } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.servesInRounds)
       this.#wait(this.#ledger, packet, from)
     else
       this.#send(
@@ -102,9 +102,13 @@ export class UdpTracker {
 
   async #announce(packet: Buffer, from: Client, age: number): Promise<Buffer> {
     const asked = requestOf(packet, from)
+    const idAgeMs = age <= ROUND_TRIP_MS ? age : undefined
     // A client that starts has just fetched its connection id, so the id's age is one round trip.
-    const rttMs = asked.event === 'started' && age <= ROUND_TRIP_MS ? age : undefined
-    return this.#announced(packet, await this.#core.announce(peerOf(packet, from), { ...asked, rttMs }))
+    const rttMs = asked.event === 'started' ? idAgeMs : undefined
+    return this.#announced(
+      packet,
+      await this.#core.announce(peerOf(packet, from), { ...asked, rttMs, idAgeMs })
+    )
   }
 
   // The announcements of a round are served in one pass. Under load, promises and a parsed request for each would outlive garbage
@@ -210,6 +214,7 @@ function requestOf(packet: Buffer, { ip }: Endpoint): AnnounceRequest {
   const event = EVENTS[packet.readUInt32BE(80)]
   const max = packet.readInt32BE(92)
   return {
+    protocol: 'udp',
     infoHash: packet.subarray(16, 36),
     peerId: packet.subarray(36, 56),
     downloaded: numberAt(packet, 56),

@@ -17,6 +17,8 @@ export interface TrackerControl {
   overview(): Promise<object>
   busiest(limit: number): Promise<object>
   configure(settings: Input): Promise<object>
+  deploy(code: unknown): Promise<object>
+  removeObject(): Promise<object>
   listHashes(list: string, paging: Paging): Promise<object>
   replaceList(list: string, hashes: unknown): Promise<object>
   changeList(list: string, changes: Input): Promise<object>
@@ -57,6 +59,7 @@ const PAGE = {
   limit: 'maximum length of the page, 1 to 10,000. Default: 1,000'
 }
 const NEXT = 'present if there may be more'
+const OBJECT = { object: 'SHA-256 of the deployed tracker object, if there is one' }
 const PASSKEY = { passkey: 'the key' }
 const KEY = {
   key: 'the key',
@@ -77,7 +80,8 @@ const OVERVIEW: RouteDescription = {
     settings: 'as in `POST /v1/tracker/settings`',
     allowed: 'length of the allow list',
     denied: 'length of the deny list',
-    keys: 'how many keys are valid'
+    keys: 'how many keys are valid',
+    ...OBJECT
   },
   errors: ['the nodes that hold the object']
 }
@@ -97,6 +101,24 @@ const CONFIGURE: RouteDescription = {
   answer: SETTINGS,
   errors: [...WRITE_ERRORS, 'DURATION_INVALID'],
   example: `-X POST ${URL}/settings ${JSON_BODY} '{"interval": "15m"}'`
+}
+
+const DEPLOY: RouteDescription = {
+  does: 'Deploys a [tracker object](../more/tracker-objects.md) to all gateways and swarms.',
+  right: 'operate',
+  body: { code: 'JavaScript, up to 256 KiB' },
+  statuses: WRITTEN,
+  answer: OBJECT,
+  errors: [...WRITE_ERRORS, 'CODE_INVALID'],
+  example: `-X PUT ${URL}/object ${JSON_BODY} '{"code": "export default { perClient: true, onGet: ({ payload }) => payload.peers }"}'`
+}
+
+const REMOVE_OBJECT: RouteDescription = {
+  does: 'Removes the deployed tracker object. Each gateway returns to what its flags say.',
+  right: 'operate',
+  statuses: WRITTEN,
+  errors: ['a write', ...ERRORS],
+  example: `-X DELETE ${URL}/object`
 }
 
 const HASHES: RouteDescription = {
@@ -207,6 +229,10 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
     jsonRoute('POST', `${path}/settings`, CONFIGURE, ({ call }) =>
       tracker().configure(readInput(call, '{"private": true}'))
     ),
+    jsonRoute('PUT', `${path}/object`, DEPLOY, ({ call }) =>
+      tracker().deploy(readInput(call, '{"code": "…"}').code)
+    ),
+    jsonRoute('DELETE', `${path}/object`, REMOVE_OBJECT, () => tracker().removeObject()),
     jsonRoute('GET', list, HASHES, ({ name, query }) => tracker().listHashes(name, readPaging(query))),
     jsonRoute('PUT', list, REPLACE, ({ name, call }) => tracker().replaceList(name, readHashes(call))),
     jsonRoute('POST', list, CHANGE, ({ name, call }) =>

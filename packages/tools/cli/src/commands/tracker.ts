@@ -1,4 +1,4 @@
-// halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their settings, lists of torrents and keys.
+// halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their settings, code, lists of torrents and keys.
 import type { FeedPage, HashList, KeyView, Overview, Settings } from '@halley/bittorrent'
 import {
   type ApiRequest,
@@ -18,6 +18,7 @@ import {
   plural,
   printableLine,
   type Reply,
+  readCode,
   type Target,
   type Terminal,
   unless,
@@ -37,7 +38,7 @@ export function addTracker(program: Command, terminal: Terminal): void {
     .description('Manage the BitTorrent trackers of the whole network, through a node that has --tracker.')
   const addAllow = () => addChange(parent, terminal, 'allow')
   const addDeny = () => addChange(parent, terminal, 'deny')
-  const forTorrents = [addStatus, addSwarms, addSet, addAllow, addDeny, addList]
+  const forTorrents = [addStatus, addSwarms, addSet, addDeploy, addAllow, addDeny, addList]
   const forUsers = [addAddKey, addRevokeKey, addKeys, addFeed]
   // Some nodes may run no tracker, so all requests of a command go to one node.
   for (const add of [...forTorrents, ...forUsers]) add(parent, terminal).withOneNode(terminal)
@@ -52,11 +53,12 @@ function addStatus(parent: Command, terminal: Terminal): Command {
     .action(async (options: NodeOptions) => {
       const overview = await overviewOf(options)
       if (options.json) return terminal.out(JSON.stringify(overview))
-      const { swarms, seeds, leechers, settings, allowed, denied, keys } = overview
+      const { swarms, seeds, leechers, settings, allowed, denied, keys, object } = overview
       const lists = [
         ['allow list', plural(allowed, 'torrent')],
         ['deny list', plural(denied, 'torrent')],
-        ['valid keys', grouped(keys)]
+        ['valid keys', grouped(keys)],
+        ['deployed object', object?.slice(0, 12) ?? 'none']
       ] as const
       terminal.out(
         `${plural(swarms, 'swarm')} with ${plural(seeds, 'seed')} and ${plural(leechers, 'leecher')}`
@@ -105,6 +107,32 @@ function addSet(parent: Command, terminal: Terminal): Command {
         command.error('name a setting, such as --interval 15m')
       const settings = await request<Settings>(options, { method: 'POST', path: '/settings', body })
       terminal.out(options.json ? JSON.stringify(settings) : aligned(settingRows(settings)))
+    })
+  return command
+}
+
+function addDeploy(parent: Command, terminal: Terminal): Command {
+  const command: Command = parent
+    .command('deploy')
+    .description(
+      'Let an object choose the peers that clients are offered, at all gateways and in all swarms.'
+    )
+    .argument('[file]', 'the tracker object, in JavaScript or TypeScript')
+    .option('--remove', 'remove the deployed object, so that each gateway returns to what its flags say')
+    .examples('halley tracker deploy own-network.aso.ts', 'halley tracker deploy --remove')
+    .action(async (file: string | undefined, options: NodeOptions & { remove?: boolean }) => {
+      if ((file === undefined) !== Boolean(options.remove)) command.error('give either a file or --remove')
+      const change =
+        file === undefined
+          ? ({ method: 'DELETE' } as const)
+          : ({ method: 'PUT', body: { code: await readCode(file) } } as const)
+      const { object } = await request<Pick<Overview, 'object'>>(options, { ...change, path: '/object' })
+      if (options.json) return terminal.out(JSON.stringify({ object }))
+      terminal.out(
+        object === undefined
+          ? 'no tracker object is deployed'
+          : `deployed tracker object ${object.slice(0, 12)}`
+      )
     })
   return command
 }

@@ -43,7 +43,7 @@ export function withBittorrent(command: Command): Command {
     )
     .option(
       '--tracker-object <file>',
-      'code of an object that keeps each swarm, in place of the built-in stores'
+      'object that chooses the peers that BitTorrent clients are offered, unless one is deployed'
     )
     .option('--pkarr <host:port>', 'be a relay for pkarr clients at this HTTP address', hostPort)
     .integer(
@@ -70,7 +70,7 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
   if (options.bittorrentProximity && bittorrent === undefined)
     return '--bittorrent-proximity needs --bittorrent'
   if (options.bittorrentProximity && trackerObject !== undefined)
-    return '--bittorrent-proximity and --tracker-object both choose the peers that a client gets; use one of them'
+    return '--bittorrent-proximity and --tracker-object both choose the peers that a client gets; use one of them. The object is told the round-trip times'
   if (trackerObject !== undefined && bittorrent === undefined && tracker === undefined)
     return '--tracker-object needs --bittorrent or --tracker'
   if ((announceRate ?? announceRateAll) !== undefined && bittorrent === undefined && tracker === undefined)

@@ -1,0 +1,18 @@
+// Comet's proximity tracker: offers the 20 nearest peers. Unmodified clients have no network coordinates, so the gateway serves as a landmark.
+// Neighbours are equally far from it, and two hosts are at least as far apart as their round trips to it differ.
+import type { TrackerObject, TrackerPeer } from 'halley-dht/object'
+
+const UNKNOWN_MS = 1_000
+
+export default {
+  perClient: true,
+  probe: true,
+  onGet({ payload: { client, peers } }) {
+    const own = client.rttMs
+    if (own === undefined) return peers
+    const distance = ({ rttMs = UNKNOWN_MS }: TrackerPeer) => Math.abs(rttMs - own)
+    const nearest = peers.toSorted((a, b) => distance(a) - distance(b)).slice(0, 20)
+    // Two random peers keep the swarm connected.
+    return [...nearest, ...peers.slice(0, 2)]
+  }
+} satisfies TrackerObject

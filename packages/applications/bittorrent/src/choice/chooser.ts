@@ -1,0 +1,79 @@
+// Lets a chooser decide which peers each client is offered. The swarms stay in their table, which supplies the candidates. So one chooser
+// serves the DHT and the trackers, needs no quorum, and can be replaced while the swarms live on.
+import type { TrackerClient } from '@halley/aso'
+import { compactOf, type Endpoint, holderOf, isLocal } from '../addresses.ts'
+import type { PeerQuery, SwarmPeer, Swarms, TrackerSwarms } from '../swarms.ts'
+import type { SwarmTable } from '../table/swarm-table.ts'
+
+export interface Chooser extends Pick<Swarms, 'timing'> {
+  /** Returns at most `client.wanted` peers. */
+  choose(
+    infoHash: Uint8Array,
+    client: TrackerClient,
+    candidates: SwarmPeer[]
+  ): SwarmPeer[] | Promise<SwarmPeer[]>
+}
+
+/** Candidates for one client. The peers of a larger swarm take turns. */
+export const CANDIDATES = 1_000
+/** Candidates at one public address, which may be a NAT. A host that a chooser prefers could otherwise fill the answers with its ports. */
+export const CANDIDATES_PER_ADDRESS = 4
+
+export function chosenSwarms(store: Swarms, chooser: Chooser): Swarms {
+  return {
+    timing: chooser.timing,
+    announce: store.announce.bind(store),
+    allPeers: store.allPeers.bind(store),
+    sample: store.sample.bind(store),
+    peers(infoHash, requester, want) {
+      if (want.max === 0) return []
+      const choose = (all: readonly SwarmPeer[]) =>
+        chooser.choose(infoHash, clientOf(requester, want, all), candidatesOf(requester, all))
+      // No peer has port 0, so the client's own record is included.
+      const found = store.peers(
+        infoHash,
+        { ip: requester.ip, port: 0 },
+        { max: CANDIDATES, family: want.family }
+      )
+      return found instanceof Promise ? found.then(choose) : choose(found)
+    }
+  }
+}
+
+export function chosenTrackerSwarms(table: SwarmTable, chooser: Chooser): TrackerSwarms {
+  const { timing, announce, peers } = chosenSwarms(table, chooser)
+  return {
+    timing,
+    announce,
+    catchUp: table.catchUp.bind(table),
+    scrapeAll: table.scrapeAll.bind(table),
+    peerIdOf: table.peerIdOf.bind(table),
+    offer: async (infoHash, requester, want) => ({
+      peers: Buffer.concat((await peers(infoHash, requester, want)).map((peer) => compactOf(peer))),
+      counts: table.index.countsOf(table.index.find(infoHash))
+    })
+  }
+}
+
+/** @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but its last announcement may have. */
+export function clientOf(
+  { ip, port }: Endpoint,
+  want: PeerQuery,
+  known: readonly SwarmPeer[] = []
+): TrackerClient {
+  const { max: wanted, seedsFirst, protocol = 'dht', rttMs } = want
+  const own = known.find((peer) => peer.ip === ip && peer.port === port)
+  const seed = seedsFirst === undefined ? own?.seed === true : !seedsFirst
+  return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
+}
+
+function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[] {
+  const counts = new Map<string, number>()
+  return peers.filter(({ ip, port }) => {
+    if (ip === client.ip && port === client.port) return false
+    const holder = holderOf(ip)
+    const count = (counts.get(holder) ?? 0) + 1
+    counts.set(holder, count)
+    return count <= CANDIDATES_PER_ADDRESS || isLocal(ip)
+  })
+}

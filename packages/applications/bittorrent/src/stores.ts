@@ -1,0 +1,144 @@
+// Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker object, which may be deployed at any time:
+//
+//   tracker object           swarms are in                   peers are chosen by
+//   none                     tables (table/swarm-table.ts)   the table
+//   one that only chooses    the same tables                 the object, at this gateway (choice/)
+//   one that keeps peers     objects (swarm/keeper.ts)       each swarm's object
+import { TRACKER_PREFIX } from '@halley/model'
+import type { HalleyNode } from 'halley'
+import { type Chooser, chosenSwarms, chosenTrackerSwarms } from './choice/chooser.ts'
+import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
+import { type BittorrentCounts, throttled } from './counts.ts'
+import { TableSwarms } from './dht-swarms.ts'
+import type { BittorrentError } from './errors.ts'
+import type { Policy } from './policy/policy.ts'
+import { SwarmKeeper } from './swarm/keeper.ts'
+import { upgrading } from './swarm/upgrading.ts'
+import type { Swarms, TrackerSwarms } from './swarms.ts'
+import type { SwarmTable } from './table/swarm-table.ts'
+import { ObjectSwarms } from './tracker/object-swarms.ts'
+
+export interface StoresParts {
+  readonly node: HalleyNode
+  readonly policy: Policy
+  /** The trackers' table. */
+  readonly table: SwarmTable
+  readonly dhtTable: SwarmTable
+  /** The objects in which versions before 0.6.0 keep the DHT's swarms. */
+  readonly earlier: SwarmKeeper
+  /** The object that this gateway was started with. A deployed one takes its place. */
+  readonly given: TrackerCode | undefined
+  readonly counts: BittorrentCounts
+  /** Milliseconds since 1970. */
+  now(): number
+  onNotice(warning: string): void
+}
+
+interface Arrangement {
+  readonly trackers: TrackerSwarms
+  readonly dht: Swarms
+  /** The trackers' swarms, as the DHT serves them. */
+  readonly joined: Swarms
+  readonly keepers: readonly SwarmKeeper[]
+  readonly chooser?: ObjectChooser
+}
+
+/** The longest time for which an object keeps a silent peer. */
+const EARLIER_MS = 3_600_000
+
+export class Stores {
+  readonly #parts: StoresParts
+  #object: TrackerCode | undefined
+  #arrangement: Arrangement | undefined
+  #retiring: Promise<unknown> = Promise.resolve()
+  #earlierUntil = 0
+
+  constructor(parts: StoresParts) {
+    this.#parts = parts
+  }
+
+  get trackers(): TrackerSwarms {
+    return this.#current().trackers
+  }
+
+  get dht(): Swarms {
+    return this.#current()[this.#parts.policy.settings.joinDht ? 'joined' : 'dht']
+  }
+
+  get keepers(): readonly SwarmKeeper[] {
+    return this.#current().keepers
+  }
+
+  /** Makes the DHT use the objects of earlier versions too, until the peers that they have now have expired. */
+  includeEarlier(): void {
+    this.#earlierUntil = this.#parts.now() + EARLIER_MS
+  }
+
+  /** Resolves when all requests to objects have ended. */
+  async stop(): Promise<void> {
+    this.#retire()
+    await this.#retiring
+  }
+
+  #current(): Arrangement {
+    const { policy, given, onNotice } = this.#parts
+    const object = policy.object ?? given
+    if (this.#arrangement !== undefined && object === this.#object) return this.#arrangement
+    if (given !== undefined && given.code !== object?.code)
+      onNotice(
+        'a deployed tracker object runs in place of --tracker-object; "halley tracker deploy --remove" ends that'
+      )
+    this.#retire()
+    this.#object = object
+    this.#arrangement = this.#arrange(object)
+    return this.#arrangement
+  }
+
+  #retire(): void {
+    const { keepers = [], chooser } = this.#arrangement ?? {}
+    const settled = [...keepers, chooser].map((part) => part?.settle())
+    this.#retiring = Promise.all([this.#retiring, ...settled]).catch(this.#parts.counts.fault)
+  }
+
+  #arrange(object: TrackerCode | undefined): Arrangement {
+    if (object === undefined) return this.#inTables(undefined)
+    if (object.keepsPeers) return this.#inObjects(object)
+    const chooser = new ObjectChooser(object, {
+      now: this.#parts.now,
+      onFailure: this.#reporter('failed'),
+      onLog: this.#reporter('logged')
+    })
+    return { ...this.#inTables(chooser), chooser }
+  }
+
+  #inTables(chooser: Chooser | undefined): Arrangement {
+    const { table, dhtTable, earlier, now } = this.#parts
+    const chosen = (store: Swarms) => (chooser === undefined ? store : chosenSwarms(store, chooser))
+    return {
+      trackers: chooser === undefined ? table : chosenTrackerSwarms(table, chooser),
+      dht: chosen(new TableSwarms(dhtTable, () => (now() < this.#earlierUntil ? earlier : undefined))),
+      joined: chosen(new TableSwarms(table)),
+      keepers: [earlier]
+    }
+  }
+
+  #inObjects(object: TrackerCode): Arrangement {
+    const { node, given, counts } = this.#parts
+    const report = this.#reporter('failed')
+    const onError = ({ code, message, details }: BittorrentError) => {
+      // REFUSED is the object's own decision.
+      if (code === 'SWARM_REFUSED' ? details.cause !== 'REFUSED' : details.cause === 'BUDGET_EXCEEDED')
+        report(message)
+    }
+    // Gateways may be started with different files, and would replace each other's code for ever.
+    const store = object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
+    const options = { code: object.code, perClient: object.perClient, probe: object.probe, counts, onError }
+    const dht = new SwarmKeeper(store, options)
+    const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
+    return { trackers: new ObjectSwarms(joined), dht, joined, keepers: [dht, joined] }
+  }
+
+  #reporter(verb: string): (line: string) => void {
+    return throttled((line) => this.#parts.onNotice(`the tracker object ${verb}: ${line}`))
+  }
+}

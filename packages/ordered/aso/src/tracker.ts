@@ -1,0 +1,46 @@
+// The type of an object that chooses the peers for each BitTorrent client (docs/more/tracker-objects.md).
+
+/**
+ * An object that chooses the peers for each client of the BitTorrent gateways.
+ * @typeParam Own its state, of which each gateway has a copy for each swarm, and its helpers
+ */
+export type TrackerObject<Own extends object = object> = Own & {
+  /** Makes `onGet` run for each client. */
+  readonly perClient: true
+  /** Also measures `rttMs` for clients of the HTTP tracker, with a TCP handshake at the port that they announce. Default: false. */
+  readonly probe?: boolean
+  /** Returns the peers to offer, best first. */
+  onGet(caller: { readonly payload: TrackerRequest }): readonly Pick<TrackerPeer, 'ip' | 'port'>[]
+} & ThisType<Own>
+
+/** The payload of a tracker object's `onGet`. */
+export interface TrackerRequest {
+  /** In hex. */
+  readonly infoHash: string
+  /** The client that asks. */
+  readonly client: TrackerClient
+  /** Up to 1,000 other peers of the client's IP version, in random order. */
+  readonly peers: TrackerPeer[]
+}
+
+/** A BitTorrent client that asks for peers. */
+export interface TrackerClient extends Omit<TrackerPeer, 'sharedBits'> {
+  /** The most peers that it will be sent. */
+  readonly wanted: number
+  /** How it asks. */
+  readonly protocol: 'dht' | 'udp' | 'http'
+}
+
+/** A member of a BitTorrent swarm. */
+export interface TrackerPeer {
+  /** Such as `192.0.2.1` or `2001:db8::1`. */
+  readonly ip: string
+  /** The port that it has announced. A client that asks the DHT has the port that it sends from. */
+  readonly port: number
+  /** Whether it has said that it has the whole download. */
+  readonly seed: boolean
+  /** Its round-trip time to this gateway in milliseconds, if that is known. */
+  readonly rttMs?: number
+  /** How many leading bits its address shares with the client's: 24 or more in the same /24. */
+  readonly sharedBits: number
+}
