@@ -104,7 +104,8 @@ export interface Metric {
 }
 
 const GAUGES = {
-  swarms: 'swarms of the DHT, and those in this gateway’s cache of objects',
+  swarms:
+    'swarms in this gateway’s cache of objects, counted separately for IPv4 and IPv6, and those that the DHT keeps in memory',
   peers: 'peers in these swarms',
   mainlineNodes: 'nodes in the routing table of the Mainline node',
   otherGateways:

@@ -1,10 +1,10 @@
 // The swarms that the Mainline node serves, under the network's policy. They are kept apart from those of the trackers unless the operator
 // joins the two: the DHT answers anybody, and a tracker cannot tell which torrents are private (BEP 27).
 //
-// Most swarms of a public DHT are small or unknown, so `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
+// If they are in a table, `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { type Endpoint, type Family, showEndpoint } from './addresses.ts'
+import type { Endpoint, Family } from './addresses.ts'
 import { within } from './busy.ts'
 import { refused, tolerateOutage } from './errors.ts'
 import type { Rules } from './policy/rules.ts'
@@ -23,6 +23,10 @@ const LOOKUP_MS = 1_500
 /** @param store returns the store that is in use */
 export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
   return {
+    get isChosen() {
+      return store().isChosen
+    },
+
     get timing() {
       return store().timing
     },
@@ -30,7 +34,12 @@ export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
     async announce(infoHash, peer, what) {
       await rules.loading()
       if (!rules.admits(infoHash)) throw refused(UNREGISTERED)
-      await store().announce(infoHash, peer, what)
+      await store()
+        .announce(infoHash, peer, what)
+        .catch((error: unknown) => {
+          // Without a quorum the gateway still is a useful node, which a client would drop for its errors.
+          if (tolerateOutage(error).code === 'SWARM_BUSY') throw error
+        })
     },
 
     peers(infoHash, requester, want) {
@@ -54,41 +63,28 @@ export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
 
 export class TableSwarms implements Swarms {
   readonly #table: SwarmTable
-  readonly #earlier: () => Swarms | undefined
   readonly #catchUps = new RateLimit(CATCH_UPS)
   #batch: Promise<void> | undefined
   #batchAt = Number.NEGATIVE_INFINITY
 
-  /** @param earlier returns the objects in which gateways before 0.6.0 keep these swarms, for as long as they may have peers */
-  constructor(table: SwarmTable, earlier: () => Swarms | undefined = () => undefined) {
+  constructor(table: SwarmTable) {
     this.#table = table
-    this.#earlier = earlier
   }
 
-  /** During an outage the peer is kept in memory, and the client is not told: it would drop a node that answers with errors. */
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     await this.#nextBatch()
-    await Promise.all([
-      this.#table.announce(infoHash, peer, what).catch(tolerateOutage),
-      optional(this.#earlier()?.announce(infoHash, peer, what))
-    ])
+    await this.#table.announce(infoHash, peer, what)
   }
 
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
-    const fromTable = () => this.#table.peers(infoHash, requester, want)
-    const earlier = this.#earlier()
-    if (earlier !== undefined)
-      return optional(earlier.peers(infoHash, requester, want)).then((more) =>
-        union(fromTable(), more).slice(0, want.max)
-      )
-    const peers = fromTable()
+    const find = () => this.#table.peers(infoHash, requester, want)
+    const peers = find()
     if (peers.length > 0 || this.#catchUps.take(requester.ip, steadyMs()) !== undefined) return peers
-    return optional(this.#table.catchUp()).then(fromTable)
+    return within(LOOKUP_MS, this.#table.catchUp()).catch(tolerateOutage).then(find)
   }
 
-  async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
-    const more = await optional(this.#earlier()?.allPeers(infoHash, family, max))
-    return union(await this.#table.allPeers(infoHash, family, max), more)
+  allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
+    return this.#table.allPeers(infoHash, family, max)
   }
 
   sample(max: number): Uint8Array[] {
@@ -102,14 +98,4 @@ export class TableSwarms implements Swarms {
     })
     return this.#batch
   }
-}
-
-/** The result of a request that the table can do without. Undefined if it fails or is late. */
-async function optional<T>(request: T | Promise<T>): Promise<T | undefined> {
-  return request instanceof Promise ? within(LOOKUP_MS, request).catch(() => undefined) : request
-}
-
-function union(peers: readonly SwarmPeer[], more: readonly SwarmPeer[] = []): SwarmPeer[] {
-  const names = new Set(peers.map(showEndpoint))
-  return [...peers, ...more.filter((peer) => !names.has(showEndpoint(peer)))]
 }

@@ -17,8 +17,6 @@ export interface GatewayListOptions {
   now(): number
   /** The multiaddrs of the Halley node. Behind NAT, only they have the machine's public address. Default: none. */
   multiaddrs?(): readonly string[]
-  /** Called every few seconds while a gateway before 0.6.0 is listed. It keeps the DHT's swarms in objects. */
-  onEarlierGateway?(): void
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
 }
@@ -34,7 +32,7 @@ const MAX_ADDRESSES = 6
 export function joinGatewayList(
   node: ListNode,
   mainline: Pick<Mainline, 'contacts' | 'setGateways'>,
-  { now, onEarlierGateway, multiaddrs = () => [], counts = new BittorrentCounts() }: GatewayListOptions
+  { now, multiaddrs = () => [], counts = new BittorrentCounts() }: GatewayListOptions
 ): { stop(): Promise<void> } {
   const list = new SharedMap(node, 'gateways', now)
   const stopping = new AbortController()
@@ -48,16 +46,13 @@ export function joinGatewayList(
     const entries = [...list.entries()].sort((a, b) => b.at - a.at)
     const own = new Map(mainline.contacts().map((contact) => [contact.id.toString('hex'), contact]))
     const others = entries.filter(({ name, at }) => !own.has(name) && now() - at < EXPIRY_MS)
-    if (entries.some(({ at, value }) => now() - at < EXPIRY_MS && !hasTable(value))) onEarlierGateway?.()
     mainline.setGateways(others.flatMap(({ name, value }) => contactsOf(name, value)))
 
     // An own entry is written if it is missing, has changed or is due for renewal. That write also removes the expired entries.
     const changes: Record<string, Entry | null> = {}
     for (const [id, contact] of own) {
-      const entry = { ips: ipsOf(contact, multiaddrs()), port: contact.port, hasTable: true }
-      const listed = entries.find(
-        ({ name, at, value }) => name === id && now() - at < RENEW_MS && hasTable(value)
-      )
+      const entry = { ips: ipsOf(contact, multiaddrs()), port: contact.port }
+      const listed = entries.find(({ name, at }) => name === id && now() - at < RENEW_MS)
       if (JSON.stringify(contactsOf(id, listed?.value)) !== JSON.stringify(contactsOf(id, entry)))
         changes[id] = entry
     }
@@ -86,11 +81,7 @@ export function joinGatewayList(
   }
 }
 
-type Entry = { readonly ips: string[]; readonly port: number; readonly hasTable: boolean }
-
-function hasTable(entry: unknown): boolean {
-  return (entry as Partial<Entry>).hasTable === true
-}
+type Entry = { readonly ips: string[]; readonly port: number }
 
 /** The addresses at which others may reach a socket. For a wildcard address these are the machine's, the public ones first. */
 function ipsOf({ ip }: Endpoint, multiaddrs: readonly string[]): string[] {

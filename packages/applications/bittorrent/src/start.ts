@@ -27,7 +27,7 @@ import { RecentKeys } from './policy/recent-keys.ts'
 import type { RateOptions } from './rates.ts'
 import { Stores } from './stores.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
-import { copyEarlierSwarms, hasSwarmObjects } from './table/earlier-swarms.ts'
+import { copyEarlierSwarms } from './table/earlier-swarms.ts'
 import { SwarmTable } from './table/swarm-table.ts'
 import { Traffic } from './table/traffic.ts'
 import { startTracker, type Tracker } from './tracker/start.ts'
@@ -95,7 +95,6 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const dhtTable = new SwarmTable(ledger, 'dht')
   const feed = new Feed(ledger, node.ordered)
   const traffic = new Traffic(ledger, feed)
-  const earlier = new SwarmKeeper(node, { code, counts })
   let mainline: Mainline | undefined
   let gatewayList: { stop(): Promise<void> } | undefined
   let tracker: Tracker | undefined
@@ -111,7 +110,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     onKeysChange: () => keyEnforcement.begin()
   })
   const keyEnforcement: Enforcement = new Enforcement(endedKeysPass(policy, table))
-  const stores = new Stores({ node, policy, table, dhtTable, earlier, given, counts, now, onNotice })
+  const stores = new Stores({ node, policy, table, dhtTable, code, given, counts, now, onNotice })
   let publishing: Promise<void> | undefined
   /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
   let feedFailure: string | undefined
@@ -154,15 +153,18 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   }
   try {
     if (policy.isFirstStart && trackerObject === undefined && trackers.length > 0) {
-      const parts = { from: earlier, to: table, rules: policy, signal: stopping.signal }
+      const parts = {
+        from: new SwarmKeeper(node, { code, counts }),
+        to: table,
+        rules: policy,
+        signal: stopping.signal
+      }
       await Promise.race([
         copyEarlierSwarms(node, parts).catch(counts.fault),
         setTimeout(COPYING_MS, undefined, { ref: false })
       ])
     }
     if (listen.length > 0) {
-      const onEarlierGateway = () => stores.includeEarlier()
-      if (await hasSwarmObjects(node)) onEarlierGateway()
       mainline = await startMainline({
         swarms: dhtSwarms(policy, () => stores.dht),
         items,
@@ -173,12 +175,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
         folder
       })
-      gatewayList = joinGatewayList(node, mainline, {
-        now,
-        counts,
-        onEarlierGateway,
-        multiaddrs: () => node.addresses()
-      })
+      gatewayList = joinGatewayList(node, mainline, { now, counts, multiaddrs: () => node.addresses() })
     }
     if (trackers.length > 0)
       tracker = await startTracker({

@@ -1,12 +1,12 @@
 // Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker object, which may be deployed at any time:
 //
-//   tracker object           swarms are in                   peers are chosen by
-//   none                     tables (table/swarm-table.ts)   the table
-//   one that only chooses    the same tables                 the object, at this gateway (choice/)
-//   one that keeps peers     objects (swarm/keeper.ts)       each swarm's object
-import { TRACKER_PREFIX } from '@halley/model'
+//   tracker object           the trackers' swarms are in   the DHT's are in        peers are chosen by
+//   none                     a table (table/)              objects, or a table     their store
+//   one that only chooses    the same                      the same                the object, at this gateway (choice/)
+//   one that keeps peers     its objects (swarm/)          its objects             each swarm's object
+import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
-import { type Chooser, chosenSwarms, chosenTrackerSwarms } from './choice/chooser.ts'
+import { type Chooser, chosenSwarms, chosenTrackerSwarms, PEERS_PER_ADDRESS } from './choice/chooser.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
 import { type BittorrentCounts, throttled } from './counts.ts'
 import { TableSwarms } from './dht-swarms.ts'
@@ -24,8 +24,8 @@ export interface StoresParts {
   /** The trackers' table. */
   readonly table: SwarmTable
   readonly dhtTable: SwarmTable
-  /** The objects in which versions before 0.6.0 keep the DHT's swarms. */
-  readonly earlier: SwarmKeeper
+  /** swarm.aso.js */
+  readonly code: string
   /** The object that this gateway was started with. A deployed one takes its place. */
   readonly given: TrackerCode | undefined
   readonly counts: BittorrentCounts
@@ -37,21 +37,23 @@ export interface StoresParts {
 interface Arrangement {
   readonly trackers: TrackerSwarms
   readonly dht: Swarms
+  /** The DHT's swarms with the setting `dhtInMemory`. */
+  readonly inMemory: Swarms
   /** The trackers' swarms, as the DHT serves them. */
   readonly joined: Swarms
   readonly keepers: readonly SwarmKeeper[]
   readonly chooser?: ObjectChooser
 }
 
-/** The longest time for which an object keeps a silent peer. */
-const EARLIER_MS = 3_600_000
+/** Peers of the DHT's objects whose round-trip times are remembered: about 150 bytes each. */
+const MAX_TIMES = 200_000
 
 export class Stores {
   readonly #parts: StoresParts
   #object: TrackerCode | undefined
   #arrangement: Arrangement | undefined
   #retiring: Promise<unknown> = Promise.resolve()
-  #earlierUntil = 0
+  readonly #times = new LruMap<string, number>(MAX_TIMES)
 
   constructor(parts: StoresParts) {
     this.#parts = parts
@@ -62,16 +64,12 @@ export class Stores {
   }
 
   get dht(): Swarms {
-    return this.#current()[this.#parts.policy.settings.joinDht ? 'joined' : 'dht']
+    const { joinDht, dhtInMemory } = this.#parts.policy.settings
+    return this.#current()[joinDht ? 'joined' : dhtInMemory ? 'inMemory' : 'dht']
   }
 
   get keepers(): readonly SwarmKeeper[] {
     return this.#current().keepers
-  }
-
-  /** Makes the DHT use the objects of earlier versions too, until the peers that they have now have expired. */
-  includeEarlier(): void {
-    this.#earlierUntil = this.#parts.now() + EARLIER_MS
   }
 
   /** Resolves when all requests to objects have ended. */
@@ -101,24 +99,32 @@ export class Stores {
   }
 
   #arrange(object: TrackerCode | undefined): Arrangement {
-    if (object === undefined) return this.#inTables(undefined)
+    if (object === undefined) return this.#builtIn(undefined)
     if (object.keepsPeers) return this.#inObjects(object)
     const chooser = new ObjectChooser(object, {
       now: this.#parts.now,
       onFailure: this.#reporter('failed'),
       onLog: this.#reporter('logged')
     })
-    return { ...this.#inTables(chooser), chooser }
+    return { ...this.#builtIn(chooser), chooser }
   }
 
-  #inTables(chooser: Chooser | undefined): Arrangement {
-    const { table, dhtTable, earlier, now } = this.#parts
-    const chosen = (store: Swarms) => (chooser === undefined ? store : chosenSwarms(store, chooser))
+  #builtIn(chooser: Chooser | undefined): Arrangement {
+    const { node, code, counts, table, dhtTable } = this.#parts
+    const keeper = new SwarmKeeper(node, {
+      code,
+      counts,
+      peersPerAddress: PEERS_PER_ADDRESS,
+      cachesAll: chooser !== undefined
+    })
+    const chosen = (store: Swarms, times?: LruMap<string, number>) =>
+      chooser === undefined ? store : chosenSwarms(store, chooser, times)
     return {
       trackers: chooser === undefined ? table : chosenTrackerSwarms(table, chooser),
-      dht: chosen(new TableSwarms(dhtTable, () => (now() < this.#earlierUntil ? earlier : undefined))),
+      dht: chosen(keeper, this.#times),
+      inMemory: chosen(new TableSwarms(dhtTable)),
       joined: chosen(new TableSwarms(table)),
-      keepers: [earlier]
+      keepers: [keeper]
     }
   }
 
@@ -132,10 +138,16 @@ export class Stores {
     }
     // Gateways may be started with different files, and would replace each other's code for ever.
     const store = object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
-    const options = { code: object.code, perClient: object.perClient, probe: object.probe, counts, onError }
+    const options = {
+      code: object.code,
+      declared: object,
+      peersPerAddress: PEERS_PER_ADDRESS,
+      counts,
+      onError
+    }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    return { trackers: new ObjectSwarms(joined), dht, joined, keepers: [dht, joined] }
+    return { trackers: new ObjectSwarms(joined), dht, inMemory: dht, joined, keepers: [dht, joined] }
   }
 
   #reporter(verb: string): (line: string) => void {

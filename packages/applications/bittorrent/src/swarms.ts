@@ -77,6 +77,8 @@ export type FoundPeers = readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
 
 /** What the Mainline node needs. */
 export interface Swarms {
+  /** Whether a tracker object has chosen the result of `peers`, so that nobody may be added to it. */
+  readonly isChosen?: boolean | undefined
   /** Set if the store uses round-trip times. With `probe`, they are worth a connection to the client (tracker/round-trips.ts). */
   readonly timing?: 'cheap' | 'probe' | undefined
   /** Resolves when the announcement is durable (docs/more/bittorrent.md). */

@@ -1,4 +1,4 @@
-// Gateways on real sockets when things are not as usual: without a quorum, beside an earlier version, and on a machine with two addresses.
+// Gateways on real sockets when things are not as usual: without a quorum, with the DHT in memory, and on a machine with two addresses.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
@@ -8,12 +8,10 @@ import os from 'node:os'
 import { test } from 'node:test'
 import { createNode, type HalleyNode } from 'halley'
 import { eventually, until } from '../../../../test/support/wait.ts'
-import { SharedMap } from '../src/shared-map.ts'
-import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { listenUdp } from '../src/udp.ts'
 import { gatewayAt } from './gateway.ts'
 import { manyAddresses } from './loopback.ts'
-import { code, HASH, REQUESTER } from './swarm/keepers.ts'
+import { HASH, KEY } from './swarm/keepers.ts'
 import { browser } from './tracker/client.ts'
 
 test('the last of three nodes offers its peers and takes new ones, and so does a gateway that starts there', async (t) => {
@@ -24,6 +22,7 @@ test('the last of three nodes offers its peers and takes new ones, and so does a
   await until(() => nodes.every((node) => node.status().peers === 2), 'the nodes to meet')
   await using first = await gatewayAt(nodes[0]!)
   for (const way of first.ways) await eventually(() => way.announce(HASH, 7001))
+  await eventually(() => nodes[0]!.get(KEY, { ownCopy: true }))
   await eventually(() => first.admin.configure({ interval: 900 }))
   await Promise.all(nodes.slice(1).map((node) => node.stop()))
 
@@ -46,18 +45,20 @@ test('the last of three nodes offers its peers and takes new ones, and so does a
     await eventually(async () => assert.ok((await way.ask(HASH)).includes(7001), way.name))
 })
 
-test('the DHT shares its swarms with a gateway that keeps them in objects', async (t) => {
+test('a swarm of the DHT is an object, unless the operator keeps the swarms in memory', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
-  await new SharedMap(node, 'gateways', Date.now).write({ ['0'.repeat(40)]: { ips: [], port: 1 } })
-  await using gateway = await gatewayAt(node)
-  const earlier = new SwarmKeeper(node, { code })
-  await earlier.announce(HASH, { ip: '127.0.0.1', port: 7001 }, {})
-  const [dht] = gateway.ways
-  await eventually(async () => assert.deepEqual(await dht.ask(HASH), [7001]))
-  await dht.announce(HASH, 7002)
-  assert.deepEqual((await dht.ask(HASH)).sort(), [7001, 7002])
-  await until(async () => (await earlier.peers(HASH, REQUESTER, { max: 9, family: 4 })).length === 2)
+  await using here = await gatewayAt(node)
+  await here.ways[0].announce(HASH, 7001)
+  await here.admin.configure({ dhtInMemory: true })
+  await here.ways[0].announce(HASH, 7002)
+  assert.partialDeepStrictEqual((await node.get(KEY)).value, { counts: [0, 1] })
+  await using there = await gatewayAt(node)
+  const [dht, udp] = there.ways
+  assert.deepEqual([await udp.ask(HASH), await dht.ask(HASH)], [[], [7002]])
+  for (const change of ['add', 'remove'])
+    await there.admin.changeList('deny', { [change]: HASH.toString('hex') })
+  assert.deepEqual(await dht.ask(HASH), [], 'a takedown ends the swarm')
 })
 
 test(

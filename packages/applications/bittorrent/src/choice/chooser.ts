@@ -1,7 +1,8 @@
-// Lets a chooser decide which peers each client is offered. The swarms stay in their table, which supplies the candidates. So one chooser
+// Lets a chooser decide which peers each client is offered. The swarms stay in their store, which supplies the candidates. So one chooser
 // serves the DHT and the trackers, needs no quorum, and can be replaced while the swarms live on.
 import type { TrackerClient } from '@halley/aso'
-import { compactOf, type Endpoint, holderOf, isLocal } from '../addresses.ts'
+import type { LruMap } from '@halley/model'
+import { compactOf, type Endpoint, holderOf, isLocal, showEndpoint } from '../addresses.ts'
 import type { PeerQuery, SwarmPeer, Swarms, TrackerSwarms } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 
@@ -15,20 +16,29 @@ export interface Chooser extends Pick<Swarms, 'timing'> {
 }
 
 /** Candidates for one client. The peers of a larger swarm take turns. */
-export const CANDIDATES = 1_000
+const CANDIDATES = 1_000
 /** Candidates at one public address, which may be a NAT. A host that a chooser prefers could otherwise fill the answers with its ports. */
-export const CANDIDATES_PER_ADDRESS = 4
+export const PEERS_PER_ADDRESS = 4
 
-export function chosenSwarms(store: Swarms, chooser: Chooser): Swarms {
+/** @param times keeps the peers' round-trip times, for a store that does not */
+export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<string, number>): Swarms {
+  const timed = (peer: SwarmPeer): SwarmPeer => {
+    const rttMs = times?.peek(showEndpoint(peer))
+    return rttMs === undefined ? peer : { ...peer, rttMs }
+  }
   return {
+    isChosen: true,
     timing: chooser.timing,
-    announce: store.announce.bind(store),
+    announce(infoHash, peer, what) {
+      if (what.rttMs !== undefined) times?.set(showEndpoint(peer), what.rttMs)
+      return store.announce(infoHash, peer, what)
+    },
     allPeers: store.allPeers.bind(store),
     sample: store.sample.bind(store),
     peers(infoHash, requester, want) {
       if (want.max === 0) return []
       const choose = (all: readonly SwarmPeer[]) =>
-        chooser.choose(infoHash, clientOf(requester, want, all), candidatesOf(requester, all))
+        chooser.choose(infoHash, clientOf(requester, want, all), candidatesOf(requester, all).map(timed))
       // No peer has port 0, so the client's own record is included.
       const found = store.peers(
         infoHash,
@@ -74,6 +84,6 @@ function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[
     const holder = holderOf(ip)
     const count = (counts.get(holder) ?? 0) + 1
     counts.set(holder, count)
-    return count <= CANDIDATES_PER_ADDRESS || isLocal(ip)
+    return count <= PEERS_PER_ADDRESS || isLocal(ip)
   })
 }

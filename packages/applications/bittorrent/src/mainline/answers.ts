@@ -117,11 +117,15 @@ export class Answers {
     }
     const peers = swarms.peers(infoHash, from, want)
     const valuesOf = (known: readonly SwarmPeer[]) => {
-      if (proximity && roundTrip) return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
+      if (proximity && roundTrip && !swarms.isChosen)
+        return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
     }
     // A client whose swarm cannot be read still needs the nodes, to continue its lookup.
-    const withoutPeers = (): Answer => ({ ...near, token })
+    const withoutPeers = (error: unknown): Answer => {
+      if (error instanceof BittorrentError) return { ...near, token }
+      throw error
+    }
     if (isScrape) {
       const filters = this.#filtersOf(infoHash, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {

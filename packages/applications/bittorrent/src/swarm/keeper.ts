@@ -1,17 +1,20 @@
-// The store of swarms for a tracker object that keeps its peers itself (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
+// The store of swarms for the Mainline DHT, and for a tracker object that keeps its peers (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
 // by an announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer for every swarm. This module is a
 // cache in front of those objects:
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
 import { steadyMs, wallMs } from '@halley/clock'
+import { LruMap } from '@halley/model'
 import type { HalleyNode } from 'halley'
-import { type Endpoint, type Family, familyOf } from '../addresses.ts'
+import { type Endpoint, type Family, familyOf, holderOf, isLocal, readCompact } from '../addresses.ts'
 import { whileBusy, within } from '../busy.ts'
 import { clientOf } from '../choice/chooser.ts'
+import type { TrackerCode } from '../choice/tracker-object.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { type BittorrentError, hasCode, isOutage, swarmError } from '../errors.ts'
 import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
+import { Backlog } from './backlog.ts'
 import {
   CACHED_PEERS,
   COUNTS_MS,
@@ -22,7 +25,7 @@ import {
   VIEW_WAIT_MS
 } from './limits.ts'
 import { ObjectReads } from './reads.ts'
-import { type KnownPeer, knownPeer, mark, recordOf, type View } from './record.ts'
+import { type KnownPeer, knownPeer, mark, NOTHING, recordOf, type View } from './record.ts'
 import { Reports } from './reports.ts'
 import { interleave, Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Batch, Writes } from './writes.ts'
@@ -30,10 +33,12 @@ import { type Batch, Writes } from './writes.ts'
 export interface KeeperOptions {
   /** Code of the object that holds a swarm, for swarms that are announced for the first time. */
   readonly code: string
-  /** Whether the objects are asked for each client, instead of the cache. Default: false. */
-  readonly perClient?: boolean
-  /** See `Swarms.timing`. Default: false. */
-  readonly probe?: boolean
+  /** What the code declares, if it is the operator's. Only the peers that it returns are offered then. */
+  readonly declared?: Pick<TrackerCode, 'perClient' | 'probe'>
+  /** Caches all peers of each object, as candidates for a chooser. Default: only those that it offers. */
+  readonly cachesAll?: boolean
+  /** The peers of one public address that this gateway keeps in a swarm: the latest. Default: all. */
+  readonly peersPerAddress?: number
   /** Called with each get and put that fails. */
   readonly onError?: (error: BittorrentError) => void
   /** Beginning of the objects' keys. Default: `bittorrent/`. */
@@ -50,7 +55,11 @@ export type KeeperNode = Pick<HalleyNode, 'put' | 'get' | 'coordinates'>
 
 export class SwarmKeeper implements Swarms {
   readonly timing: Swarms['timing']
+  readonly isChosen: boolean
   readonly #isPerClient: boolean
+  readonly #peersPerAddress: number | undefined
+  /** The names of the peers that were announced here, oldest first, by swarm and address. */
+  readonly #atAddress = new LruMap<string, string[]>(CACHED_PEERS)
   readonly #failure: (key: string, error: unknown) => BittorrentError
   readonly #node: KeeperNode
   readonly #code: string
@@ -60,6 +69,7 @@ export class SwarmKeeper implements Swarms {
   readonly #completions = new Reports()
   readonly #counts: BittorrentCounts
   readonly #writes: Writes<SwarmObject>
+  readonly #backlog: Backlog
   readonly #reads: ObjectReads
   /** The cached swarms by family and info-hash, the most recently used last. */
   readonly #swarms = new Map<string, Swarm>()
@@ -68,8 +78,10 @@ export class SwarmKeeper implements Swarms {
 
   constructor(node: KeeperNode, options: KeeperOptions) {
     const { code, prefix = 'bittorrent/', now, steady = now ?? steadyMs, counts } = options
-    this.#isPerClient = options.perClient === true
-    if (this.#isPerClient) this.timing = options.probe ? 'probe' : 'cheap'
+    this.isChosen = options.declared !== undefined
+    this.#peersPerAddress = options.peersPerAddress
+    this.#isPerClient = options.declared?.perClient === true
+    if (this.#isPerClient) this.timing = options.declared?.probe ? 'probe' : 'cheap'
     this.#failure = (key, cause) => {
       const error = swarmError(key, cause)
       options.onError?.(error)
@@ -81,8 +93,15 @@ export class SwarmKeeper implements Swarms {
     this.#wall = now ?? wallMs
     this.#now = steady
     this.#counts = counts ?? new BittorrentCounts()
+    this.#backlog = new Backlog(steady)
     this.#writes = new Writes((object, batch) => this.#put(object, batch), steady)
-    this.#reads = new ObjectReads(node, steady, (...read) => this.#update(...read), this.#failure)
+    this.#reads = new ObjectReads({
+      node,
+      now: steady,
+      update: this.#update.bind(this),
+      failure: this.#failure,
+      cachesAll: options.cachesAll === true
+    })
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
@@ -90,24 +109,62 @@ export class SwarmKeeper implements Swarms {
     const { event, seed = event === 'completed', client, rttMs } = what
     const swarm = this.#swarm(infoHash, familyOf(address.ip))
     const peer = knownPeer(address, seed)
-    const path = swarm.objectsOf(peer)
     const gone = event === 'stopped'
-    // An undefined record removes the peer. It may still be in an object that took it before the swarm was split.
-    if (gone) await Promise.all(path.map((object) => this.#writes.add(object, peer.name, undefined, false)))
-    else {
-      const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
-      if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
-      const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
-      const completed = names.length > 0 && this.#completions.isFirst(names, this.#now())
-      try {
-        await this.#writes.add(path.at(-1) as SwarmObject, peer.name, record, completed)
-      } catch (error) {
-        if (completed) this.#completions.forget(names)
-        throw error
-      }
+    const displaced = this.#displacedBy(swarm, peer, gone)
+    if (gone) return this.#remove(swarm, peer)
+    const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
+    if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
+    const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
+    const completed = names.length > 0 && this.#completions.isFirst(names, this.#now())
+    const store = async () => {
+      const object = swarm.objectsOf(peer).at(-1) as SwarmObject
+      const added = this.#isDisplaced(swarm, peer) || this.#writes.add(object, peer.name, record, completed)
+      await Promise.all([added, displaced && this.#remove(swarm, displaced)])
+      if (what.isPublic) swarm.isPublic = true
+      this.#offer(swarm, peer)
     }
-    if (what.isPublic) swarm.isPublic = true
-    swarm.announced(peer, gone, this.#now())
+    try {
+      await store()
+    } catch (error) {
+      if (completed) this.#completions.forget(names)
+      if (what.isPublic && isOutage(error) && error.code === 'SWARM_UNREACHABLE') {
+        this.#offer(swarm, peer)
+        this.#backlog.add(swarm.name + peer.name, store)
+      }
+      throw error
+    }
+  }
+
+  /** Whether later ports of its address have taken the peer's place while it waited. */
+  #isDisplaced(swarm: Swarm, { ip, name }: KnownPeer): boolean {
+    return this.#atAddress.peek(swarm.name + holderOf(ip))?.includes(name) === false
+  }
+
+  #offer(swarm: Swarm, peer: KnownPeer): void {
+    if (this.#isDisplaced(swarm, peer)) return
+    if (this.isChosen) swarm.proposed(peer)
+    else swarm.announced(peer, false, this.#now())
+  }
+
+  /** The peer may still be in an object that took it before the swarm was split. */
+  async #remove(swarm: Swarm, peer: KnownPeer): Promise<void> {
+    try {
+      await Promise.all(
+        swarm.objectsOf(peer).map((object) => this.#writes.add(object, peer.name, undefined, false))
+      )
+    } finally {
+      swarm.announced(peer, true, this.#now())
+    }
+  }
+
+  /** Counts the peer at its address, and returns the one that has to leave for it. So one host cannot crowd a swarm out with its ports. */
+  #displacedBy(swarm: Swarm, { ip, name }: KnownPeer, gone: boolean): KnownPeer | undefined {
+    if (this.#peersPerAddress === undefined || isLocal(ip)) return undefined
+    const place = swarm.name + holderOf(ip)
+    const names = (this.#atAddress.get(place) ?? []).filter((other) => other !== name)
+    this.#atAddress.set(place, names)
+    if (gone || names.push(name) <= this.#peersPerAddress) return undefined
+    return knownPeer(readCompact(Buffer.from(names.shift() as string, 'latin1'), 0, swarm.family), false)
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
@@ -177,9 +234,10 @@ export class SwarmKeeper implements Swarms {
     return { swarms: this.#swarms.size, peers: this.#cached }
   }
 
-  /** Resolves when every announcement is durable or has failed. */
-  settle(): Promise<void> {
-    return this.#writes.settle()
+  /** Resolves when every announcement is durable or has failed. None is repeated afterwards. */
+  async settle(): Promise<void> {
+    this.#backlog.stop()
+    await this.#writes.settle()
   }
 
   /** Asks the root on behalf of one client, and one random branch of each level if the swarm has split. */
@@ -229,7 +287,8 @@ export class SwarmKeeper implements Swarms {
     }
   }
 
-  async #send({ key, swarm }: SwarmObject, { peers, completed }: Batch): Promise<void> {
+  async #send(object: SwarmObject, { peers, completed }: Batch): Promise<void> {
+    const { key, swarm } = object
     this.#counts.add('swarmPuts')
     const here: Uint8Array[] = []
     const gone: Uint8Array[] = []
@@ -240,14 +299,19 @@ export class SwarmKeeper implements Swarms {
         here.push(record)
       }
     const news = { peers: joined(here), gone: joined(gone), completed: completed.size }
+    // A client of the DHT looks a swarm up before it announces itself, so a new swarm is usually known to be new.
+    const isNew =
+      !this.isChosen &&
+      object.view === NOTHING &&
+      swarm.cached === 0 &&
+      this.#now() - object.viewedAt < VIEW_STALE_MS
     try {
-      await this.#node.put(key, { value: { news }, update: true })
+      if (!isNew) return void (await this.#node.put(key, { value: { news }, update: true }))
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error
-      // If another gateway has just created the object, its onUpdate applies the announcements of this put too.
-      const bytes = swarm.family === 4 ? 4 : 16
-      await this.#node.put(key, { code: this.#code, value: { bytes, news } })
     }
+    // If another gateway has just created the object, its onUpdate applies the announcements of this put too.
+    await this.#node.put(key, { code: this.#code, value: { bytes: swarm.family === 4 ? 4 : 16, news } })
   }
 
   async #hasSplit(object: SwarmObject): Promise<boolean> {

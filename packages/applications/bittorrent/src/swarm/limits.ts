@@ -12,6 +12,8 @@ export const BATCH_PEERS = 250
 export const MAX_CONCURRENT_PUTS = 16
 /** Pending announcements, for all swarms: about 200 bytes each, and five seconds of what a gateway accepts. */
 export const MAX_PENDING = 50_000
+/** Time between two tries to store the announcements that an outage has held back. */
+export const BACKLOG_MS = 1_000
 
 /** Time after which an object drops a peer that does not announce itself. */
 export const SILENT_MS = 45 * 60_000
@@ -40,8 +42,8 @@ export const COUNTS_MS = 30_000
  * SWARM_BUSY.
  */
 export const MAX_READS = 5_000
-/** Gets in progress. More would make the node refuse some as BUSY. */
-export const MAX_CONCURRENT_GETS = 16
+/** Gets in progress: enough for 600 lookups a second if the replicas are 100 ms away. Those that the node refuses as BUSY are retried. */
+export const MAX_CONCURRENT_GETS = 64
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
 export const MAX_SWARMS = 50_000
 /** Peers in the cache, for all swarms: about 200 bytes each. */

@@ -7,37 +7,37 @@ import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
 import { BittorrentError, isOutage, type swarmError } from '../errors.ts'
-import { ownCopy, Serial, valuesOf } from '../shared-map.ts'
+import { ownCopy, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
+export interface ReadsParts {
+  readonly node: Pick<HalleyNode, 'get'>
+  readonly cachesAll: boolean
+  readonly failure: typeof swarmError
+  now(): number
+  update(object: SwarmObject, view: View, askedAt: number): void
+}
+
+const SOME = { most: VIEW_PEERS }
+const ALL = { ...SOME, all: true }
+
 export class ObjectReads {
-  readonly #node: Pick<HalleyNode, 'get'>
-  readonly #now: () => number
-  readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
-  readonly #failure: typeof swarmError
+  readonly #parts: ReadsParts
   readonly #inFlight = new Shares(MAX_READS)
-  /** Gets take these queues in turn. */
-  readonly #queues = Array.from({ length: MAX_CONCURRENT_GETS }, () => new Serial())
+  /** Starts the gets that wait, oldest first. */
+  readonly #queue: (() => void)[] = []
   #gets = 0
 
-  constructor(
-    node: Pick<HalleyNode, 'get'>,
-    now: () => number,
-    update: (object: SwarmObject, view: View, askedAt: number) => void,
-    failure: typeof swarmError
-  ) {
-    this.#failure = failure
-    this.#node = node
-    this.#now = now
-    this.#update = update
+  constructor(parts: ReadsParts) {
+    this.#parts = parts
   }
 
   /** Reads one object. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   read(object: SwarmObject, ip?: string): Promise<void> {
     const { failed } = object
-    if (failed !== undefined && this.#now() - failed.at < FAILED_MS) return Promise.reject(failed.error)
+    if (failed !== undefined && this.#parts.now() - failed.at < FAILED_MS) return Promise.reject(failed.error)
     object.reading ??= this.#read(object, ip).finally(() => {
       object.reading = undefined
     })
@@ -67,7 +67,7 @@ export class ObjectReads {
 
   /** Reads the objects of a swarm whose views are too old: older than `rootMs` for the root, and than `othersMs` for its branches. */
   async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
-    const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#now() - viewedAt > ms
+    const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#parts.now() - viewedAt > ms
     if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)
     // Reading an object may reveal more branches, so this continues until there are no old views.
     for (;;) {
@@ -90,15 +90,15 @@ export class ObjectReads {
   }
 
   async #read(object: SwarmObject, ip?: string): Promise<void> {
-    const askedAt = this.#now()
+    const askedAt = this.#parts.now()
     object.askedAt = askedAt
     try {
-      const view = await this.view(object, { most: VIEW_PEERS }, ip)
-      object.viewedAt = this.#now()
+      const view = await this.view(object, this.#parts.cachesAll ? ALL : SOME, ip)
+      object.viewedAt = this.#parts.now()
       object.failed = undefined
-      this.#update(object, view, askedAt)
+      this.#parts.update(object, view, askedAt)
     } catch (error) {
-      object.failed = { at: this.#now(), error }
+      object.failed = { at: this.#parts.now(), error }
       if (isOutage(error) && error.code === 'SWARM_UNREACHABLE') await this.#readOwnCopy(object)
       throw error
     }
@@ -106,13 +106,13 @@ export class ObjectReads {
 
   async #readOwnCopy(object: SwarmObject): Promise<void> {
     // Such a get has no payload, which some objects need. The caller reports the outage in any case.
-    const read = await ownCopy(this.#node, object.key).catch(() => undefined)
-    if (read !== undefined) this.#update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
+    const read = await ownCopy(this.#parts.node, object.key).catch(() => undefined)
+    if (read !== undefined) this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
   }
 
   /** All peers of an object. An object with older or third-party code returns only some. */
   async allPeers(object: SwarmObject): Promise<readonly KnownPeer[]> {
-    const { seeds, leechers } = await this.view(object, { most: VIEW_PEERS, all: true })
+    const { seeds, leechers } = await this.view(object, ALL)
     return [...seeds, ...leechers]
   }
 
@@ -123,13 +123,15 @@ export class ObjectReads {
       throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
         allowed: MAX_READS
       })
-    const get = () => whileBusy(() => this.#node.get(object.key, { payload }))
+    if (++this.#gets > MAX_CONCURRENT_GETS) await new Promise<void>((start) => this.#queue.push(start))
     try {
-      return viewOf(object, await this.#queues[this.#gets++ % MAX_CONCURRENT_GETS]!.run(get))
+      return viewOf(object, await whileBusy(() => this.#parts.node.get(object.key, { payload })))
     } catch (error) {
-      throw this.#failure(object.key, error)
+      throw this.#parts.failure(object.key, error)
     } finally {
       release()
+      this.#gets--
+      this.#queue.shift()?.()
     }
   }
 }

@@ -1,5 +1,5 @@
-// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned.
-// The gateway answers clients from it. There is one for IPv4 and one for IPv6.
+// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned, and what was
+// announced here since. The gateway answers clients from it. There is one for IPv4 and one for IPv6.
 //
 // Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a number of branches: objects that take the
 // peers that come later. A hash of the peer's address and the level decides which branch takes the peer. Branches can split again:
@@ -46,7 +46,7 @@ export class Swarm {
   /** The part of `cached` that keeper.ts has added to its total of cached peers. */
   counted = 0
   refreshing: Promise<void> | undefined
-  /** Whether a peer has joined here that the objects should be asked about, since only they decide whether it is offered. */
+  /** Whether the objects have to be asked if they offer a peer that has joined here. */
   hasNewcomer = false
   /** The refresh that asks them. */
   catchingUp: Promise<void> | undefined
@@ -54,8 +54,11 @@ export class Swarm {
   counts: SwarmCounts = NOTHING.counts
   #seeds: readonly KnownPeer[] = []
   #leechers: readonly KnownPeer[] = []
-  /** When peers left through this gateway since the objects were read, by name. */
-  readonly #left = new Map<string, number>()
+  /** Peers that joined or left through this gateway since the objects were read, by name. */
+  readonly #recent = new Map<
+    string,
+    { readonly peer: KnownPeer; readonly gone: boolean; readonly at: number }
+  >()
 
   constructor(name: string, infoHash: Uint8Array, family: Family, prefix: string) {
     this.name = name
@@ -66,7 +69,7 @@ export class Swarm {
 
   /** Number of peers in memory. */
   get cached(): number {
-    return this.#seeds.length + this.#leechers.length
+    return this.#seeds.length + this.#leechers.length + this.#recent.size
   }
 
   /** Number of levels below the root, as far as this gateway knows. */
@@ -102,31 +105,33 @@ export class Swarm {
         { length: count },
         (_, at) => new SwarmObject(`${object.key}/${at}`, this, object.level + 1)
       )
-    for (const [name, at] of this.#left) if (at < askedAt) this.#left.delete(name)
+    for (const [name, { at }] of this.#recent) if (at < askedAt) this.#recent.delete(name)
     const views = [...this.objects()].map((each) => each.view)
     this.#seeds = interleave(views.map(({ seeds }) => seeds))
     this.#leechers = interleave(views.map(({ leechers }) => leechers))
     this.counts = sumCounts(views.map(({ counts }) => counts))
   }
 
-  /** Records that a peer joined or left, once that is durable. */
+  /** Records that a peer joined or left, so that answers show it before the objects are read again. */
   announced(peer: KnownPeer, gone: boolean, at: number): void {
-    if (gone) {
-      if (this.#left.size < OFFERED_PEERS) this.#left.set(peer.name, at)
-      return
-    }
-    this.#left.delete(peer.name)
-    // Clients of a large swarm can do without the newcomer until the next refresh.
+    if (this.#recent.size < OFFERED_PEERS || this.#recent.has(peer.name))
+      this.#recent.set(peer.name, { peer, gone, at })
+  }
+
+  /** Records that a peer joined, without offering it. Clients of a large swarm can do without it until the next refresh. */
+  proposed(peer: KnownPeer): void {
+    this.#recent.delete(peer.name)
     const cached = peer.seed ? this.#seeds : this.#leechers
     this.hasNewcomer ||= this.cached < VIEW_PEERS && !cached.some(({ name }) => name === peer.name)
   }
 
-  /** Chooses peers for a client. Three quarters are the nearest ones, and the others are random. */
+  /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
   pick(requester: Endpoint, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const isRequester = ({ ip, port }: KnownPeer) => port === requester.port && ip === requester.ip
+    // A recent announcement overrides what the objects said of that peer.
     const take = (peer: KnownPeer, upTo: number) => {
-      if (picked.length < upTo && !isRequester(peer) && !this.#left.has(peer.name)) picked.push(peer)
+      if (picked.length < upTo && !isRequester(peer) && !this.#recent.has(peer.name)) picked.push(peer)
     }
     // Starts in the last quarter of the list, which the object itself chose at random from all its peers.
     const takeRandom = (peers: readonly KnownPeer[], from: number) => {
@@ -147,6 +152,10 @@ export class Swarm {
     }
     let inSecond = isMixed ? Math.min(inFirst, second.length) : 0
     for (; inSecond < second.length && picked.length < near; inSecond++) take(second[inSecond]!, near)
+    for (const { peer, gone } of this.#recent.values()) {
+      if (picked.length >= max) break
+      if (!gone && !isRequester(peer)) picked.push(peer)
+    }
     takeRandom(first, inFirst)
     takeRandom(second, inSecond)
     return picked

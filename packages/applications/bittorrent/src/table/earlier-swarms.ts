@@ -43,11 +43,3 @@ export async function copyEarlierSwarms(
     after = page.next as string | undefined
   }
 }
-
-/** Whether this node stores a swarm of the DHT as an object. */
-export async function hasSwarmObjects(node: Pick<HalleyNode, 'keys'>): Promise<boolean> {
-  const pages = await Promise.all(
-    [4, 6].map((family) => node.keys({ prefix: `bittorrent/${family}/`, limit: 1 }))
-  )
-  return pages.some(({ keys }) => keys.length > 0)
-}

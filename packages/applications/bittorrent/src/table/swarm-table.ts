@@ -1,4 +1,4 @@
-// A store of swarms. The trackers have one, and the DHT another. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
+// A store of swarms. The trackers have one, and the DHT may use another. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
 // leecher otherwise. This class records announcements, and picks the peers for each answer.
 //
 // Every gateway has all swarms in memory, in tables that the ledger replicates (../ledger/ledger.ts); peers.ts draws their layout. A swarm

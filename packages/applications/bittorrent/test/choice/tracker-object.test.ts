@@ -59,7 +59,7 @@ test('a mistake is named before the object serves anybody', async () => {
 test('gateways with a tracker object', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
-  await using gateway = await gatewayAt(node, { trackerObject: await example('hide-seeds') })
+  await using gateway = await gatewayAt(node, { trackerObject: await example('hide-seeds'), proximity: true })
   const { ways, admin, notices } = gateway
   const expectAll = async (hash: Buffer, ports: number[], seed = false) => {
     for (const way of ways) assert.deepEqual((await way.ask(hash, seed)).sort(), ports, way.name)

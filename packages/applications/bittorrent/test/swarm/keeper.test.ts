@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError, type PutOptions, type Value } from 'halley'
-import { SwarmKeeper } from '../../src/swarm/keeper.ts'
+import { until } from '../../../../../test/support/wait.ts'
+import { type KeeperOptions, SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { MAX_PENDING, MAX_SWARMS } from '../../src/swarm/limits.ts'
 
 const REQUESTER = { ip: '192.0.2.99', port: 1 }
@@ -14,7 +15,10 @@ const hash = (at: number) => {
 }
 
 /** A node with one answer for all puts, and one for all gets. */
-function node(answer: { put?: () => Promise<unknown>; get?: (key: string) => Value | undefined } = {}) {
+function node(
+  answer: { put?: () => Promise<unknown>; get?: (key: string) => Value | undefined } = {},
+  options: Partial<KeeperOptions> = {}
+) {
   const puts: { key: string; peers: number; gone: number; code: boolean; unit: number }[] = []
   const completed: number[] = []
   const gets: string[] = []
@@ -40,7 +44,8 @@ function node(answer: { put?: () => Promise<unknown>; get?: (key: string) => Val
   const keeper = new SwarmKeeper(fake as unknown as ConstructorParameters<typeof SwarmKeeper>[0], {
     code: 'export default {}',
     now: () => time.wall,
-    steady: () => time.now
+    steady: () => time.now,
+    ...options
   })
   return { keeper, puts, gets, time, completed }
 }
@@ -176,7 +181,6 @@ test('keeper: the cache is refreshed after one second, and no longer answers aft
   assert.equal(gets.length, 1)
   time.now += 200
   assert.ok(Array.isArray(ask()), 'the old view answers meanwhile')
-  await new Promise(setImmediate)
   assert.equal(gets.length, 2)
   time.now += 6_000
   assert.ok(ask() instanceof Promise)
@@ -242,17 +246,20 @@ test('keeper: if a refresh fails, the cache answers, and only clients of other s
 })
 
 test('keeper: a peer that the object leaves out is not offered, even just after its announcement', async () => {
-  const { keeper } = node({ get: () => said(1) })
+  let count = 1
+  const { keeper } = node({ get: () => said(count) }, { declared: { perClient: false, probe: false } })
   const ask = async () => (await keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })).map(({ ip }) => ip)
   await ask()
   await keeper.announce(hash(1), peer(66), {})
   assert.deepEqual([await ask(), await ask()], [['10.0.0.0'], ['10.0.0.0']])
+  await keeper.announce(hash(1), peer(count++), {})
+  assert.deepEqual(await ask(), ['10.0.0.0', '10.0.0.1'], 'one that it returns is offered at once')
 })
 
 test('keeper: a burst of lookups waits for a node that takes few requests at once', async () => {
   let running = 0
   const get = async () => {
-    if (running >= 16) throw new HalleyError('BUSY', 'no room')
+    if (running >= 48) throw new HalleyError('BUSY', 'no room')
     running++
     await new Promise(setImmediate)
     running--
@@ -263,4 +270,19 @@ test('keeper: a burst of lookups waits for a node that takes few requests at onc
     keeper.peers(hash(at), peer(at + 1), { max: 1, family: 4 })
   )
   assert.equal((await Promise.all(lookups)).flat().length, 1_000)
+})
+
+test('keeper: a peer of the DHT that could not be stored is stored after the outage', async () => {
+  let failures = 2
+  const { keeper, puts } = node({
+    put: async () => {
+      if (failures-- > 0) throw new HalleyError('TIMEOUT', 'no answer')
+    }
+  })
+  await assert.rejects(keeper.announce(hash(1), peer(0), { isPublic: true }), { code: 'SWARM_UNREACHABLE' })
+  await until(() => keeper.sample(1).length === 1, 'the peer to be stored')
+  assert.deepEqual(
+    puts.map(({ peers }) => peers),
+    [1, 1, 1]
+  )
 })

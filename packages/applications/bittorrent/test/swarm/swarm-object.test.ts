@@ -48,7 +48,6 @@ test('swarm object: the gateway that took an announcement offers the peer at onc
   const [here] = gateways(network)
   assert.deepEqual(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 }), [])
   await here!.announce(HASH, peer(1), {})
-  assert.equal((await here!.peers(HASH, REQUESTER, { max: 10, family: 4 })).length, 1)
   const cached = here!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.ok(Array.isArray(cached), 'answered from the cache')
   assert.deepEqual(names(cached), names([peer(1)]))
@@ -246,3 +245,15 @@ for (const family of [4, 6] as const)
     ),
     () => checkCrowdedSwarm(family, 10_000, '/0')
   )
+
+test('swarm object: a public address keeps only its latest ports', async () => {
+  await using network = await createTestNetwork()
+  const here = new SwarmKeeper(network.nodes[0]!, { code, now: () => network.time, peersPerAddress: 2 })
+  const ports = Array.from({ length: 400 }, (_, at) => ({ ip: '198.18.0.1', port: 1 + at }))
+  await Promise.all([peer(1), ...ports].map((one) => here.announce(HASH, one, {})))
+  for (const keeper of [here, gateways(network)[1]!])
+    assert.deepEqual(
+      names(await keeper.peers(HASH, REQUESTER, { max: 50, family: 4 })),
+      names([peer(1), ...ports.slice(-2)])
+    )
+})
