@@ -2,7 +2,7 @@
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -127,9 +127,13 @@ test('a call during an undo waits for its end, and a deletion is kept too', asyn
     if (path.includes('whileHeld')) deletion ??= node.ordered.delete('account/1')
     void Promise.resolve(deletion).then(pass)
   }
-  assert.match(await halley('undo', '--yes', '--node', proxy.url), /did not go back: account\/1\./)
+  const said = await halley('undo', '--yes', '--node', proxy.url)
+  const [, file = ''] =
+    /did not go back: account\/1\. "halley import (.+) KEY"/.exec(said) ?? assert.fail(said)
   await write
   assert.deepEqual(await balances(), [1008, 1000])
+  await halley('import', file, 'account/1')
+  assert.deepEqual(await balances(), [1008, 1001])
 
   await node.classes.hold('account', 60_000)
   await assert.rejects(node.ordered.put('account/0', { value: {} }), { code: 'BUSY' })
@@ -532,4 +536,34 @@ test('code that goes back without the state shortens no list in silence', async 
   assert.match(await halley('import', file), MISFIT)
   await deploy({ lot: renamed })
   assert.equal(await list(), 12)
+})
+
+test('the advice about code and pages that stay or go back can be followed', async (t) => {
+  const [good, keys] = [account(''), ['account/0', 'bank/0']]
+  const { folder, node, url, attempt, halley, deploy, balances } = await bank(
+    t,
+    { account: good, bank: good },
+    keys
+  )
+  const advised = (text: string, pattern: RegExp) => (pattern.exec(text)?.[1] ?? assert.fail(text)).split(' ')
+  const page = async () => (await node.releases.list()).at(-1)?.page?.hash
+  const file = join(temporaryFolder(t), 'all.jsonl')
+  await captured('export', file, '--node', url)
+
+  await deploy({ account: ZEROING, bank: ZEROING })
+  const { err } = await attempt('restore', file, ...keys)
+  await halley('restore', file, '--yes', ...advised(err, /whole class with (.*?), or/))
+  assert.deepEqual(await balances(), [1001, 1001])
+
+  mkdirSync(join(folder, 'public'))
+  writeFileSync(join(folder, 'public', 'index.html'), 'new')
+  writeFileSync(join(folder, 'package.json'), '{"halley": {"page": "public"}}')
+  await deploy({ account: good, bank: good, shop: good })
+  const removal = advised(await halley('undo', '--dry-run'), /shop is new.*"halley (.*?)"/)
+  assert.equal((await captured(...removal, '--yes', '--no-save', '--node', url)).code, 0)
+  const present = await page()
+  assert.match(await halley('restore', file), /earlier page is served again; "halley deploy"/)
+  assert.notEqual(await page(), present)
+  await deploy({})
+  assert.equal(await page(), present)
 })
