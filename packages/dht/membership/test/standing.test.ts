@@ -217,6 +217,15 @@ test('a node hands over if it has a successor on an open network, or leaves for 
     assert.deepEqual(node.leaves(5), [0, 0, false])
 })
 
+test('a handover that makes progress gets more time', () => {
+  const node = among('SABC')
+  const moveOne = (): void => {
+    node.pass(HANDOVER_MS.stalled / 2)
+    node.left--
+  }
+  assert.deepEqual(node.leaves(5, false, moveOne), [HANDOVER_MS.every + HANDOVER_MS.stalled, 4, false])
+})
+
 test('one of N homes waits for a newcomer to succeed it, and then introduces it', () => {
   assert.deepEqual(among('SAB').declares('c', false).leaves(0), [HANDOVER_MS.lonely, 0, true])
   const node = among('SAB').declares('c', false)

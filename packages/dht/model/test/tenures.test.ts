@@ -1,4 +1,4 @@
-// What a node that restarts knows of how long its neighbours have been up. B is nearer to the key than C, and N is 1.
+// What a node knows of how long its neighbours have been up. B is nearer to the key than C, and N is 1.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { firstWord, positionOf } from '../src/positions.ts'
@@ -29,4 +29,34 @@ it('a restart neither ends a tenure early nor prolongs it', () => {
     return tenures.isOver('C', 'k', 1, () => false)
   }
   assert.deepEqual([1, 9, 11, 12].map(isOverAfterRestart), [false, false, true, true])
+})
+
+/** In each step, these nodes are up for so many minutes. */
+function after(steps: [up: string, minutes: number][], uptime?: TenuresInit['uptime']): Tenures {
+  let time = 0
+  const tenures = new Tenures({ self: 'A', options: { graceMs: 60 * MINUTE }, uptime, now: () => time, wall: () => time })
+  for (const [up, minutes] of steps) {
+    tenures.setUp(NEIGHBOURS.filter(({ id }) => up.includes(id)))
+    time += minutes * MINUTE
+  }
+  return tenures
+}
+
+const isOver = (tenures: Tenures, node = 'C'): boolean => tenures.isOver(node, 'k', 1, () => false)
+
+it('only a nearer node that takes copies ends a tenure', () => {
+  const tenures = after([['BC', 11]])
+  assert.deepEqual([isOver(tenures), isOver(tenures, 'B'), tenures.isOver('C', 'k', 1, () => true)], [true, false, false])
+})
+
+it('a node that was away keeps its tenure for the grace time, and for ten minutes after its return', () => {
+  const away = (minutes: number) => isOver(after([['C', 1], ['', minutes]]))
+  const back = (minutes: number) => isOver(after([['C', 1], ['B', 30], ['BC', minutes]]))
+  assert.deepEqual([away(59), away(60), back(9), back(10)], [false, true, false, true])
+})
+
+it('a former neighbour has stayed up only if it is met within a minute of the restart', () => {
+  const uptime = { outages: { homes: NEIGHBOURS.map(({ position }) => firstWord(position)) } }
+  const metAfter = (minutes: number) => isOver(after([['C', minutes], ['BC', 0]], uptime))
+  assert.deepEqual([metAfter(0.9), metAfter(1)], [true, false])
 })

@@ -1,7 +1,7 @@
 // When a node doubts that a key is free, and when it ceases to.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEFAULT_QUORUM, type Message, positionOf, Tenures } from '@halley/model'
+import { DEFAULT_QUORUM, type Message, positionOf, Tenures, MEETING_MS, TRANSITION_MS } from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { notice } from '../src/repair/inheritance.ts'
 import { readMissingHomes } from '../src/repair/missing-homes.ts'
@@ -17,6 +17,9 @@ class Observer {
   readonly stores: (StoredOutages | undefined)[] = []
   readonly outages: Outages
   readonly options
+  readonly standings = { ...TRUSTED_MEMBERS }
+  /** Nodes that share a machine. */
+  together = ''
   readonly #shift: number
   readonly #tenures: Tenures
   #now = 0
@@ -28,7 +31,7 @@ class Observer {
     this.#tenures = new Tenures({ self, options: { graceMs: DAY }, ...clocks })
     this.outages = new Outages({
       tenures: this.#tenures,
-      standings: TRUSTED_MEMBERS,
+      standings: this.standings,
       self,
       options: this.options,
       stored,
@@ -45,7 +48,7 @@ class Observer {
     const neighbours = [...up].map((id) => {
       const position = Buffer.alloc(32)
       position.writeUInt32BE((positionOf('key').high ^ (id.charCodeAt(0) << this.#shift)) >>> 0)
-      return { id, position }
+      return { id, position, machine: this.together.includes(id) ? 'shared' : id }
     })
     this.#tenures.setHomes(neighbours)
     this.#tenures.setUp(neighbours)
@@ -53,6 +56,16 @@ class Observer {
     this.#now += ms
     this.outages.tick(this.#now)
     return this
+  }
+
+  hears(from: string, message: Message): this {
+    this.outages.receive(from, message)
+    return this
+  }
+
+  /** How many notices of this kind the node has sent. */
+  count(kind: string): number {
+    return this.sent.filter((one) => one.type === 'failed' && one.failure.message === kind).length
   }
 
   get doubts(): boolean {
@@ -82,7 +95,8 @@ test('a home that has handed over is not missed, whether it says so before or af
 })
 
 test('a node that hands over does not count itself among the homes that have stayed', () => {
-  assert.equal(new Observer('A', 'ABCDE').sees('BCDE', 0).sees('E').doubts, true)
+  const leaver = (): Observer => new Observer('A', 'ABCDE').sees('BCDE', 0)
+  assert.deepEqual([leaver().sees('E').doubts, leaver().sees('DE').doubts], [true, false])
 })
 
 test('a home that stopped just after the two others may lack a write, unlike one that had caught up', () => {
@@ -185,6 +199,8 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
   old.outages.receive('B', claim())
   for (const details of [{}, { ageMs: -1, homes: '1 2 3', keys: '0 1048576' }, { ageMs: 1, homes: 'a b c' }])
     node.outages.receive('B', notice('doubt', details))
+  for (const [homes, keys] of [['1 2 3.5', '0 1048576'], ['1 2 3', '0 1048576 5 6'], ['1 2 3', '0 1048576 1048577']] as const)
+    node.hears('B', notice('doubt', { ageMs: 1, homes, keys }))
   assert.deepEqual([old.doubts, node.doubts], [false, false])
   for (let first = 4; first < 100; first++)
     node.sees('ABC', 3_000).outages.receive('B', claim(`${first} 2 3`))
@@ -266,4 +282,77 @@ test("of a peer's account of missing homes, only numbers and ids are passed on",
   assert.deepEqual(readMissingHomes(details, 1), { count: 3, nodes: [...'AB'], until: 6 })
   for (const odd of [undefined, { ...details, missing: 0.5 }, { ...details, waitMs: 'soon' }])
     assert.equal(readMissingHomes(odd, 1), undefined)
+})
+
+test('if the homes share a machine, the node with the additional copy has to be missing too', () => {
+  const node = (): Observer => Object.assign(new Observer('E', 'ABCDE'), { together: 'ABC' }).sees('ABCDE')
+  assert.deepEqual([node().sees('DE').doubts, node().sees('E').doubts], [false, true])
+})
+
+test('a node that never catches up stops missing further homes after ten minutes', () => {
+  const node = Object.assign(new Observer('D', 'ABCDE'), { isCatchingUp: true })
+  assert.equal(node.sees('BCDE', TRANSITION_MS).sees('DE').doubts, false)
+})
+
+test('only a trusted node can end the wait, by saying that homes are lost or have no folder', () => {
+  for (const isPrivate of [false, true]) {
+    const node = (): Observer => new Observer('D', 'ABCDE', undefined, 0, isPrivate)
+    assert.equal(node().sees('DE').hears('E', notice('lost')).doubts, !isPrivate)
+    const told = node()
+    for (const id of 'ABC') told.hears(id, notice('volatile'))
+    assert.equal(told.sees('DE').doubts, !isPrivate)
+  }
+})
+
+test('a node gives no advice while it is alone, stores nothing, or has doubts from its own restart', () => {
+  const { stored } = new Observer('A', 'ABCDE').outages
+  for (const node of [new Observer('A', 'A'), new Observer('A', 'BC'), new Observer('A', 'AB', stored)])
+    assert.equal(node.hears('B', notice('ask')).count('tell'), 0)
+})
+
+test('the wait after a restart ends when a neighbour has kept running, even if that one misses the same nodes', () => {
+  const { stored } = new Observer('A', 'ABCDE').outages
+  const advice = notice('tell', { inTouchMs: DAY, homes: stored!.homes.join(' ') })
+  assert.equal(new Observer('A', 'ABC', stored).hears('B', advice).doubts, false)
+})
+
+test('a doubt is passed on once, when the homes have been gone and the heir has been there for five seconds', () => {
+  const node = Object.assign(spread('D', 'ABCDE'), { isCatchingUp: true }).sees('DE', 2_000)
+  assert.equal(node.sees('ADE', 0).sees('DE', 3_000).count('doubt'), 0)
+  assert.equal(node.sees('DE', 3_000).sees('DEF', 2_000).count('doubt'), 1)
+  assert.equal(node.sees('DEF').sees('DEF').count('doubt'), 2)
+  const patient = spread('D', 'ABCDE')
+  patient.standings.leaving = ['A']
+  assert.equal(patient.sees('DE').count('doubt'), 0)
+})
+
+test('a doubt is believed from a trusted node, and from one that was a home before newer nodes came', () => {
+  const believes = (standings: Partial<Observer['standings']>, up = 'ABCD'): boolean => {
+    const node = spread('A', 'ABCD').sees(up)
+    Object.assign(node.standings, standings)
+    return node.hears('D', claim()).doubts
+  }
+  const isB = (node: string): boolean => node === 'B'
+  for (const standings of [{ isNew: () => true }, { isLatecomer: isB, cameAfter: isB }]) assert.equal(believes(standings), true)
+  for (const standings of [{}, { isLatecomer: isB }, { cameAfter: isB }]) assert.equal(believes(standings), false)
+  assert.equal(believes({ isLatecomer: isB, leaving: ['D'] }, 'ABC'), true)
+  assert.equal(believes({ isNew: () => true }, 'ABC'), false)
+  assert.equal(spread('A', 'ABCD').hears('D', claim()).hears('B', notice('new')).doubts, true)
+  assert.equal(new Observer('A', 'ABCD', undefined, 29, true).hears('D', claim()).doubts, true)
+})
+
+test('after a claim, a newcomer tells each neighbour once that it is new, for ten minutes', () => {
+  const node = spread('A', 'AB').sees('ABC')
+  const restarted = new Observer('A', 'ABC', node.outages.stored, 29)
+  for (const old of [restarted, spread('A', 'AB').sees('AB', TRANSITION_MS)]) assert.equal(old.hears('B', claim()).count('new'), 0)
+  node.hears('B', claim()).hears('C', claim())
+  assert.equal(node.sees('ABCD', TRANSITION_MS).sees('ABCDE').count('new'), 3)
+})
+
+test('an inherited doubt outlasts the return of a former home by the time for its handover', () => {
+  const missing = [...'EFG'].map((id) => (positionOf('key').high ^ (id.charCodeAt(0) << 29)) >>> 0)
+  const heir = (up: string): Observer => spread('A', up).hears('B', claim(missing.join(' ')))
+  const node = heir('ABC').sees('ABCE')
+  assert.deepEqual([node.doubts, node.sees('ABCE', MEETING_MS).doubts], [true, false])
+  assert.equal(heir('AB').sees('ABE').doubts, false)
 })

@@ -225,8 +225,8 @@ describe('a former holder', () => {
     homes.pass(ms)
   }
 
-  function settled(): Homes {
-    const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, graceMs: 60 * MINUTE })
+  function settled(options: HomesOptions = {}): Homes {
+    const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, graceMs: 60 * MINUTE, ...options })
     for (const name of 'ABC') homes.hold(name, KEY, REAL)
     homes.start(() => everything([...'ABC']))
     see(homes, 'ABCDE', 11 * MINUTE)
@@ -240,6 +240,27 @@ describe('a former holder', () => {
       for (const home of 'ABC') write(homes, 'E', home, late)
     homes.pass(MINUTE)
     assertHeld(homes, 'ABC', REAL)
+  })
+
+  it('is late only for an object with an onUpdate or an onDelete, and never if it is named', () => {
+    const homes = settled({ exporters: ['D'] })
+    const isLate = (node: NodeId, handler: string): boolean => {
+      const known = recordOf('{a1} a1=mine', { code: { ...CODE, handlers: [handler] } })
+      return homes.core('A').background(homes.now).senders.isLate(node, KEY, known)
+    }
+    assert.deepEqual([isLate('E', 'onDelete'), isLate('E', 'onGet'), isLate('D', 'onDelete')], [true, false, false])
+  })
+
+  it('may hand over as a visiting node, unlike one that was never a home, also to a home that lacks the object', () => {
+    for (const wasHome of [true, false])
+      for (const holders of ['ABC', 'BC']) {
+        const homes = started({ [holders]: REAL }, { standings: { ...TRUSTED_MEMBERS, isVisitor: (node) => node === 'E' } })
+        if (wasHome) see(homes, 'ABCE', 0)
+        see(homes, 'ABC', 0)
+        write(homes, 'E', 'A', LATER)
+        homes.pass(MINUTE)
+        assertHeld(homes, 'A', wasHome ? LATER : REAL)
+      }
   })
 
   it('brings in an instance that the homes lack only while it is near the key', () => {
@@ -342,4 +363,28 @@ it('a node that the homes show no copy does not take the key for free, even for 
   homes.core('E').read(1, KEY, { everyone: false, maybeNew: true }, homes.now)
   homes.pass(50)
   assert.deepEqual(ends, ['READ_QUORUM_UNMET'])
+})
+
+it('the next node counts as a replica if a home is full, and can create nothing if a home withholds its copy', () => {
+  const [full, withheld] = [started({ ABC: REAL }), started({})]
+  const failure = { code: 'NOT_A_HOME', message: '' }
+  full.bend = (from, message) => (from === 'B' && message.type === 'record' ? { ...message, full: true } : message)
+  withheld.bend = (from, message) => (from === 'B' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message)
+  const siblings = [full, withheld].map((homes) => {
+    write(homes, 'D', 'A', SIBLING)
+    homes.pass(1_000)
+    return homes.held('A', KEY).siblings.length
+  })
+  assert.deepEqual(siblings, [2, 0])
+})
+
+it('a node that is on no list may add a rival only while it hands over', () => {
+  for (const leaving of [[], ['E']]) {
+    const homes = started({ ABC: REAL }, { standings: { ...TRUSTED_MEMBERS, leaving } })
+    homes.list = [...'ABCD']
+    for (const event of ['down', 'up'] as const) homes.core('A')[event]('E', homes.now)
+    write(homes, 'E', 'A', SIBLING)
+    homes.pass(1_000)
+    assert.equal(homes.held('A', KEY).siblings.length, 1 + leaving.length)
+  }
 })

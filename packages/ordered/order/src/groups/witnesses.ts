@@ -15,7 +15,9 @@ import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { NodeParts } from '../shared-parts.ts'
 
-export interface WitnessesInit extends NodeParts {
+export interface WitnessesInit extends Pick<NodeParts, 'self' | 'now'> {
+  readonly options: Pick<NodeParts['options'], 'electionMs' | 'heartbeatMs' | 'quorum'>
+  readonly placement: Pick<NodeParts['placement'], 'list'>
   /** This node's member of the group, if it has one. */
   readonly memberOf: (group: number) => Raft | undefined
   /** Whether the node may have created the groups, and so be their only member, however far it is from them. */
