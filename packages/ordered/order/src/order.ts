@@ -427,7 +427,7 @@ export class Order {
       this.#witnesses.heard(message.group, from, message.status)
       this.#statusPoll.found(from, message)
     }
-    if (this.#speaksForGroup(message) && !this.#believes(from, message.group)) {
+    if (this.#speaksForGroup(from, message) && !this.#believes(from, message.group)) {
       // A former member is still dismissed. Only its term is ignored, because that would depose the leader.
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
@@ -448,7 +448,7 @@ export class Order {
   }
 
   /** Whether the message could change this node's member, or where it sends the queries of its clients. */
-  #speaksForGroup(message: GroupMessage): boolean {
+  #speaksForGroup(from: NodeId, message: GroupMessage): boolean {
     const { group, epoch } = message
     const raft = this.#members?.groupOf(group)?.raft
     // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after OUTAGE_MS.
@@ -463,6 +463,8 @@ export class Order {
       case 'dismiss':
         return message.member === raft?.id
       case 'find':
+        // A former member in a later term refuses its dismissal, and so cannot join again. An invited node gains no power by being heard.
+        if (this.#members?.groupOf(group)?.reconfiguration?.invites(from)) return false
         return (message.stray?.term ?? 0) > (raft?.term ?? Number.POSITIVE_INFINITY)
       case 'found':
         return message.status !== undefined

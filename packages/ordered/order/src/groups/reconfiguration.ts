@@ -117,6 +117,10 @@ export class Reconfiguration {
     return [...this.#init.leader.followers.keys()].some((member) => nodeOf(member) === node)
   }
 
+  invites(node: NodeId): boolean {
+    return this.#newcomers.has(node)
+  }
+
   joined(member: MemberId): void {
     const { leader } = this.#init
     const newcomer = this.#newcomers.get(nodeOf(member))
