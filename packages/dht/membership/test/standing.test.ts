@@ -158,6 +158,7 @@ test('an empty node is joining while it misses W neighbours or is in a crowd, fo
   assert.equal(among('S', 0, Infinity).standing.isStranded, true)
   for (const node of [
     among('SA', 0, 1),
+    among('Sa', 0, 1),
     among('Sa', MEETING_MS, Infinity),
     among('S', TRANSITION_MS, Infinity),
     among(`SA${TWENTY}`, MEETING_MS),

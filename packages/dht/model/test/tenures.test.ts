@@ -34,7 +34,13 @@ it('a restart neither ends a tenure early nor prolongs it', () => {
 /** In each step, these nodes are up for so many minutes. */
 function after(steps: [up: string, minutes: number][], uptime?: TenuresInit['uptime']): Tenures {
   let time = 0
-  const tenures = new Tenures({ self: 'A', options: { graceMs: 60 * MINUTE }, uptime, now: () => time, wall: () => time })
+  const tenures = new Tenures({
+    self: 'A',
+    options: { graceMs: 60 * MINUTE },
+    uptime,
+    now: () => time,
+    wall: () => time
+  })
   for (const [up, minutes] of steps) {
     tenures.setUp(NEIGHBOURS.filter(({ id }) => up.includes(id)))
     time += minutes * MINUTE
@@ -46,17 +52,42 @@ const isOver = (tenures: Tenures, node = 'C'): boolean => tenures.isOver(node, '
 
 it('only a nearer node that takes copies ends a tenure', () => {
   const tenures = after([['BC', 11]])
-  assert.deepEqual([isOver(tenures), isOver(tenures, 'B'), tenures.isOver('C', 'k', 1, () => true)], [true, false, false])
+  assert.deepEqual(
+    [isOver(tenures), isOver(tenures, 'B'), tenures.isOver('C', 'k', 1, () => true)],
+    [true, false, false]
+  )
 })
 
 it('a node that was away keeps its tenure for the grace time, and for ten minutes after its return', () => {
-  const away = (minutes: number) => isOver(after([['C', 1], ['', minutes]]))
-  const back = (minutes: number) => isOver(after([['C', 1], ['B', 30], ['BC', minutes]]))
+  const away = (minutes: number) =>
+    isOver(
+      after([
+        ['C', 1],
+        ['', minutes]
+      ])
+    )
+  const back = (minutes: number) =>
+    isOver(
+      after([
+        ['C', 1],
+        ['B', 30],
+        ['BC', minutes]
+      ])
+    )
   assert.deepEqual([away(59), away(60), back(9), back(10)], [false, true, false, true])
 })
 
 it('a former neighbour has stayed up only if it is met within a minute of the restart', () => {
   const uptime = { outages: { homes: NEIGHBOURS.map(({ position }) => firstWord(position)) } }
-  const metAfter = (minutes: number) => isOver(after([['C', minutes], ['BC', 0]], uptime))
+  const metAfter = (minutes: number) =>
+    isOver(
+      after(
+        [
+          ['C', minutes],
+          ['BC', 0]
+        ],
+        uptime
+      )
+    )
   assert.deepEqual([metAfter(0.9), metAfter(1)], [true, false])
 })

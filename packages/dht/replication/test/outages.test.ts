@@ -1,7 +1,7 @@
 // When a node doubts that a key is free, and when it ceases to.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEFAULT_QUORUM, type Message, positionOf, Tenures, MEETING_MS, TRANSITION_MS } from '@halley/model'
+import { DEFAULT_QUORUM, MEETING_MS, type Message, positionOf, Tenures, TRANSITION_MS } from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { notice } from '../src/repair/inheritance.ts'
 import { readMissingHomes } from '../src/repair/missing-homes.ts'
@@ -199,7 +199,11 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
   old.outages.receive('B', claim())
   for (const details of [{}, { ageMs: -1, homes: '1 2 3', keys: '0 1048576' }, { ageMs: 1, homes: 'a b c' }])
     node.outages.receive('B', notice('doubt', details))
-  for (const [homes, keys] of [['1 2 3.5', '0 1048576'], ['1 2 3', '0 1048576 5 6'], ['1 2 3', '0 1048576 1048577']] as const)
+  for (const [homes, keys] of [
+    ['1 2 3.5', '0 1048576'],
+    ['1 2 3', '0 1048576 5 6'],
+    ['1 2 3', '0 1048576 1048577']
+  ] as const)
     node.hears('B', notice('doubt', { ageMs: 1, homes, keys }))
   assert.deepEqual([old.doubts, node.doubts], [false, false])
   for (let first = 4; first < 100; first++)
@@ -234,6 +238,8 @@ test('the new homes of a deserted region doubt, although the old ones were too f
     false
   )
   assert.equal(node().sees(far).sees(far, DAY).doubts, false)
+  assert.equal(new Observer(far.charAt(9), far, undefined, 24).doubts, false, 'at a node that is no home')
+  assert.equal(new Observer(near.charAt(0), near, undefined, 24).doubts, false, 'in another region')
   const freed = node().sees(far)
   assert.equal(freed.outages.missing?.count, 3)
   freed.outages.giveUp()
@@ -333,8 +339,10 @@ test('a doubt is believed from a trusted node, and from one that was a home befo
     return node.hears('D', claim()).doubts
   }
   const isB = (node: string): boolean => node === 'B'
-  for (const standings of [{ isNew: () => true }, { isLatecomer: isB, cameAfter: isB }]) assert.equal(believes(standings), true)
-  for (const standings of [{}, { isLatecomer: isB }, { cameAfter: isB }]) assert.equal(believes(standings), false)
+  for (const standings of [{ isNew: () => true }, { isLatecomer: isB, cameAfter: isB }])
+    assert.equal(believes(standings), true)
+  for (const standings of [{}, { isLatecomer: isB }, { cameAfter: isB }])
+    assert.equal(believes(standings), false)
   assert.equal(believes({ isLatecomer: isB, leaving: ['D'] }, 'ABC'), true)
   assert.equal(believes({ isNew: () => true }, 'ABC'), false)
   assert.equal(spread('A', 'ABCD').hears('D', claim()).hears('B', notice('new')).doubts, true)
@@ -344,7 +352,8 @@ test('a doubt is believed from a trusted node, and from one that was a home befo
 test('after a claim, a newcomer tells each neighbour once that it is new, for ten minutes', () => {
   const node = spread('A', 'AB').sees('ABC')
   const restarted = new Observer('A', 'ABC', node.outages.stored, 29)
-  for (const old of [restarted, spread('A', 'AB').sees('AB', TRANSITION_MS)]) assert.equal(old.hears('B', claim()).count('new'), 0)
+  for (const old of [restarted, spread('A', 'AB').sees('AB', TRANSITION_MS)])
+    assert.equal(old.hears('B', claim()).count('new'), 0)
   node.hears('B', claim()).hears('C', claim())
   assert.equal(node.sees('ABCD', TRANSITION_MS).sees('ABCDE').count('new'), 3)
 })
@@ -355,4 +364,27 @@ test('an inherited doubt outlasts the return of a former home by the time for it
   const node = heir('ABC').sees('ABCE')
   assert.deepEqual([node.doubts, node.sees('ABCE', MEETING_MS).doubts], [true, false])
   assert.equal(heir('AB').sees('ABE').doubts, false)
+})
+
+test('giving up also ends a claim that has yet to be judged', () => {
+  const node = spread('A', 'A').sees('AB', 0).hears('B', claim())
+  node.outages.giveUp()
+  assert.deepEqual([node.doubts, node.sees('AB').doubts], [false, false])
+})
+
+test('an interrupted view concerns only the keys that miss W homes, and survives another restart', () => {
+  const restarted = (node: Observer, up: string) => new Observer('A', up, node.outages.stored)
+  const doubts = (up: string) => restarted(restarted(new Observer('A', 'ABCDE').sees(up, 0), up), up).doubts
+  assert.deepEqual([doubts('ADE'), doubts('ABE')], [true, false])
+})
+
+test('a later outage of the same nodes is inherited with its own time', () => {
+  const later = notice('doubt', { ageMs: 0, homes: '1 2 3', keys: '0 1048576' })
+  assert.equal(
+    spread('A', 'ABC')
+      .hears('B', claim())
+      .hears('C', later)
+      .sees('ABC', 0.99 * DAY).doubts,
+    true
+  )
 })

@@ -14,7 +14,12 @@ function guarded(text: string, born: string): ObjectRecord {
 const KNOWN = guarded('{a2} a2=mine', 'own')
 const FORGED = guarded('{a3} a3=theirs', 'other')
 
-const screening = ({ down = '', isLate = false } = {}) => new Screening([...'ABCD'], (node) => down.includes(node), () => isLate)
+const screening = ({ down = '', isLate = false } = {}) =>
+  new Screening(
+    [...'ABCD'],
+    (node) => down.includes(node),
+    () => isLate
+  )
 
 /** Whether D's answer counts. */
 function counts(read: Screening, record: ObjectRecord, known = KNOWN): boolean | undefined {
@@ -29,14 +34,20 @@ test('any answer of a stand-in counts: of one for a home that is down, silent or
   full.answered({ node: 'A', record: KNOWN, isFull: true })
   full.release(3, () => KNOWN, 0)
   const reads = [screening({ down: 'A' }), silent, full, withheld]
-  assert.deepEqual(reads.map((read) => counts(read, FORGED)), [true, true, true, false])
+  assert.deepEqual(
+    reads.map((read) => counts(read, FORGED)),
+    [true, true, true, false]
+  )
 })
 
 test("another node's answer counts if it is empty, meets no guard, adds nothing, or is proved and not late", () => {
   const [older, newer] = [guarded('{a1} a1=old', 'own'), guarded('{a3} a3=new', 'own')]
   assert.equal(counts(screening(), FORGED, EMPTY_RECORD), true)
   assert.equal(counts(screening(), newer), true)
-  assert.deepEqual([EMPTY_RECORD, older, newer].map((one) => counts(screening({ isLate: true }), one)), [true, true, false])
+  assert.deepEqual(
+    [EMPTY_RECORD, older, newer].map((one) => counts(screening({ isLate: true }), one)),
+    [true, true, false]
+  )
 })
 
 test('a reader is shut out only if it is no replica, and a replica withholds its copy', () => {

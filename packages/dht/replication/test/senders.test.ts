@@ -226,7 +226,12 @@ describe('a former holder', () => {
   }
 
   function settled(options: HomesOptions = {}): Homes {
-    const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, graceMs: 60 * MINUTE, ...options })
+    const homes = new Homes('ABCDE', {
+      isOpenNetwork: true,
+      limitsCopies: true,
+      graceMs: 60 * MINUTE,
+      ...options
+    })
     for (const name of 'ABC') homes.hold(name, KEY, REAL)
     homes.start(() => everything([...'ABC']))
     see(homes, 'ABCDE', 11 * MINUTE)
@@ -248,13 +253,19 @@ describe('a former holder', () => {
       const known = recordOf('{a1} a1=mine', { code: { ...CODE, handlers: [handler] } })
       return homes.core('A').background(homes.now).senders.isLate(node, KEY, known)
     }
-    assert.deepEqual([isLate('E', 'onDelete'), isLate('E', 'onGet'), isLate('D', 'onDelete')], [true, false, false])
+    assert.deepEqual(
+      [isLate('E', 'onDelete'), isLate('E', 'onGet'), isLate('D', 'onDelete')],
+      [true, false, false]
+    )
   })
 
   it('may hand over as a visiting node, unlike one that was never a home, also to a home that lacks the object', () => {
     for (const wasHome of [true, false])
       for (const holders of ['ABC', 'BC']) {
-        const homes = started({ [holders]: REAL }, { standings: { ...TRUSTED_MEMBERS, isVisitor: (node) => node === 'E' } })
+        const homes = started(
+          { [holders]: REAL },
+          { standings: { ...TRUSTED_MEMBERS, isVisitor: (node) => node === 'E' } }
+        )
         if (wasHome) see(homes, 'ABCE', 0)
         see(homes, 'ABC', 0)
         write(homes, 'E', 'A', LATER)
@@ -368,8 +379,10 @@ it('a node that the homes show no copy does not take the key for free, even for 
 it('the next node counts as a replica if a home is full, and can create nothing if a home withholds its copy', () => {
   const [full, withheld] = [started({ ABC: REAL }), started({})]
   const failure = { code: 'NOT_A_HOME', message: '' }
-  full.bend = (from, message) => (from === 'B' && message.type === 'record' ? { ...message, full: true } : message)
-  withheld.bend = (from, message) => (from === 'B' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message)
+  full.bend = (from, message) =>
+    from === 'B' && message.type === 'record' ? { ...message, full: true } : message
+  withheld.bend = (from, message) =>
+    from === 'B' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
   const siblings = [full, withheld].map((homes) => {
     write(homes, 'D', 'A', SIBLING)
     homes.pass(1_000)
@@ -387,4 +400,24 @@ it('a node that is on no list may add a rival only while it hands over', () => {
     homes.pass(1_000)
     assert.equal(homes.held('A', KEY).siblings.length, 1 + leaving.length)
   }
+})
+
+it('a stranger cannot explain a rival by the absence of a visiting node, or by a node that merely connects', () => {
+  const homes = started(
+    { ABC: REAL },
+    { standings: { ...TRUSTED_MEMBERS, isVisitor: (node) => node === 'E' } }
+  )
+  for (const event of ['down', 'up'] as const) homes.core('A')[event]('E', homes.now)
+  write(homes, 'E', 'A', SIBLING)
+  homes.pass(1_000)
+  assertHeld(homes, 'A', REAL)
+})
+
+it('a node that is no home cannot make a guard seem deleted when a home asks about an offer', () => {
+  const homes = started({ ABC: REAL })
+  homes.bend = (from, message) =>
+    from === 'D' && message.type === 'record' ? { ...message, record: FORGED['a tombstone']! } : message
+  write(homes, 'E', 'A', FORGED['a value over it']!)
+  homes.pass(1_000)
+  assertHeld(homes, 'A', REAL)
 })

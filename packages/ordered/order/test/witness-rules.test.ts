@@ -31,7 +31,11 @@ class Judge {
   hears(words: Record<string, string>, { hasLeader = true, ms = 2 * heartbeatMs } = {}): this {
     for (const [witness, voters] of Object.entries(words)) {
       const members = { voters: [...voters].map((node) => BORN + node) }
-      const status: Partial<GroupStatus> = { member: BORN + witness, members, ...(hasLeader && { leader: voters.charAt(0) }) }
+      const status: Partial<GroupStatus> = {
+        member: BORN + witness,
+        members,
+        ...(hasLeader && { leader: voters.charAt(0) })
+      }
       this.witnesses.heard(0, witness, status as GroupStatus)
     }
     this.now += ms
@@ -56,7 +60,10 @@ test('silent witnesses are awaited unless a majority names the node, and are ask
 })
 
 test('witnesses without a leader object only during an election, but some witness still has to name the node', () => {
-  const [former, lapse] = [{ b: 'bc', c: 'bc' }, { hasLeader: false, ms: 3 * electionMs }]
+  const [former, lapse] = [
+    { b: 'bc', c: 'bc' },
+    { hasLeader: false, ms: 3 * electionMs }
+  ]
   const judge = new Judge().hears({ a: 'ae' }).hears(former, lapse)
   assert.equal(judge.believes('e'), false)
   assert.equal(judge.hears(former, lapse).believes('e'), true)
@@ -64,10 +71,14 @@ test('witnesses without a leader object only during an election, but some witnes
 })
 
 test('if no witness has a member, a far node is believed only as the creator or with N = 1, and delivers no messages', () => {
-  const verdicts = (judge: Judge, node: string) => [judge.hears({}).believes(node), judge.witnesses.wasMember(0, node)]
+  const verdicts = (judge: Judge, node: string) => [
+    judge.hears({}).believes(node),
+    judge.witnesses.wasMember(0, node)
+  ]
   assert.deepEqual(verdicts(new Judge(), 'e'), [true, true])
   assert.deepEqual(verdicts(new Judge(), 'x'), [false, false])
-  for (const options of [{ mayBeCreator: true }, { n: 1 }]) assert.deepEqual(verdicts(new Judge(options), 'x'), [true, false])
+  for (const options of [{ mayBeCreator: true }, { n: 1 }])
+    assert.deepEqual(verdicts(new Judge(options), 'x'), [true, false])
 })
 
 test('a node that the witnesses have named counts for ten minutes', () => {

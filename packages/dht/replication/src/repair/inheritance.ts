@@ -165,6 +165,10 @@ export class Inheritance {
     this.#judge(this.#claims.slice(-1))
   }
 
+  dropClaims(): void {
+    this.#claims = []
+  }
+
   /** Handles a `new` notice. Tellers may then count as former homes of more keys, so the claims are judged again. */
   saidNew(node: NodeId): void {
     if (!this.#heirs.has(node) || this.#newcomers.get(node) !== undefined) return

@@ -350,6 +350,7 @@ export class Outages {
 
   #forgetMissing(): void {
     this.#givenUpAt = this.#init.wall()
+    this.#inheritance.dropClaims()
     for (const view of this.#views) for (const word of view.missing) setFate(view, word, 'replaced')
   }
 
@@ -591,7 +592,7 @@ export class Outages {
 
   /** Keeps a neighbour's doubt as an inherited view, or adds its keys to the view of the same outage. */
   #inherit({ at, missing, ids, spans }: Doubt, teller: NodeId): void {
-    if (spans.length === 0 || at <= this.#givenUpAt) return
+    if (spans.length === 0) return
     const inherited = this.#views.filter((view) => view.spans !== undefined && this.#isOutage(view))
     for (const view of inherited) {
       const isSame = view.homes.size === missing.length && missing.every((word) => view.homes.has(word))
