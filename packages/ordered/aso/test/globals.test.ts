@@ -1,7 +1,8 @@
 // Which globals a bundle asks the sandbox for, and what packages may do while they start.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { isBundle } from '@halley/model'
+import { runInNewContext } from 'node:vm'
+import { isBundle, RULES, workflowUnder } from '@halley/model'
 import { bundled, failed, run, succeeded } from './support.ts'
 
 it('a bundle asks only for what it may use', async (t) => {
@@ -76,5 +77,24 @@ it('a refusal names the package that the author has imported', async (t) => {
       'node_modules/deep/a.wasm': ''
     }
     await assert.rejects(bundled(t, files), { code: 'CODE_INVALID', message: reason })
+  }
+})
+
+it('a workflow under earlier rules brings comet.cleanup to a release that lacks it', async (t) => {
+  for (const head of ['', "import { comet } from 'halley-dht/object'"]) {
+    const code = await bundled(t, {
+      'a.js': `${head}\nexport const rules = '0.3'\nexport default async () => comet.cleanup(() => comet.runId)`
+    })
+    const load = (text: string) => {
+      let main = async (): Promise<unknown> => undefined
+      const engine = {
+        comet: Object.freeze({ runId: 'one' }),
+        define: (given: typeof main) => (main = given)
+      }
+      runInNewContext(text.replace(/export\{.*?\};/, ''), { [Symbol.for('halley.run')]: engine })
+      return main
+    }
+    assert.equal(await load(code)(), 'one')
+    assert.throws(() => load(workflowUnder(code, RULES.declaredCleanup)), /needs Halley 0.5.0/)
   }
 })

@@ -35,7 +35,14 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { parseOutput } from '../syntax/tree.ts'
-import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
+import {
+  compileWorkflow,
+  PORTABLE_BANNER,
+  PORTABLE_COMET,
+  WORKFLOW_BANNER,
+  WORKFLOW_COMET,
+  workflowGroups
+} from '../workflows/compile.ts'
 import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { withoutNeedlessNames } from './names.ts'
@@ -97,10 +104,13 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let classLines = ''
   let isWorkflow = false
   let rules: number = RULES.standards
+  const hasEarlierRules = () => isWorkflow && rules < RULES.declaredCleanup
   const setup = (bundler: PluginBuild) => {
     sources.bundler = bundler
-    const api = () =>
-      readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
+    const api = () => {
+      const comet = hasEarlierRules() ? PORTABLE_COMET : WORKFLOW_COMET
+      return readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? comet : '$&')
+    }
     generate(bundler, api, async () => {
       const workflow = await compileWorkflow(sources)
       className = workflow?.name
@@ -148,6 +158,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     banner:
       (isWorkflow ? WORKFLOW_BANNER : classLines) +
       (isMarked ? MARKS_BANNER + (await preludeOf('marked-async.js')) : '') +
+      (hasEarlierRules() ? PORTABLE_BANNER : '') +
       PRELUDES.flatMap(([sign, prelude]) =>
         text.includes(sign) || (hasStacks && sign.startsWith('Symbol.')) ? prelude : []
       ).join('') +

@@ -16,6 +16,13 @@ export const RUN = 'globalThis[Symbol.for("halley.run")]'
 export const WORKFLOW_COMET = `${RUN}.comet`
 export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
 
+/**
+ * Releases before 0.5.0 lack `comet.cleanup`, so code under their rules brings a `comet` that has it. The engine's own stays as it is, because it tells
+ * whether the node has the rules of 0.5 (GUARD in packages/dht/model/src/rules.ts).
+ */
+export const PORTABLE_COMET = `${RUN}.portableComet`
+export const PORTABLE_BANNER = `comet=${PORTABLE_COMET}=comet.cleanup?comet:{__proto__:comet,cleanup:task=>globalThis.Promise.resolve(task())};`
+
 /** The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs between versions of Node.js, and a replay may run anywhere. */
 export function workflowGroups(groups: readonly string[]): string[] {
   return [
