@@ -36,6 +36,8 @@ export type ResponsePart = {
   readonly body?: Uint8Array
   /** In the last part: why no response came, or why its body ends early. */
   readonly error?: SendError
+  /** In the first part: this answers a repetition, and does not tell whether an earlier attempt has taken effect. */
+  readonly isInDoubt?: true
   /** Further parts follow. */
   readonly more?: true
 }

@@ -39,7 +39,7 @@ export interface Run {
   cleanupError?: CodedFailure & Place
   /** The first few steps that the cancellation has kept from beginning. */
   refused?: Pick<Step, 'kind' | 'name'>[]
-  /** The first few requests that have ended without a response since the cancellation. */
+  /** The first few requests that have ended without a response since the cancellation, or in doubt at any time. */
   unanswered?: Pick<Step, 'kind' | 'name'>[]
   /** The first few requests that wait for a response. A forced end runs no code, and so needs them here. */
   inFlight?: Pick<Step, 'kind' | 'name'>[]
@@ -134,6 +134,8 @@ export interface Arguments {
 /** The value of a call, or a part of a response: its head in `value`, and its bytes in `body`. */
 export interface Outcome extends Content {
   error?: CodedFailure
+  /** The node has repeated the request, and this does not tell whether an earlier attempt has taken effect. */
+  isInDoubt?: true
   /** Further parts follow. */
   more?: boolean
 }

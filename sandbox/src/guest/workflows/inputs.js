@@ -15,7 +15,7 @@ import { effects, enter, execution, finish, leave, now, start } from './executio
 import { policy } from './policy.js'
 import { pending, resolved, then, unsent } from './steps.js'
 import { fireTimers, timers } from './timers.js'
-import { noteAnswer } from './undone.js'
+import { isUnknown, noteAnswer } from './undone.js'
 import { coded, unpacked } from './values.js'
 import { deliverSignals, signals } from './waits.js'
 
@@ -36,9 +36,13 @@ function* deliverOutcome(outcome) {
   const step = pending.get(outcome.step)
   if (step === undefined) return
   unsent.delete(step)
-  if (outcome.isRetried) return void step.retries++
+  if (outcome.isRetried) {
+    // A request that may have taken effect keeps its idempotency key.
+    if (!isUnknown(outcome)) step.retries++
+    return
+  }
   policy.noteOutcome?.(step, outcome)
-  if (execution.cancellation && !step.hasOutcome) noteAnswer(step, outcome)
+  if (step.abort && !step.hasOutcome) noteAnswer(step, outcome)
   step.hasOutcome = true
   if (!outcome.more) pending.delete(step.id)
   yield () => step.take(outcome)

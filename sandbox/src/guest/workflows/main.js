@@ -33,6 +33,7 @@ import { refuse } from './values.js'
  * @property {number} [context] the number of the step
  * @property {string} [method] of a message
  * @property {unknown} [value] what that method has returned
+ * @property {true} [isInDoubt] of a request (formats.d.ts)
  * @property {boolean} [resent] whether an operator has sent it again, after the run had its outcome
  */
 
@@ -88,12 +89,12 @@ const handlers = {
   /** @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }} answer */
   onAnswer(answer) {
     if (answer.kind === 'replay') return replayExported(this, answer.entry)
-    const { kind, method, context: step, value, head, body, error, more, resent } = answer
+    const { kind, method, context: step, value, head, body, error, more, resent, isInDoubt } = answer
     if (step === undefined || resent) return
     if (error && isOrphan(this, step))
       log(`step ${step} has failed after the function's end, with ${error.code}: ${error.message}`)
     if (kind !== 'message')
-      return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more })
+      return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more, isInDoubt })
     // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and the outcome comes later, as the message `ended`.
     if (method !== `${CALL}subscribe` || error)
       takeInput(this, { type: 'outcome', step, value: error ? undefined : (value ?? null), error })

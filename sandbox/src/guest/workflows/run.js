@@ -194,7 +194,7 @@ const execute = (run, fresh) => {
   if (progress !== undefined) run.progress = progress
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
-  if (run.cancellation) Object.assign(run, undone())
+  Object.assign(run, undone())
   // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a cancellation only a failure of the cleanup is
   // thrown, and `endRun` records the run as cancelled. But `isComplete` says that the cancellation came too late, so the run ends as if without it.
   if (end && unsent.size === 0) {
@@ -209,7 +209,7 @@ const execute = (run, fresh) => {
   run.isBehind = hasMore || undefined
   run.due = end ? undefined : earliestDue()
   run.waitsFor = []
-  run.inFlight = count > 0 ? requestsInFlight(run) : undefined
+  run.inFlight = count > 0 ? requestsInFlight(run, pending) : undefined
   if (run.state === 'waiting') rest(run)
   schedule(run)
 }

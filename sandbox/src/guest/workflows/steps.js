@@ -15,7 +15,7 @@ import { cancelled, effects, execution, isSilent, needRunning, start } from './e
 import { policy } from './policy.js'
 import { timers } from './timers.js'
 import { noteInterrupted } from './undone.js'
-import { coded, measure, real } from './values.js'
+import { coded, measure, real, shortName } from './values.js'
 
 /**
  * @typedef {object} Description
@@ -52,7 +52,6 @@ import { coded, measure, real } from './values.js'
 /** @typedef {Description & Progress} PendingStep */
 
 const PENDING_STEPS = 5_000
-export const NAME_CHARACTERS = 120
 
 // `then` is saved here, before marked/promises.js replaces it.
 export const NativePromise = Promise
@@ -134,7 +133,7 @@ export const perform = ({ content, ...described }, take, context = policy.contex
   pending.set(id, step)
   if (series.has(step.ownKey)) series.set(step.ownKey, series.get(step.ownKey) ?? id)
   if (send) unsent.add(step)
-  effects.began.push({ step: id, kind, name: name.slice(0, NAME_CHARACTERS).toWellFormed(), until, digest })
+  effects.began.push({ step: id, kind, name: shortName(name), until, digest })
   return step
 }
 

@@ -9,13 +9,15 @@
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { cancelled, execution } from './execution.js'
-import { NAME_CHARACTERS, pending } from './steps.js'
-import { coded, isOwnCancellation, shortened, wraps } from './values.js'
+import { coded, isOwnCancellation, shortened, shortName, wraps } from './values.js'
 
 const LISTED = 8
 
 /** After these errors, the destination may have acted. */
 const NO_RESPONSE = ['FETCH_FAILED', 'TIMEOUT']
+
+/** A response with such a status tells nothing about an earlier attempt. */
+const NOT_YET = [408, 409, 429, 502, 503, 504]
 
 /** The steps that were not begun, by their names. @type {Map<string, PendingStep>} */
 const refused = new Map()
@@ -66,10 +68,14 @@ export const noteInterrupted = (step) => {
   else if (step.abort) unanswered.set(step.digest, step)
 }
 
-/** A response to the same request settles the earlier attempts too. @param {PendingStep} step @param {Outcome} outcome its first */
-export const noteAnswer = (step, { error }) => {
-  if (error === undefined) unanswered.delete(step.digest)
-  else if (NO_RESPONSE.includes(error.code)) noteInterrupted(step)
+/** Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome */
+export const isUnknown = ({ error, isInDoubt }) => isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
+
+/** A conclusive response to the same request settles the earlier attempts too. @param {PendingStep} step a request @param {Outcome} outcome its first */
+export const noteAnswer = (step, outcome) => {
+  if (outcome.isInDoubt) unanswered.set(step.digest, step)
+  else if (isUnknown(outcome)) noteInterrupted(step)
+  else if (!outcome.error && !NOT_YET.includes(Object(outcome.value).status)) unanswered.delete(step.digest)
 }
 
 /** @param {Map<string, PendingStep>} steps */
@@ -81,13 +87,10 @@ const listOf = (steps) =>
 /** @returns {Pick<Run, 'refused' | 'unanswered'>} */
 export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
 
-/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @returns {Run['inFlight']} */
-export const requestsInFlight = ({ sent }) => {
+/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @param {Map<number, PendingStep>} pending */
+export const requestsInFlight = ({ sent }, pending) => {
   const steps = pending.values().filter(({ id, abort, hasOutcome }) => id <= sent && abort && !hasOutcome)
-  const listed = [...steps.take(LISTED)].map(({ kind, name }) => ({
-    kind,
-    name: name.slice(0, NAME_CHARACTERS).toWellFormed()
-  }))
+  const listed = [...steps.take(LISTED)].map(({ kind, name }) => ({ kind, name: shortName(name) }))
   return listed.length === 0 ? undefined : listed
 }
 

@@ -50,6 +50,9 @@ export const unpacked = ({ value, absent }) =>
 /** @param {string} text */
 export const shortened = (text) => text.slice(0, 2_048).toWellFormed()
 
+/** The name of a step, as the journal has it. @param {string} name */
+export const shortName = (name) => name.slice(0, 120).toWellFormed()
+
 /**
  * The messages of an error's causes. An SDK often says only that the connection has failed, and keeps the reason as `cause`, or Stripe's as `detail`.
  * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so far @returns {string}

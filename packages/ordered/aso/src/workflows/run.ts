@@ -44,7 +44,7 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly cleanupError?: RunError
   /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
   readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]
-  /** After a cancellation: up to eight requests that have got no response, and may have taken effect. Visitors do not get them. */
+  /** Up to eight requests that may have taken effect: those without a response after a cancellation, and repetitions that have stayed in doubt. Visitors do not get them. */
   readonly unanswered?: readonly Pick<Step, 'kind' | 'name'>[]
   /** Up to eight steps that the run waits for. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]

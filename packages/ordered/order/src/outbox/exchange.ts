@@ -1,7 +1,7 @@
 // One attempt at the HTTP request of a workflow's `fetch`. The driver reports what arrives. This file cuts the response into parts for the workflow (the
 // sender), and enforces the limits of size and time. Each part becomes an event and a log entry, so there should be few.
 //
-//   sent ──► no response ──► the outbox may repeat it
+//   sent ──► no response, or one that is turned down ──► the outbox may repeat it
 //     └──► head ──► gathering ──► the end, or an error ──► the last part
 //                     ▲    │ a stream, after a pause
 //                     └── a part, until the sender has taken it
@@ -33,6 +33,8 @@ export interface ExchangeInit {
   readonly later: (ms: Millis, task: () => void) => () => void
   /** The next deadline may have moved closer. */
   readonly touched: () => void
+  /** Whether the sender gets this response. If not, the exchange has to be closed. */
+  readonly accepts: (head: ResponseHead) => boolean
   /** After a part with `more`, the next one waits for `resume`. */
   readonly deliver: (part: ResponsePart) => void
   /** No response came, but another attempt may get one. */
@@ -86,6 +88,7 @@ export class Exchange {
     if ('problem' in event) return this.#fail(sendError('FETCH_FAILED', event.problem), event.isFinal)
     if ('isEnd' in event) return this.#finish({})
     if ('head' in event) {
+      if (!this.#init.accepts(event.head)) return
       this.#head = event.head
       this.#body = { ...treatmentOf(event.head), bytes: 0 }
     } else if (this.#body !== undefined) {

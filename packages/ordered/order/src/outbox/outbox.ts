@@ -70,7 +70,7 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type OutboxParts } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { attemptsAt, BACKOFF, backoffMs, judge } from './retries.ts'
+import { attemptsAt, BACKOFF, backoffMs, isTransient, judge, REQUEST_PAUSE_MS } from './retries.ts'
 import type { WebhookResult } from './transport.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
@@ -93,6 +93,9 @@ const LINGERING = 128
 
 /** A 409 usually means that an earlier attempt is still running at the destination. One that lasts longer than this is a real conflict. */
 const OVERLAP_MS = 3_600_000
+
+/** Requests with these methods have no effect that could be in doubt. */
+const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
 
 /** The HTTP client gets this long to report a response whose body was still arriving when the time was up. */
 const GRACE_MS = 100
@@ -393,20 +396,14 @@ export class Outbox {
     }
     let isLingering = false
     const done = (): void => (isLingering ? void this.#lingering-- : free(0))
-    const { from, isInstance, to: destination, method, attempts, maxAttempts } = entry.envelope
+    const { from, isInstance, to: destination, method, maxAttempts } = entry.envelope
     const request = this.#read(() => decoded(this.pending.contentOf(entry).content) as WebhookContent)
     if (request === undefined) return this.#settle(lane, [[entry, LOST]], done)
     const ended = (result: WebhookResult): void => {
       if (entry.isRemoved) return done()
-      const now = this.#parts.now()
-      entry.conflictSince =
-        'status' in result && result.status === 409 ? (entry.conflictSince ?? now) : undefined
-      const isRetry = attempts > 0 || entry.isInherited === true
-      const isRecentConflict = entry.conflictSince !== undefined && now - entry.conflictSince < OVERLAP_MS
-      const { answer, retryInMs } = judge(result, isRetry && isRecentConflict)
-      // Waiting for an earlier attempt uses up no attempts: that one may yet succeed.
-      if (isRecentConflict) entry.conflicts = (entry.conflicts ?? 0) + 1
-      const isLast = !isRecentConflict && attempts + 1 - (entry.conflicts ?? 0) >= maxAttempts
+      const isRecentConflict = this.#noteConflict(entry, 'status' in result ? result.status : undefined)
+      const { answer, retryInMs } = judge(result, isRepetition(entry) && isRecentConflict)
+      const isLast = !isRecentConflict && attemptNumber(entry) >= maxAttempts
       if (retryInMs === undefined || isLast) return this.#settle(lane, [[entry, answer]], done)
       const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
       // The slot stays taken for a moment. A destination that is down then gets few attempts, however many webhooks wait for it.
@@ -451,12 +448,17 @@ export class Outbox {
     const { transport, options, counts, touched } = this.#parts
     const entry = first(lane)
     lane.delete(entry)
-    const { from, isInstance, to, method, attempts } = entry.envelope
+    const { from, isInstance, to, method } = entry.envelope
     const content = this.#read(() => requestContentOf(decoded(this.pending.contentOf(entry).content)))
     if (content === undefined) return this.#settle(lane, [[entry, LOST]], free)
     const sender = classOfSender(from, isInstance)
     const found = sender && route(content.url, options.destinationUrls, options.destinations, sender)
-    if (!found) return this.#settle(lane, [[entry, noDestination(to, sender)]], free)
+    // An earlier attempt may have taken effect, or may still do so, until a response says what has become of it.
+    let isInDoubt = isRepetition(entry) && !SAFE_METHODS.includes(method)
+    if (!found) {
+      const answer = answerOf({ error: noDestination(to, sender), ...(isInDoubt && { isInDoubt }) })
+      return this.#settle(lane, [[entry, answer]], free)
+    }
     counts.add('fetchAttempts')
     const close = (): void => {
       exchange.close()
@@ -467,23 +469,30 @@ export class Outbox {
       close()
       this.#settle(lane, [[entry, answer]], () => undefined)
     }
+    const retry = (error: SendError): void => {
+      close()
+      this.#later(Math.min(this.#failed(entry, error, 'long'), REQUEST_PAUSE_MS), () => this.#enqueue(entry))
+    }
     const exchange = new Exchange({
       request: { ...content, ...found, id: content.key ?? this.pending.idOf(entry), from, sender, method },
       timeoutMs: options.destinationTimeouts?.get(found.destination) ?? REQUEST_TIMEOUT_MS,
       transport,
       later: this.#later,
       touched,
-      deliver: (part) => {
-        const { more, error, ...value } = part
-        if (!more) return end({ value: encodeValue(value, 'the response', EXCHANGE_BYTES), error })
+      accepts: ({ status }) => {
+        isInDoubt &&= status === 409 || isTransient(status)
+        if (!isInDoubt || !this.#noteConflict(entry, status)) return true
+        retry(STILL_RUNNING)
+        return false
+      },
+      deliver: (given) => {
+        const part = isInDoubt ? { ...given, isInDoubt } : given
+        isInDoubt = false
+        if (!part.more) return end(answerOf(part))
         entry.part = part
         this.#enqueue(entry)
       },
-      unanswered: (error) => {
-        if (attempts + 1 >= attemptsAt(error)) return end({ error })
-        close()
-        this.#later(this.#failed(entry, error, 'long'), () => this.#enqueue(entry))
-      }
+      unanswered: (error) => (attemptNumber(entry) < attemptsAt(error) ? retry(error) : end({ error }))
     })
     entry.attempt = { close, resume: () => exchange.resume() }
   }
@@ -646,6 +655,15 @@ export class Outbox {
 
   // ── failures ──
 
+  /** Records the status of an attempt. Returns whether it is a 409 that an earlier attempt may explain. */
+  #noteConflict(entry: Entry, status: number | undefined): boolean {
+    const now = this.#parts.now()
+    entry.conflictSince = status === 409 ? (entry.conflictSince ?? now) : undefined
+    const isRecent = entry.conflictSince !== undefined && now - entry.conflictSince < OVERLAP_MS
+    if (isRecent) entry.conflicts = (entry.conflicts ?? 0) + 1
+    return isRecent
+  }
+
   /** Records a failed attempt, and returns the pause before the next one. */
   #failed(entry: Entry, error: SendError, backoff: keyof typeof BACKOFF): Millis {
     const attempts = entry.envelope.attempts + 1
@@ -750,10 +768,15 @@ const BROKEN_OFF = {
   )
 }
 
-function noDestination(origin: string, sender: string | undefined): Answer {
+function noDestination(origin: string, sender: string | undefined): SendError {
   const message = `no destination at ${origin} takes this URL from ${sender ?? 'objects without a class'}; the operator names destinations with --webhooks`
-  return { error: sendError('DESTINATION_UNKNOWN', message) }
+  return sendError('DESTINATION_UNKNOWN', message)
 }
+
+const STILL_RUNNING = sendError(
+  'FETCH_FAILED',
+  'the destination answered 409; an earlier attempt may still be running'
+)
 
 const NO_ANSWER = sendError('TIMEOUT', "the receiver's leader gave no answer")
 
@@ -773,4 +796,18 @@ function decoded(value: Uint8Array | undefined): unknown {
 
 function first(entries: ReadonlySet<Entry>): Entry {
   return entries.values().next().value as Entry
+}
+
+function isRepetition({ envelope, isInherited }: Entry): boolean {
+  return envelope.attempts > 0 || isInherited === true
+}
+
+/** The number of the current attempt, from 1. Waiting for an earlier attempt uses up none: that one may yet succeed. */
+function attemptNumber({ envelope, conflicts = 0 }: Entry): number {
+  return envelope.attempts + 1 - conflicts
+}
+
+/** The last part of a response, as it is stored. */
+function answerOf({ error, ...value }: ResponsePart): Answer {
+  return { value: encodeValue(value, 'the response', EXCHANGE_BYTES), error }
 }

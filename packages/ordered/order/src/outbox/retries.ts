@@ -14,6 +14,14 @@ export function attemptsAt({ code }: SendError): number {
   return code === 'TIMEOUT' ? 2 : 7
 }
 
+/** The longest pause between the attempts at a workflow's request, whose run is waiting. */
+export const REQUEST_PAUSE_MS = 40_000
+
+/** Whether a response with this status says "try again", and so tells nothing about an earlier attempt. */
+export function isTransient(status: number): boolean {
+  return status >= 500 || status === 408 || status === 429
+}
+
 /** The longest Retry-After that is honoured. */
 const RETRY_AFTER_MS = 3_600_000
 
@@ -48,7 +56,7 @@ export function judge(
   const redirect = status >= 300 && status < 400 ? '; redirects are not followed' : ''
   const remark = isRunning ? '; an earlier attempt may still be running' : redirect
   const answer = { status, value, error: sendError('WEBHOOK_FAILED', said + remark) }
-  const mayPass = status >= 500 || status === 408 || status === 429 || isRunning
+  const mayPass = isTransient(status) || isRunning
   return mayPass ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
 }
 
