@@ -64,7 +64,9 @@ const DRIVER_COUNTS = {
   runsCancelled: 'runs of workflows that have ended at this node because they were cancelled',
   runsFailed:
     'runs of workflows that have failed at this node. Tell their author: `halley run list WORKFLOW --state failed` names them',
-  runsResumed: 'failed runs that an operator has resumed at this node'
+  runCleanupsFailed:
+    'cancelled runs whose cleanup has failed at this node, so a refund may be missing. Resume them: `halley run list WORKFLOW --state cleanup-failed` names them',
+  runsResumed: 'failed runs and cleanups that an operator has resumed at this node'
 } as const
 
 type DriverCount = keyof typeof DRIVER_COUNTS

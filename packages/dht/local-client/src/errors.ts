@@ -114,7 +114,7 @@ export const LIBRARY_ERRORS = {
       'The status lists the request under `unanswered`. Ask its destination what has become of it. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
   },
   RUN_NOT_FAILED: {
-    means: 'only a run that has failed can be resumed',
+    means: 'only a run that has failed can be resumed, or a cancelled one with a `cleanupError`',
     advice: 'Its status says what it is waiting for.'
   },
   WORKFLOW_THREW: {

@@ -152,6 +152,7 @@ export class FakeNode implements HalleyNode {
     deploy: noClass,
     tryUpgrade: noClass,
     runs: noClass,
+    countFailedCleanups: noClass,
     countRuns: noClass,
     rollback: noClass,
     pause: noClass,

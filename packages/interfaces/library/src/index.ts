@@ -9,7 +9,15 @@ export type {
   RoomStatus,
   RoomUpdate
 } from '@halley/aso/room'
-export type { JournalEntry, JournalPage, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
+export type {
+  JournalEntry,
+  JournalPage,
+  Run,
+  RunError,
+  RunFilter,
+  RunState,
+  RunStatus
+} from '@halley/aso/run'
 export type {
   Activity,
   CallOptions,

@@ -84,6 +84,7 @@ export function awaited(classes: Classes, time: Time): Classes {
     deploy: during(deploy),
     tryUpgrade: during(classes.tryUpgrade),
     runs: during(classes.runs),
+    countFailedCleanups: during(classes.countFailedCleanups),
     countRuns: during(classes.countRuns),
     rollback: during(rollback),
     pause: during(classes.pause),

@@ -27,6 +27,9 @@ const forgetAnswered = (run) => {
   }
 }
 
+/** @param {Run} run */
+export const stepsToRetry = ({ retry = [] }) => [retry].flat()
+
 /**
  * Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether another event can send more at once.
  * @param {Run} run
@@ -38,9 +41,17 @@ export const dispatch = (run) => {
     unsent.delete(step)
   }
   if (hasThrown() && unsent.size > 0) forgetAnswered(run)
-  const retried = run.retry === undefined ? undefined : pending.get(run.retry)
-  retried?.send?.(retried.id, idempotencyKey(retried))
+  const retried = stepsToRetry(run)
   delete run.retry
+  if (retried.length > 0) {
+    // A step may be large, so each gets an event of its own.
+    const step = pending.get(retried[0])
+    step?.send?.(step.id, idempotencyKey(step))
+    if (retried.length > 1) {
+      run.retry = retried.slice(1)
+      return { count: 1, hasMore: true }
+    }
+  }
   let count = 0
   let bytes = 0
   let sends = 0

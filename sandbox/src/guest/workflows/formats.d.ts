@@ -35,6 +35,12 @@ export interface Run {
   cancellation?: string
   /** When it was requested. Release 0.3.0 writes none. */
   cancelledAt?: number
+  /** The value of `sent` at that time. Releases up to 0.5.0 write none, and record no input once a cancelled run has ended. */
+  sentAtCancellation?: number
+  /** The cancellation still waits for the steps that were in flight. */
+  isSettling?: true
+  /** When those steps had ended, or when the cleanup was resumed. */
+  cleanupAt?: number
   /** For a cancelled run: why its cleanup has not finished, or the error with which it had failed before. */
   cleanupError?: CodedFailure & Place
   /** The first few steps that the cancellation has kept from beginning. */
@@ -65,16 +71,16 @@ export interface Run {
   steps: number
   /** The steps up to this number have been handed to the outbox. */
   sent: number
-  /** The step that an operator wants sent again. */
-  retry?: number
+  /** The step that an operator wants sent again, or those of a cleanup. */
+  retry?: number | number[]
 
   /** The time to which the instance's only timer is set. */
   wakeAt?: number
   /** When the function's earliest sleep or timeout ends. */
   due?: number
-  /** After an outage, the function's timers do not fire before this time, so that delayed outcomes and signals come first. */
+  /** After an outage or a retry, the function's timers do not fire before this time, so that delayed outcomes and signals come first. */
   graceUntil?: number
-  /** After a second cancellation: when the run ends, even if its cleanup has not. */
+  /** After a second cancellation: the earliest time at which the run ends, even if its cleanup has not. */
   abandonAt?: number
   /** When a waiting run drops its heap. */
   warmUntil?: number
@@ -142,6 +148,7 @@ export interface Outcome extends Content {
 
 export interface OutcomeOfStep extends Outcome {
   type: 'outcome'
+  /** 0 if a resume has taken the step out of the journal. */
   step: number
   /** An operator has discarded this outcome, and the step was sent again. */
   isRetried?: true

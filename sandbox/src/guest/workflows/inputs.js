@@ -50,6 +50,8 @@ function* deliverOutcome(outcome) {
 
 /** @param {Cancel} entry */
 const deliverCancellation = (entry) => {
+  // Fixed code may have returned before it reaches the cancellation.
+  if (execution.end && 'result' in execution.end && unsent.size === 0) execution.end.isComplete = true
   execution.cancellation = entry.value
   execution.sentBeforeCancellation = entry.sent ?? execution.lastStep
   execution.lastStepBeforeCancellation = execution.lastStep

@@ -1,7 +1,7 @@
 // The workflow engine (docs/internals/workflows.md). It makes an ordered object of a workflow's function, and each run is one such object.
 // A workflow's bundle calls `define`, and exports the handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
 //
-//   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
+//   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
 //   cancellation    declared-rules.js and cleanups.js, or first-rules.js or marked/            what they share: policy.js
 //
@@ -39,8 +39,13 @@ import { refuse } from './values.js'
 
 setPolicy([firstPolicy, markedPolicy, declaredPolicy][rules - 1] ?? declaredPolicy)
 
-/** For listings (packages/ordered/classes/src/workflows/listing.ts). It has no field that changes with each step. */
-const INDEXES = { runs: { key: ['state', 'startedAt'], with: ['version', 'endedAt', 'error.code'] } }
+const LISTED_FIELDS = ['version', 'endedAt', 'error.code', 'cleanupError.code']
+
+/** For listings (packages/ordered/classes/src/workflows/listing.ts). They have no field that changes with each step. */
+const INDEXES = {
+  runs: { key: ['state', 'startedAt'], with: LISTED_FIELDS },
+  failedCleanups: { where: 'cleanupError.code', key: ['state', 'startedAt'], with: LISTED_FIELDS }
+}
 
 /** What a get without a method returns. */
 const description = () => ({

@@ -15,8 +15,17 @@ import { workflowComet } from './comet.js'
 import { RULE_NAMES, workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
 import { readEffects, readEntry } from './journal.js'
-import { retryStep } from './replay.js'
-import { abandon, abandonSoon, advance, appendStart, endRun, hasEnded, resumeNow, takeInput } from './run.js'
+import { reopenCleanup, reopenFailed } from './resume.js'
+import {
+  abandon,
+  abandonSoon,
+  advance,
+  appendStart,
+  endRun,
+  hasEnded,
+  isResumable,
+  takeInput
+} from './run.js'
 import { packed, real, refuse, shortened } from './values.js'
 
 /** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
@@ -191,12 +200,14 @@ const PUBLIC = {
     authorize(run, caller, 'cancel', { force: isForced || isCleaningUp })
     if (run.state === 'cancelled') return
     if (run.state === 'completed') refuseEnded(run)
-    run.cancellation ??= shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
-    // A failed run runs no cleanup, so its error stays in the status. Earlier rules drop it.
-    if (hasEnded(run)) return endRun(run, { state: 'cancelled', error: rules < 3 ? undefined : run.error })
-    if (isForced) return abandon(run)
-    if (isCleaningUp) return abandonSoon(run)
+    if (isCleaningUp) return isForced ? abandon(run) : abandonSoon(run)
+    run.cancellation = shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
     run.cancelledAt = Date.now()
+    run.sentAtCancellation = run.sent
+    // A failed run runs no cleanup, so its error stays in the status. Earlier rules drop it.
+    if (hasEnded(run)) endRun(run, { state: 'cancelled', error: rules < 3 ? undefined : run.error })
+    else if (isForced) abandon(run)
+    else run.isSettling = true
     const sender = { user: caller.user, object: caller.object }
     takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender, sent: run.sent })
   },
@@ -208,19 +219,24 @@ const PUBLIC = {
   resume(run, caller, /** @type {{ retry?: unknown } | undefined} */ options) {
     needOperator(caller)
     needRun(run)
-    if (run.state !== 'failed')
-      refuse('RUN_NOT_FAILED', `only a run that has failed can be resumed, and this one is ${run.state}`)
+    if (!isResumable(run))
+      refuse(
+        'RUN_NOT_FAILED',
+        `only a run that has failed can be resumed, or one whose cleanup has, and this one is ${run.state}`
+      )
     // Code for 0.4 is exempt, because its runs begin under the first rules while a member runs 0.3.0.
     if (workflow.rules !== undefined && workflow.rules !== rules && !(workflow.rules === 2 && rules === 1))
       refuse(
         'REPLAY_DIFFERS',
         `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code names others; deploy code with the run's rules to resume it`
       )
-    if (options?.retry === true) retryStep(run)
+    const reopen = run.cancellation ? reopenCleanup : reopenFailed
+    reopen(run, options?.retry === true)
+    if (run.cancellation) run.isSettling = true
+    delete run.cleanupError
     delete run.endedAt
     delete run.error
     delete run.wakeAt
-    resumeNow(run)
     advance(run, undefined, true)
     return statusOf(run)
   }

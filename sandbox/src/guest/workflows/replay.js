@@ -10,12 +10,13 @@
 //   effects  the steps that the function began and ended when it saw an entry. They are stored beside it
 //   heap     the interpreter's memory, with the suspended function. The node keeps it between events as long as `comet.cached` has the key 'run'
 //   real     the `comet` of the run's own instance (values.js)
-//   run      the instance's stored state. `first` is its latest start, and `retry` the step that an operator wants sent again
-/** @import { Effects, Entry, Run, Step } from './formats.js' */
-import { host, quietly } from '../host.js'
+//   run      the instance's stored state. `first` is its latest start, and `retry` the steps that an operator wants sent again
+/** @import { Effects, Entry, OutcomeOfStep, Run, Step } from './formats.js' */
+import { host, quietly, rules } from '../host.js'
+import { stepsToRetry } from './dispatch.js'
 import { execution, hasThrown } from './execution.js'
 import { applyEntry } from './inputs.js'
-import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
+import { readEffects, readEntry, writeEffects } from './journal.js'
 import { currentProgress, settleResult } from './reports.js'
 import { pending } from './steps.js'
 import { coded, errorOf, real, refuse, withStack } from './values.js'
@@ -73,26 +74,27 @@ const compare = (recorded, { began, isEnd }, isComplete) => {
 }
 
 /**
- * Updates the record of a step that an operator retries, because the fixed code may give it other content.
- * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number} retry
+ * Updates the records of the steps that an operator retries, because the fixed code may give them other content.
+ * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number[]} retried
  */
-const amend = (index, recorded, { began }, retry) => {
-  const at = recorded.began.findIndex(({ step }) => step === retry)
-  if (at < 0 || began[at]?.kind !== recorded.began[at].kind) return
-  recorded.began[at] = began[at]
+const amend = (index, recorded, { began }, retried) => {
+  if (!recorded.began.some(({ step }) => retried.includes(step))) return
+  recorded.began = recorded.began.map((before, at) =>
+    retried.includes(before.step) && began[at]?.kind === before.kind ? began[at] : before
+  )
   writeEffects(index, recorded)
 }
 
-/** Discards the outcome on which the run has failed. @param {Run} run */
-export const retryStep = (run) => {
-  const entry = run.done < run.entries ? readEntry(run.done) : undefined
-  if (entry?.type !== 'outcome' || entry.more || readEffects(run.done).began.length > 0)
-    refuse(
-      'REPLAY_DIFFERS',
-      'there is no step to retry: the run did not fail directly on the whole outcome of one'
-    )
-  amendEntry(run.done, { isRetried: true })
-  run.retry = entry.step
+/** @param {Run} run @param {OutcomeOfStep} outcome that is discarded */
+const checkRetry = (run, { step: id, error }) => {
+  const step = pending.get(id)
+  if (step?.hasOutcome)
+    differs(`step ${id} cannot be retried, because the code has read a part of its response`)
+  if (!step || !run.cancellation || !stepsToRetry(run).includes(id)) return
+  if (!error && step.kind !== 'fetch') differs(`step ${id} cannot be retried, because it has succeeded`)
+  // Under the first rules, a cancellation ends every other step by itself.
+  if (rules > 1 && !step.isCleanup)
+    differs(`step ${id} cannot be retried, because the run is cancelled, and that step is not cleanup`)
 }
 
 /**
@@ -129,13 +131,12 @@ export const catchUp = (run, fresh) => {
       )
     const entry = index === fresh?.index ? fresh : readEntry(index)
     const recorded = entry === fresh ? undefined : readEffects(index)
-    if (entry.type === 'outcome' && entry.isRetried && pending.get(entry.step)?.hasOutcome)
-      differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
+    if (entry.type === 'outcome' && entry.isRetried) checkRetry(run, entry)
     const done = showEntry(entry, isReplay || run.stopped !== undefined)
     // The host has paused a long computation. The next event continues it, with the same entry.
     if (done === undefined) return false
     cursor.position++
-    if (recorded && run.retry !== undefined) amend(index, recorded, done, run.retry)
+    if (recorded && run.retry !== undefined) amend(index, recorded, done, stepsToRetry(run))
     if (recorded) compare(recorded, done, isReplay)
     entries += isReplay ? 1 : 10
     bytes += entry.bytes + 256 * done.began.length

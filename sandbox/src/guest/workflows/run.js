@@ -18,7 +18,7 @@ import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution } from './execution.js'
-import { amendEntry, append, readEffects, readEntry, removeEntry } from './journal.js'
+import { amendEntry, append, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
 import { isAttended, pending, unsent } from './steps.js'
@@ -31,15 +31,20 @@ import { signals } from './waits.js'
 const WARM = { entries: 32, ms: 60_000 }
 /** A timer that is `ms` late suggests an outage. It then waits `graceMs` more, so that delayed outcomes and signals come first. */
 const LATE = { ms: 1_000, graceMs: 2_000 }
+/** The timeout of a step may have run out long before an operator retries it. The step then gets this long. */
+const RETRY_GRACE_MS = 60_000
 /** The least time between restarts. The size of the journal does not bound a loop of restarts, so it must not run at full speed. */
 const RESTART_MS = 1_000
-/** The time that cleanup has, from the first cancellation, before a second one ends it. */
+/** The time that cleanup has, once the earlier steps have ended, before a second cancellation ends it. */
 const CLEANUP_MS = 10_000
 const FURTHEST_MS = 365 * 86_400_000
 const NEVER = Number.POSITIVE_INFINITY
 
 /** @param {Run} run */
 export const hasEnded = ({ endedAt }) => endedAt !== undefined
+
+/** Whether the run has failed, or its cleanup has. @param {Run} run */
+export const isResumable = ({ state, cleanupError }) => state === 'failed' || cleanupError !== undefined
 
 /**
  * Sets the instance's only timer, unless it is already set to fire earlier. So a timeout that is cleared in time costs nothing.
@@ -55,10 +60,14 @@ const wake = (run, time) => {
 /** When the function's timers may fire. @param {Run} run */
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
+/** When a second cancellation takes effect that came early, as in a double click. Earlier rules do not wait for the cleanup's own steps. @param {Run} run */
+const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>
+  isSettling || (rules >= 3 && state === 'running') ? NEVER : abandonAt
+
 /** @param {Run} run */
 const schedule = (run) => {
   if (run.isBehind || run.removed < run.first) return wake(run, Date.now())
-  const time = Math.min(dueOf(run), run.warmUntil ?? NEVER, run.abandonAt ?? NEVER)
+  const time = Math.min(dueOf(run), run.warmUntil ?? NEVER, abandonmentOf(run))
   if (time !== NEVER) wake(run, time)
 }
 
@@ -108,19 +117,6 @@ const beginRound = (run) => {
   amendEntry(run.first, { rules, at: run.updatedAt })
 }
 
-/**
- * For a resume: moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code begins there might be over at once.
- * The entry keeps its time if it began steps, whose content may include the time; if moving it would fire a timeout ahead of a signal that came in time;
- * and under the rules of 0.3.0.
- * @param {Run} run
- */
-export const resumeNow = (run) => {
-  const { done, entries } = run
-  run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
-  if (rules === 1 || done === entries || readEffects(done).began.length > 0) return
-  if (done === entries - 1 || readEntry(done).type !== 'timer') amendEntry(done, { at: run.updatedAt })
-}
-
 /** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
 const linger = (run, endedAt) => {
   notify(run)
@@ -136,6 +132,7 @@ const WHILE_LIVE = [
   'warmUntil',
   'waitsFor',
   'inFlight',
+  'isSettling',
   'abandonAt'
 ]
 
@@ -161,11 +158,18 @@ export const abandon = (run) => {
   endRun(run, { state: 'cancelled', error })
 }
 
-/** Abandons the run as soon as its cleanup has had its time. @param {Run} run */
+/** A further cancellation: abandons the run as soon as its cleanup has had its time. @param {Run} run */
 export const abandonSoon = (run) => {
-  run.abandonAt = (run.cancelledAt ?? 0) + CLEANUP_MS
-  if (run.abandonAt <= Date.now()) abandon(run)
-  else wake(run, run.abandonAt)
+  run.abandonAt = (run.cleanupAt ?? run.cancelledAt ?? 0) + CLEANUP_MS
+  if (!run.isSettling && run.abandonAt <= Date.now()) abandon(run)
+  else schedule(run)
+}
+
+/** Starts the time that the cleanup has. @param {Run} run */
+const beginCleanup = (run) => {
+  delete run.isSettling
+  run.cleanupAt = Date.now()
+  run.abandonAt &&= run.cleanupAt + CLEANUP_MS
 }
 
 /** Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run */
@@ -188,6 +192,8 @@ const execute = (run, fresh) => {
     Object.assign(run, { state: 'running', isBehind: true })
     return schedule(run)
   }
+  if (run.retry !== undefined && (earliestDue() ?? NEVER) <= Date.now())
+    run.graceUntil = Date.now() + RETRY_GRACE_MS
   const { count, hasMore } = dispatch(run)
   const { end } = execution
   const progress = currentProgress()
@@ -195,6 +201,7 @@ const execute = (run, fresh) => {
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
   Object.assign(run, undone())
+  if (run.isSettling && (rules === 1 || execution.isCancellationThrown)) beginCleanup(run)
   // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a cancellation only a failure of the cleanup is
   // thrown, and `endRun` records the run as cancelled. But `isComplete` says that the cancellation came too late, so the run ends as if without it.
   if (end && unsent.size === 0) {
@@ -241,9 +248,9 @@ export const advance = (run, fresh, isTrial = false) => {
   delete run.stopped
 }
 
-/** A failed run still records its inputs, because it may be resumed. @param {Run} run @param {Input} input */
+/** A run that may be resumed still records its inputs. @param {Run} run @param {Input} input */
 export const takeInput = (run, input) => {
-  if (hasEnded(run) && run.state !== 'failed') return
+  if (hasEnded(run) && !isResumable(run)) return
   const entry = append(run, input)
   if (input.type === 'signal')
     run.signals = { count: run.signals.count + 1, bytes: run.signals.bytes + entry.bytes }
@@ -259,7 +266,7 @@ export const wakeUp = (run) => {
     const hasExpired = time >= endedAt + workflow.retentionMs && !run.subscribers?.length
     return hasExpired ? real.deleteSelf() : linger(run, endedAt)
   }
-  if (time >= (run.abandonAt ?? NEVER)) return abandon(run)
+  if (time >= abandonmentOf(run)) return abandon(run)
   // Deletes the journal of earlier rounds, about 100 rows in each event.
   for (let count = 0; run.removed < run.first && count < 100; ) count += removeEntry(run.removed++)
   const isLate = due !== undefined && time - due > LATE.ms

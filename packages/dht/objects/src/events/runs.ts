@@ -22,12 +22,12 @@ import type { TurnRequest } from '../turn-request.ts'
  * So it is upgraded in only two cases:
  *
  * - It has called `comet.restart()`, which begins an empty journal, and sets `isRestarting` until the next event.
- * - It has failed, and the request is an operator's call of `resume`. The upgrade commits with that call, so a refused call leaves the old code.
+ * - It or its cleanup has failed, and the request is an operator's call of `resume`. The upgrade commits with that call, so a refused call leaves the old code.
  */
 export function keepsCode(instance: Sibling, request: TurnRequest): boolean {
   if (!hasRunHandlers(instance.code?.handlers)) return false
-  const { isRestarting, state } = propertiesOf(instance) ?? {}
-  const takesLatestCode = state === 'failed' ? callsResume(request) : isRestarting === true
+  const { isRestarting, state, cleanupError } = propertiesOf(instance) ?? {}
+  const takesLatestCode = state === 'failed' || cleanupError ? callsResume(request) : isRestarting === true
   return !takesLatestCode
 }
 

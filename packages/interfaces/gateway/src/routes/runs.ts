@@ -1,7 +1,7 @@
 // The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated class, so each of these calls or watches one
 // of its methods, with the rights of a call (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
 import { boxedFromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
-import { type Classes, HalleyError, type JournalPage, type RunState, type RunStatus } from 'halley'
+import { type Classes, HalleyError, type JournalPage, type RunFilter, type RunStatus } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../parsing/read-request.ts'
@@ -146,7 +146,7 @@ const SIGNAL: RouteDescription = {
 const CANCEL: RouteDescription = {
   ...COMMAND,
   calls: 'cancel',
-  does: 'Cancels a run: its current `await` throws. A second request ends it once its cleanup has had ten seconds. The body may be left out.',
+  does: 'Cancels a run: once its steps in flight have ended, only its cleanup may continue. A second request ends it once its cleanup has had ten seconds. The body may be left out.',
   body: {
     reason: 'text for the message of the run’s error',
     force: '`true`: end the run at once, without its cleanup'
@@ -164,7 +164,7 @@ const { isForVisitors: _, ...OWN_COMMAND } = COMMAND
 
 const RESUME: RouteDescription = {
   ...OWN_COMMAND,
-  does: 'Continues a failed run with the latest code of its workflow. The body may be left out.',
+  does: 'Continues a failed run, or a failed cleanup, with the latest code of its workflow. The body may be left out.',
   body: { retry: '`true`: first perform the step again on whose outcome the run has failed' },
   statuses: {
     200: 'the run has continued; it may have ended or failed again',
@@ -218,13 +218,14 @@ const LIST: RouteDescription = {
   right: 'operate',
   path: WORKFLOW,
   query: {
-    state: 'only the runs in this state. Default: all, one state after the other',
+    state:
+      'only the runs in this state, or with `cleanup-failed` the cancelled ones that have a `cleanupError`. Default: all, one state after the other',
     limit: 'the most runs on the page, 1 to 1,000. Default: 100',
     next: 'the `next` of the previous page'
   },
   statuses: { 200: 'there is such a workflow' },
   answer: {
-    runs: 'of each: `id`, `state`, `version`, `startedAt`, and perhaps `endedAt` and the `code` of its error',
+    runs: 'of each: `id`, `state`, `version`, `startedAt`, and perhaps `endedAt`, the `code` of its error, and that of its `cleanupError`',
     next: 'present if there is another page'
   },
   errors: ['a class'],
@@ -235,7 +236,10 @@ const COUNT: RouteDescription = {
   does: 'Lists the workflows, and counts their runs by state.',
   right: 'operate',
   query: { name: 'only this workflow' },
-  answer: { workflows: 'of each: `name`, and in `runs` the number for each state' },
+  answer: {
+    workflows:
+      'of each: `name`, in `runs` the number for each state, and `failedCleanups` if cancelled runs have a `cleanupError`'
+  },
   errors: ['a class']
 }
 
@@ -288,7 +292,7 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       return run.answer(await run.invoke('journal', [{ next, offset }]))
     }),
     jsonRoute('GET', '/v1/workflows/:workflow', LIST, ({ name, query: { state, limit = '100', next } }) =>
-      classes.runs(name, { state: state as RunState | undefined, limit: wholeNumber('limit', limit), next })
+      classes.runs(name, { state: state as RunFilter | undefined, limit: wholeNumber('limit', limit), next })
     ),
     jsonRoute('GET', '/v1/workflows', COUNT, ({ query }) => count(classes, query.name))
   ]
@@ -396,8 +400,13 @@ async function count(classes: Classes, only: string | undefined): Promise<object
       isWorkflow && state !== 'removing' ? name : []
     )
   const workflows = []
-  for (const name of only === undefined ? await all() : [only])
-    workflows.push({ name, runs: await classes.countRuns(name) })
+  for (const name of only === undefined ? await all() : [only]) {
+    const [runs, failedCleanups] = await Promise.all([
+      classes.countRuns(name),
+      classes.countFailedCleanups(name)
+    ])
+    workflows.push({ name, runs, ...(failedCleanups && { failedCleanups }) })
+  }
   return { workflows }
 }
 

@@ -14,6 +14,11 @@ export const RUN_STATES = ['running', 'waiting', 'completed', 'failed', 'cancell
 /** `running`: a call or a request is in flight. `waiting`: only for time, a signal or another run. */
 export type RunState = (typeof RUN_STATES)[number]
 
+/** What a list of runs can select: a state, or the cancelled runs that have a `cleanupError`. */
+export const RUN_FILTERS = [...RUN_STATES, 'cleanup-failed'] as const
+
+export type RunFilter = (typeof RUN_FILTERS)[number]
+
 export interface RunError {
   /** The code of the error that the function threw, if it is written in capitals. Otherwise WORKFLOW_THREW. */
   readonly code: string
@@ -144,12 +149,12 @@ export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
   >
   /** For operators: the whole journal. */
   journal(): Promise<JournalEntry[]>
-  /** For operators: continues a failed run with the latest code. Rejects with REPLAY_DIFFERS if that does not repeat the run's steps. */
+  /** For operators: continues a failed run, or a failed cleanup, with the latest code. Rejects with REPLAY_DIFFERS if that does not repeat the run's steps. */
   resume(options?: ResumeOptions): Promise<RunStatus<Awaited<ReturnType<W>>>>
 }
 
 export interface ResumeOptions {
-  /** Discards the outcome on which the run has failed, and performs that step again, as the latest code makes it. Default: false. */
+  /** Discards the outcome on which the run has failed, and performs that step again, as the latest code makes it. Of a cleanup, it retries the last steps that have failed. Default: false. */
   readonly retry?: boolean
 }
 

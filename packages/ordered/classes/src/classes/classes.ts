@@ -37,7 +37,7 @@ import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
 import { NodeRooms } from '../rooms/rooms.ts'
-import { countRuns, listRuns } from '../workflows/listing.ts'
+import { countFailedCleanups, countRuns, listRuns } from '../workflows/listing.ts'
 import type {
   Classes,
   ClassOptions,
@@ -144,6 +144,7 @@ export class NodeClasses {
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
       runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
+      countFailedCleanups: async (name) => countFailedCleanups(this.api, await this.#workflow(name)),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
       hasSessions: () => true,
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),

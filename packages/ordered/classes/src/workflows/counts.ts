@@ -21,7 +21,8 @@ export function countRunEvent(
   if (from.state === undefined) counters.add('runsStarted')
   const hasEnded = to.endedAt !== undefined && (to.endedAt !== from.endedAt || to.state !== from.state)
   // A resumed run may fail again within the same event.
-  if (from.state === 'failed' && to.state !== 'cancelled' && (hasEnded || to.state !== 'failed'))
-    counters.add('runsResumed')
+  const isDismissed = from.state === 'failed' && to.state === 'cancelled'
+  if (from.endedAt !== undefined && to.endedAt !== from.endedAt && !isDismissed) counters.add('runsResumed')
+  if (hasEnded && to.cleanupError !== undefined) counters.add('runCleanupsFailed')
   if (hasEnded) counters.add(ENDS[to.state] ?? 'runsFailed')
 }

@@ -1,13 +1,13 @@
 // Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
 // among ten runs and among a million.
-import { RUN_STATES, type RunState } from '@halley/aso/run'
+import { RUN_FILTERS, RUN_STATES, type RunFilter, type RunState } from '@halley/aso/run'
 import type { IndexItem } from '@halley/class-model'
-import { invalidRequest } from '@halley/local-client'
+import { HalleyError, invalidRequest } from '@halley/local-client'
 import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {
-  /** Default: all runs, one state after the other. */
-  readonly state?: RunState | undefined
+  /** `cleanup-failed` selects the cancelled runs that have a `cleanupError`. Default: all runs, one state after the other. */
+  readonly state?: RunFilter | undefined
   /** The most runs on the page, 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined
   /** The `next` of the page before. */
@@ -24,6 +24,8 @@ export interface ListedRun {
   readonly endedAt?: number
   /** The code of the error of a failed or cancelled run. */
   readonly code?: string
+  /** The code of its `cleanupError`. */
+  readonly cleanupError?: string
 }
 
 export interface RunsPage {
@@ -37,19 +39,25 @@ export type RunCounts = Readonly<Record<RunState, number>>
 
 const INDEX = 'runs'
 
+/** A workflow that an earlier release of Halley has deployed lacks this index. */
+const FAILED_CLEANUPS = 'failedCleanups'
+
 export async function listRuns(
   index: IndexReader,
   name: string,
   { state, limit, next }: RunsOptions = {}
 ): Promise<RunsPage> {
-  if (state !== undefined && !RUN_STATES.includes(state))
-    throw invalidRequest(`the state of a run is one of ${RUN_STATES.join(', ')}`)
-  const page = await index.query(name, INDEX, {
-    where: state && { state },
-    reverse: true,
-    limit,
-    after: next
-  })
+  if (state !== undefined && !RUN_FILTERS.includes(state))
+    throw invalidRequest(`the state of a run is one of ${RUN_FILTERS.join(', ')}`)
+  const range = { reverse: true, limit, after: next }
+  const page =
+    state === 'cleanup-failed'
+      ? await index.query(name, FAILED_CLEANUPS, range).catch(unlessIndexed)
+      : await index.query(name, INDEX, { ...range, where: state && { state } })
+  if (page === undefined)
+    throw invalidRequest(
+      `an earlier release has deployed ${name}; deploy it again to list its failed cleanups`
+    )
   return { runs: page.items.map(runOf), ...(page.next !== undefined && { next: page.next }) }
 }
 
@@ -61,7 +69,20 @@ export async function countRuns(index: IndexReader, name: string): Promise<RunCo
   return Object.fromEntries(await Promise.all(counts))
 }
 
-function runOf({ id, fields: { 'error.code': code, ...fields } }: IndexItem): ListedRun {
-  const present = Object.entries({ ...fields, code }).filter(([, value]) => (value ?? null) !== null)
+export function countFailedCleanups(index: IndexReader, name: string): Promise<number | undefined> {
+  return index.count(name, FAILED_CLEANUPS).catch(unlessIndexed)
+}
+
+function unlessIndexed(error: unknown): undefined {
+  if (!(error instanceof HalleyError) || error.code !== 'INDEX_UNKNOWN') throw error
+}
+
+function runOf({
+  id,
+  fields: { 'error.code': code, 'cleanupError.code': cleanupError, ...fields }
+}: IndexItem): ListedRun {
+  const present = Object.entries({ ...fields, code, cleanupError }).filter(
+    ([, value]) => (value ?? null) !== null
+  )
   return { id, ...Object.fromEntries(present) } as ListedRun
 }

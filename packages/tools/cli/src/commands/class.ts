@@ -85,8 +85,8 @@ function addStatus(parent: Command, terminal: Terminal): Command {
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
       const status = await (options.wait ? finalStatusOf(options, name, terminal) : statusOf(options, name))
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
-      for (const { runs } of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
-        terminal.out(`\n${showCounts(runs)}. "halley run list ${name}" lists them.`)
+      for (const counted of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
+        terminal.out(`\n${showCounts(counted)}. "halley run list ${name}" lists them.`)
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated } = status
       if (failures.length > 0) {

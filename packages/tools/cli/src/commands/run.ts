@@ -1,6 +1,6 @@
 // halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them, shows one as a timeline, and replays one on
 // this machine (docs/build/runs.md). An error with the detail `method` comes from the workflow, and gives the exit code 3.
-import { endingError, RUN_STATES } from '@halley/aso/run'
+import { endingError, RUN_FILTERS, RUN_STATES } from '@halley/aso/run'
 import {
   askUntilAnswered,
   CliError,
@@ -29,13 +29,14 @@ import {
 import { wallMs } from '@halley/clock'
 import { toJson } from '@halley/model'
 import { Option } from 'commander'
-import type { ListedRun, RunState, RunStatus, RunsPage } from 'halley'
+import type { ListedRun, RunFilter, RunStatus, RunsPage } from 'halley'
 import { replay } from '../runs/replay.ts'
 import { countRuns, readJournal, runPath } from '../runs/requests.ts'
 import {
   type ShownTimeline,
   showCounts,
   showError,
+  showFailedCleanups,
   showRuns,
   showStatus,
   showTimeline
@@ -82,6 +83,7 @@ async function post<Body = Reply['body']>(options: NodeOptions, path: string, bo
 interface RunCommand extends NodeOptions {
   readonly follow?: boolean
   readonly all?: boolean
+  readonly cleanups?: boolean
   readonly retry?: boolean
   readonly journal?: string
 }
@@ -167,10 +169,10 @@ function addCancel(parent: Command, terminal: Terminal): void {
   runCommand(
     parent,
     'cancel',
-    'Cancel a run: its current await throws, and its finally blocks run. A second cancel ends it once they have had ten seconds. Nothing that it has done is undone.'
+    'Cancel a run: once its steps in flight have ended, every later step throws, except in its cleanup (comet.cleanup). Nothing else is undone. A second cancel ends the run once its cleanup has had ten seconds.'
   )
     .option('--reason <text>', 'text for the message of the run’s error (default: none)')
-    .option('--force', 'end the run at once, without its finally blocks')
+    .option('--force', 'end the run at once, without its cleanup')
     .withSignIn()
     .withNode()
     .examples("halley run cancel fulfil order-7 --reason 'a duplicate'")
@@ -184,11 +186,12 @@ function addResume(parent: Command, terminal: Terminal): void {
   const command = parent
     .command('resume')
     .description(
-      'Continue failed runs with the latest code of their workflow. A run stays as it is if that code does not repeat its steps. The exit code is 3 if a run does not continue.'
+      'Continue failed runs, or the failed cleanups of cancelled ones, with the latest code of their workflow. A run stays as it is if that code does not repeat its steps. The exit code is 3 if a run does not continue.'
     )
     .argument('<workflow>', 'name of the workflow', classArgument)
     .argument('[id]', 'name of the run', keyArgument)
     .option('--all', 'all failed runs of the workflow')
+    .option('--cleanups', 'with --all: the cancelled runs whose cleanup has failed, instead')
     .option('--retry', 'first perform the step again on whose outcome the run has failed, such as a request')
     .withNode()
     .examples('halley run resume fulfil order-7', 'halley run resume fulfil --all')
@@ -196,13 +199,14 @@ function addResume(parent: Command, terminal: Terminal): void {
       if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
       const resume = async (one: string): Promise<void> => {
         const status = await post<RunStatus>(options, runPath(name, one, 'resume'), { retry: options.retry })
-        throwIfFailed(status)
+        if (status.state === 'failed' || status.cleanupError) throwIfFailed(status)
         const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
         terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
       }
       if (id !== undefined) return resume(id)
       let [tried, failed] = [0, 0]
-      for await (const runs of runPages(name, 'failed', Infinity, new Retries(options, terminal)))
+      const state = options.cleanups ? 'cleanup-failed' : 'failed'
+      for await (const runs of runPages(name, state, Infinity, new Retries(options, terminal)))
         for (const run of runs) {
           tried++
           await resume(run.id).catch((error: unknown) => {
@@ -216,7 +220,8 @@ function addResume(parent: Command, terminal: Terminal): void {
             )
           })
         }
-      if (tried === 0 && !options.json) terminal.out(`no run of ${name} has failed`)
+      if (tried === 0 && !options.json)
+        terminal.out(`no ${options.cleanups ? 'cleanup' : 'run'} of ${name} has failed`)
       const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
       if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
     })
@@ -231,30 +236,37 @@ function addList(parent: Command, terminal: Terminal): void {
       'List the latest runs of a workflow, or count the runs of all workflows. With --json, each is a line of JSON.'
     )
     .argument('[workflow]', 'name of the workflow', classArgument)
-    .addOption(new Option('--state <state>', 'only the runs in this state').choices(RUN_STATES))
+    .addOption(new Option('--state <state>', 'only the runs in this state').choices(RUN_FILTERS))
     .integer('--limit <count>', 'the most runs to list', [1, 1e9], LISTED)
     .withNode()
     .examples('halley run list', 'halley run list fulfil --state failed --limit 100')
-    .action(async (name: string | undefined, options: NodeOptions & { state?: RunState; limit?: number }) => {
-      const { state, limit = LISTED, json } = options
-      if (name === undefined && (state ?? options.limit) !== undefined)
-        command.error("error: missing required argument 'workflow'")
-      if (name === undefined) return listWorkflows(options, terminal)
-      const counts = json ? undefined : (await countRuns(options, name))[0]?.runs
-      if (counts !== undefined) terminal.out(`${name}: ${showCounts(counts)}`)
-      const retries = new Retries(options, terminal)
-      const pages = state ? runPages(name, state, limit, retries) : [await latestOf(name, limit, retries)]
-      for await (const runs of pages) {
-        if (runs.length > 0)
-          terminal.out(json ? runs.map((run) => JSON.stringify(run)).join('\n') : showRuns(runs))
-        if (!(await outputDrained())) return
+    .action(
+      async (name: string | undefined, options: NodeOptions & { state?: RunFilter; limit?: number }) => {
+        const { state, limit = LISTED, json } = options
+        if (name === undefined && (state ?? options.limit) !== undefined)
+          command.error("error: missing required argument 'workflow'")
+        if (name === undefined) return listWorkflows(options, terminal)
+        const counts = json ? undefined : (await countRuns(options, name))[0]
+        if (counts !== undefined) terminal.out(`${name}: ${showCounts(counts)}`)
+        const retries = new Retries(options, terminal)
+        const pages = state ? runPages(name, state, limit, retries) : [await latestOf(name, limit, retries)]
+        for await (const runs of pages) {
+          if (runs.length > 0)
+            terminal.out(json ? runs.map((run) => JSON.stringify(run)).join('\n') : showRuns(runs))
+          if (!(await outputDrained())) return
+        }
       }
-    })
+    )
 }
 
 async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<void> {
   const workflows = await countRuns(options)
-  const rows = workflows.map(({ name, runs }) => [name, ...RUN_STATES.map((state) => grouped(runs[state]))])
+  const rows = workflows.map(({ name, runs, failedCleanups }) => [
+    name,
+    ...RUN_STATES.map(
+      (state) => grouped(runs[state]) + (state === 'cancelled' ? showFailedCleanups(failedCleanups) : '')
+    )
+  ])
   if (options.json) for (const one of workflows) terminal.out(JSON.stringify(one))
   else if (rows.length === 0) terminal.out('there are no workflows; "halley deploy FILE" deploys one')
   else terminal.out(columns([['workflow', ...RUN_STATES], ...rows]))
@@ -271,7 +283,7 @@ async function latestOf(name: string, limit: number, retries: Retries): Promise<
 }
 
 /** The latest runs in this state, one page at a time. */
-async function* runPages(name: string, state: RunState, limit: number, retries: Retries) {
+async function* runPages(name: string, state: RunFilter, limit: number, retries: Retries) {
   let left = limit
   const read = (next?: string) =>
     retries.get<RunsPage>(withQuery(runPath(name), { state, limit: Math.min(left, 1_000), next }))
@@ -303,6 +315,10 @@ function addShow(parent: Command, terminal: Terminal): void {
       if (timeline.status.state === 'failed')
         terminal.out(
           `"halley run replay ${run}" tries a fix here. After its deploy, "halley run resume ${run}" continues the run.`
+        )
+      if (timeline.status.cleanupError)
+        terminal.out(
+          `Once the cause is fixed, "halley run resume ${run}" continues the cleanup. Add --retry if a step has failed.`
         )
     })
 }

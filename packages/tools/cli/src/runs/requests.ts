@@ -4,15 +4,21 @@ import { ask, type Target } from '@halley/cli-kit'
 import { fromJson } from '@halley/model'
 import type { JournalEntry, JournalPage, RunCounts, RunStatus } from 'halley'
 
+export interface CountedRuns {
+  readonly name: string
+  readonly runs: RunCounts
+  readonly failedCleanups?: number
+}
+
 /** @param parts the id of a run, and what follows it */
 export function runPath(workflow: string, ...parts: string[]): string {
   return `/v1/workflows/${[workflow, ...parts].map(encodeURIComponent).join('/')}`
 }
 
 /** @param name default: all workflows */
-export async function countRuns(target: Target, name?: string): Promise<{ name: string; runs: RunCounts }[]> {
+export async function countRuns(target: Target, name?: string): Promise<CountedRuns[]> {
   const path = `/v1/workflows${name === undefined ? '' : `?name=${name}`}`
-  return (await ask(target, { method: 'GET', path })).body.workflows as { name: string; runs: RunCounts }[]
+  return (await ask(target, { method: 'GET', path })).body.workflows as CountedRuns[]
 }
 
 /** What `halley run journal` prints. */

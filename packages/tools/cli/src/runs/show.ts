@@ -3,7 +3,8 @@
 import { aligned, columns, grouped, plural, printableLine } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type { TimelineItem } from '@halley/gateway'
-import type { ListedRun, RunCounts, RunError, RunStatus } from 'halley'
+import type { ListedRun, RunError, RunStatus } from 'halley'
+import type { CountedRuns } from './requests.ts'
 
 export interface ShownTimeline {
   readonly status: RunStatus
@@ -61,22 +62,28 @@ export function showStatus(status: RunStatus): string {
 }
 
 export function showRuns(runs: readonly ListedRun[]): string {
-  const rows = runs.map(({ id, state, code, version, startedAt, endedAt = wallMs() }) => [
+  const rows = runs.map(({ id, state, code, cleanupError, version, startedAt, endedAt = wallMs() }) => [
     printableLine(id),
     state,
     showTime(startedAt),
     showDuration(endedAt - startedAt),
     `${version}`,
-    state === 'failed' ? printableLine(code ?? '') : ''
+    state === 'failed'
+      ? printableLine(code ?? '')
+      : printableLine(cleanupError ? `cleanup: ${cleanupError}` : '')
   ])
   return columns([['run', 'state', 'started', 'duration', 'version', 'error'], ...rows])
 }
 
 /** `2 running, 1,200 waiting, 0 completed, 1 failed, 0 cancelled` */
-export function showCounts(counts: RunCounts): string {
-  return Object.entries(counts)
-    .map(([state, count]) => `${grouped(count)} ${state}`)
-    .join(', ')
+export function showCounts({ runs, failedCleanups }: CountedRuns): string {
+  const counts = Object.entries(runs).map(([state, count]) => `${grouped(count)} ${state}`)
+  return counts.join(', ') + showFailedCleanups(failedCleanups)
+}
+
+/** Follows the number of cancelled runs, which includes these. */
+export function showFailedCleanups(count: number | undefined): string {
+  return count ? ` (${grouped(count)} cleanup-failed)` : ''
 }
 
 export function showError({ code, message, file, line, column }: RunError): string {

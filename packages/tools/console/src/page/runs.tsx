@@ -1,6 +1,6 @@
 // The console's pages for workflows: a workflow's runs by their state, and one run as a timeline, with buttons to signal, cancel and resume it.
 import { wallMs } from '@halley/clock'
-import type { ListedRun, RunCounts, RunError, RunState, RunStatus, RunsPage } from 'halley'
+import type { ListedRun, RunError, RunFilter, RunStatus, RunsPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type Access, ask, type Json, jsonOf, may, read, segmentOf } from './api.ts'
@@ -16,7 +16,14 @@ const REFRESH_MS = 2_000
 const PAGE = 25
 
 /** The first of these states that has runs is shown at first. Failed runs come first, because they need a person. */
-const STATES: readonly RunState[] = ['failed', 'running', 'waiting', 'completed', 'cancelled']
+const STATES: readonly RunFilter[] = [
+  'failed',
+  'cleanup-failed',
+  'running',
+  'waiting',
+  'completed',
+  'cancelled'
+]
 
 function linkToRun(workflow: string, id: string): string {
   return linkTo('objects', keyIn(true, `${workflow}/${id}`))
@@ -24,10 +31,13 @@ function linkToRun(workflow: string, id: string): string {
 
 export function Runs({ workflow, access }: { readonly workflow: string; readonly access: Access }) {
   const mayList = may(access, 'operate')
-  const [chosen, setChosen] = useState<RunState>()
+  const [chosen, setChosen] = useState<RunFilter>()
   const { value: counts, error } = useLoaded(
-    async (): Promise<RunCounts | undefined> =>
-      mayList ? (await read(`/v1/workflows?name=${workflow}`)).workflows[0].runs : undefined,
+    async (): Promise<Partial<Record<RunFilter, number>> | undefined> => {
+      if (!mayList) return undefined
+      const [{ runs, failedCleanups }] = (await read(`/v1/workflows?name=${workflow}`)).workflows
+      return { ...runs, 'cleanup-failed': failedCleanups }
+    },
     [workflow, mayList],
     REFRESH_MS,
     COSTLY
@@ -43,14 +53,14 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
         {!mayList && <p class="quiet">Listing them needs the right “operate”.</p>}
         {counts !== undefined && (
           <div class="row">
-            {STATES.map((one) => (
+            {STATES.filter((one) => counts[one] !== undefined).map((one) => (
               <Button
                 key={one}
                 class={one === state ? 'primary' : ''}
                 aria-pressed={one === state}
                 onClick={() => setChosen(one)}
               >
-                {grouped(counts[one])} {one}
+                {grouped(counts[one] ?? 0)} {one}
               </Button>
             ))}
           </div>
@@ -61,20 +71,21 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
   )
 }
 
-function RunList({ workflow, state }: { readonly workflow: string; readonly state: RunState }) {
+function RunList({ workflow, state }: { readonly workflow: string; readonly state: RunFilter }) {
   const [cursors, setCursors] = useState<readonly string[]>([])
   const next = cursors.at(-1)
   const query = new URLSearchParams({ state, limit: String(PAGE), ...(next !== undefined && { next }) })
   const { value: page, error } = useRead<RunsPage>(`/v1/workflows/${workflow}?${query}`, REFRESH_MS, COSTLY)
   if (page === undefined) return <Problem error={error} />
-  const row = ({ id, startedAt, endedAt = wallMs(), version, code }: ListedRun) => (
+  const hasErrors = state === 'failed' || state === 'cleanup-failed'
+  const row = ({ id, startedAt, endedAt = wallMs(), version, code, cleanupError }: ListedRun) => (
     <Row key={id} head={<Name text={id} href={linkToRun(workflow, id)} />}>
       <td>{relative(startedAt)}</td>
       <td>{duration(Math.max(0, endedAt - startedAt))}</td>
       <td>{version}</td>
-      {state === 'failed' && (
+      {hasErrors && (
         <td>
-          <code>{printable(code ?? '')}</code>
+          <code>{printable(cleanupError ?? code ?? '')}</code>
         </td>
       )}
     </Row>
@@ -86,7 +97,7 @@ function RunList({ workflow, state }: { readonly workflow: string; readonly stat
       ) : (
         <Table
           class="runs"
-          heads={['Run', 'Started', 'Duration', 'Version', ...(state === 'failed' ? ['Error'] : [])]}
+          heads={['Run', 'Started', 'Duration', 'Version', ...(hasErrors ? ['Error'] : [])]}
         >
           {page.runs.map(row)}
         </Table>
@@ -132,17 +143,17 @@ export function RunPage({ workflow, id, access }: RunProps) {
             <Field name="args" label="Arguments" placeholder="JSON, with commas between them" />
           </Action>
         )}
+        {mayAct && (status?.state === 'failed' || status?.cleanupError) && (
+          <Action verb="Resume" send={resume}>
+            <p>
+              The run continues with the latest code. If that does not repeat the steps below, the run stays
+              as it is.
+            </p>
+            <Check name="retry">Perform the step again on whose outcome it has failed</Check>
+          </Action>
+        )}
         {mayAct && isOpen && (
           <>
-            {status.state === 'failed' && (
-              <Action verb="Resume" send={resume}>
-                <p>
-                  The run continues with the latest code. If that does not repeat the steps below, the run
-                  stays as it is.
-                </p>
-                <Check name="retry">Perform the step again on whose outcome it has failed</Check>
-              </Action>
-            )}
             <Action verb="Signal" send={signal}>
               <Field
                 name="name"
@@ -153,7 +164,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
               <Field name="value" label="Value" placeholder="JSON or plain text" />
             </Action>
             <Action verb="Cancel" isDanger send={cancel}>
-              <p>The current await of the run throws. Nothing that it has done is undone.</p>
+              <p>Once its steps in flight have ended, only its cleanup continues. Nothing else is undone.</p>
               <Field name="reason" label="Reason" />
               <Check name="force">End it at once, without its cleanup</Check>
             </Action>

@@ -1,0 +1,92 @@
+// Prepares the journal of a run that an operator resumes: one that has failed, or a cancelled one whose cleanup has. The function then sees the entries from
+// `run.done` on as new ones, so that fixed code may do more there (replay.js).
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   effects  the steps that the function began and ended when it saw an entry
+//   retry    discards the outcome of a step, which is then sent again (dispatch.js)
+/** @import { Entry, OutcomeOfStep, Run } from './formats.js' */
+import { rules } from '../host.js'
+import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
+import { refuse } from './values.js'
+
+/** Each takes up to three of the 1,000 rows that an event may write. A further resume retries the rest. */
+const RETRIES = 200
+
+/** @type {(why: string) => never} */
+const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry: ${why}`)
+
+/**
+ * Moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code begins there might be over at once.
+ * The entry keeps its time if it began steps, whose content may include the time; if moving it would fire a timeout ahead of a signal that came in time;
+ * and under the rules of 0.3.0.
+ * @param {Run} run @param {number} index
+ */
+const moveToPresent = (run, index) => {
+  run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
+  if (rules === 1 || index === run.entries || readEffects(index).began.length > 0) return
+  if (index === run.entries - 1 || readEntry(index).type !== 'timer') amendEntry(index, { at: run.updatedAt })
+}
+
+/** @param {Run} run @param {boolean} isRetry discards the outcome on which the run has failed */
+export const reopenFailed = (run, isRetry) => {
+  moveToPresent(run, run.done)
+  if (!isRetry) return
+  const entry = run.done < run.entries ? readEntry(run.done) : undefined
+  if (entry?.type !== 'outcome' || entry.more || readEffects(run.done).began.length > 0)
+    refuseRetry('the run did not fail directly on the whole outcome of one')
+  amendEntry(run.done, { isRetried: true })
+  run.retry = entry.step
+}
+
+/** @param {Entry} entry @returns {entry is Entry<OutcomeOfStep>} */
+const isFailure = (entry) => {
+  if (entry.type !== 'outcome' || entry.more || entry.isRetried) return false
+  const { status, headers } = Object(entry.value)
+  return entry.error !== undefined || (Array.isArray(headers) && status >= 400)
+}
+
+/**
+ * Goes back to the last entry that began a step which may have taken effect. That step may be a substitute for one that failed earlier, so earlier
+ * failures are never retried.
+ * @param {Run} run @param {boolean} isRetry discards the failures that follow that entry
+ */
+export const reopenCleanup = (run, isRetry) => {
+  const hasFunctionEnded = readEffects(run.entries - 1).isEnd && run.done === run.entries
+  if (run.sentAtCancellation === undefined && !hasFunctionEnded)
+    refuse(
+      'REPLAY_DIFFERS',
+      'an earlier release of Halley has ended this run, and has left its journal incomplete'
+    )
+  moveToPresent(run, Math.min(run.done, run.entries - 1))
+  /** The index of each discarded outcome, by its step. @type {Map<number, number>} */
+  const retried = new Map()
+  let index = run.entries - 1
+  for (let count = 0; index > run.first && count < RETRIES; index--) {
+    const [entry, { began }] = [readEntry(index), readEffects(index)]
+    if (!isRetry || !isFailure(entry)) {
+      if (began.length > 0 || (entry.type === 'cancel' && index < run.done)) break
+      continue
+    }
+    if (began.length > 0) {
+      // A call that has thrown has changed nothing. So if a failure of the cleanup has led only to such calls, they are forgotten.
+      const isOfCleanup = entry.step > (run.sentAtCancellation ?? run.steps)
+      if (!isOfCleanup || !began.every(({ kind, step }) => kind === 'call' && retried.has(step))) break
+      for (const { step } of began) {
+        // Another step may get this number.
+        amendEntry(Number(retried.get(step)), { step: 0 })
+        retried.delete(step)
+      }
+      writeEffects(index, { began: [], ended: [] })
+      run.sent = began[0].step - 1
+    }
+    amendEntry(index, { isRetried: true })
+    retried.set(entry.step, index)
+    count++
+  }
+  if (isRetry && retried.size === 0 && hasFunctionEnded)
+    refuseRetry(
+      'no step has failed since the last one that may have taken effect; "halley run show" lists the steps'
+    )
+  if (retried.size > 0) run.retry = [...retried.keys()].sort((a, b) => a - b)
+  run.done = Math.min(run.done, index)
+}
