@@ -31,12 +31,25 @@ export const streams: {
   ofBytes(bytes: Uint8Array): InstanceType<typeof ReadableStream>
 }
 
+/** From dom.js. */
+export const followsDom: true | undefined
+
+/** From events.js, for the workflow engine. */
+export const events: {
+  /** Gets the errors of listeners, which are then not thrown. */
+  report?: (thrown: unknown) => void
+  /** Aborts the signal. `notice` is called with each listener that runs, and without one when code reads the abort, also from a signal that follows this one. */
+  abort(signal: AbortSignal, reason: unknown, notice?: (listener?: object) => void): void
+}
+
 /** Gives services to the scripts that are installed later. */
 export function share(
   added: Partial<{
     failure: (name: string, message: string) => object
     DOMException: typeof DOMException
     streams: typeof streams
+    followsDom: typeof followsDom
+    events: typeof events
   }>
 ): void
 

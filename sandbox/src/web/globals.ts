@@ -22,7 +22,7 @@ const GROUPS = [
  * (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
  */
 const ON_REQUEST = [
-  ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
+  ...['intl', 'random', 'subtle', 'scope', 'dom', 'events', 'encoding', 'url'],
   ...['streams', 'blob', 'http', 'fetch', 'reads', 'run']
 ]
 const REQUEST = /^\/\/ halley globals: (.*)$/m

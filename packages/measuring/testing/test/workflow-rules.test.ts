@@ -238,6 +238,30 @@ test('under 0.5, a refund is made after a cancellation, or the status tells', as
   assert.deepEqual((await statusOf('leftAtEnd')).refused, [{ kind: 'call', name: 'log/leftAtEnd add' }])
 })
 
+test('under 0.5, a run that learns of its cancellation from the signal does not complete', async (t) => {
+  const { outcomes } = await startBodies(t, {
+    flag: "let stop; comet.signal.onabort = () => { stop = true }; while (!stop) await post('held')",
+    any: "const signal = AbortSignal.any([comet.signal]); while (!signal.aborted) await post('held')",
+    reason: "while (!comet.signal.reason) await post('held')",
+    throwing: `comet.signal.onabort = () => null.bug
+      await undoing(() => log.add('refund'), () => new Promise((done, fail) => {
+        setTimeout(done, 1e9); comet.signal.addEventListener('abort', () => fail(comet.signal.reason))
+      }))`,
+    unread: `const signal = AbortSignal.any([comet.signal])
+      await Promise.race([comet.sleep(1), comet.receive('a', { signal })]); await post('held')`,
+    committed: `const { signal } = comet; signal.onabort = () => signal.reason
+      signal.throwIfAborted(); return comet.cleanup(() => post('held').then(() => log.add('done')))`
+  })
+  assert.deepEqual(await outcomes(), {
+    flag: 'cancelled clean',
+    any: 'cancelled clean',
+    reason: 'cancelled clean',
+    throwing: 'cancelled refund WORKFLOW_THREW',
+    unread: 'completed clean',
+    committed: 'completed done clean'
+  })
+})
+
 test('under 0.5, a cleanup waits for earlier requests without a cancellation too', async (t) => {
   const charge = `post('held').then(() => log.add('charge'))`
   const { begin, network, lines, release } = await startBodies(t, {

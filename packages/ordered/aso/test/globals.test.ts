@@ -10,7 +10,7 @@ it('a bundle asks only for what it may use', async (t) => {
     ['const self = 1; return self', undefined],
     ["return (5)['toLocaleString']()", 'intl'],
     ['return globalThis.crypto?.subtle', 'random subtle'],
-    ['return [self, new AbortController()]', 'scope events']
+    ['return [self, new AbortController()]', 'scope events dom']
   ]) {
     const code = await bundled(t, { 'a.js': `export default class { a() { ${body} } }` })
     assert.equal(/^\/\/ halley globals: (.*)$/m.exec(code)?.[1], groups, body)
@@ -52,6 +52,45 @@ it('events, microtasks and errors behave as in Node.js', async (t) => {
   const code = await bundled(t, { 'a.js': `export default class { async a() { ${body} } }` })
   const { reply } = succeeded(await run(code, { caller: { id: 'alice', payload: ['a'] } }))
   assert.deepEqual(reply, await new Function(`return (async () => { ${body} })()`)())
+})
+
+it('signals and disposal behave as in Node.js', async (t) => {
+  const body = `const seen = [], controller = new AbortController(), { signal } = controller
+    const any = AbortSignal.any([signal]), nested = AbortSignal.any([any])
+    any.onabort = () => seen.push('any')
+    nested.onabort = () => seen.push('nested')
+    signal.addEventListener('abort', (event) => seen.push(nested.aborted, event.isTrusted))
+    signal.onabort = () => seen.push(String(signal))
+    controller.abort()
+    try { AbortSignal.timeout('30s') } catch ({ name }) { seen.push(name) }
+    try {
+      using stack = new DisposableStack()
+      stack.use((function* () { try { yield } finally { seen.push('closed') } })()).next()
+      for (const value of [1, 2]) stack.adopt(value, (thrown) => { throw thrown })
+      await using later = new AsyncDisposableStack()
+      later.use({ [Symbol.dispose]: () => new Promise(() => seen.push('not awaited')) })
+    } catch (error) { seen.push(error instanceof SuppressedError, error.error, error.suppressed) }
+    return seen`
+  const code = await bundled(t, { 'a.js': `export default class { async a() { ${body} } }` })
+  const { reply } = succeeded(await run(code, { caller: { id: 'alice', payload: ['a'] } }))
+  assert.deepEqual(reply, await new Function(`return (async () => { ${body} })()`)())
+})
+
+it('a listener that throws stops no other, except in a bundle of an earlier release', async (t) => {
+  const code = await bundled(t, {
+    'a.js': `export default class { a() {
+      const seen = [], controller = new AbortController(), { signal } = controller
+      AbortSignal.any([signal]).onabort = () => seen.push('any')
+      signal.addEventListener('abort', () => { throw 'bug' })
+      signal.addEventListener('abort', () => seen.push('later'))
+      signal.onabort = () => seen.push('handler')
+      try { controller.abort() } catch (error) { return [...seen, error].join() }
+    } }`
+  })
+  const replyOf = async (text: string) =>
+    succeeded(await run(text, { caller: { id: 'alice', payload: ['a'] } })).reply
+  assert.equal(await replyOf(code), 'later,handler,any,bug')
+  assert.equal(await replyOf(code.replace('events dom', 'events')), 'handler,any,bug')
 })
 
 it('a package that only salts a hash may draw a number while it starts', async (t) => {

@@ -25,7 +25,7 @@
 /** @import { Turns } from './inputs.js' */
 /** @import { Context, Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
-import { log, rules } from '../host.js'
+import { events, log, rules } from '../host.js'
 import {
   beginDeferred,
   continueCleanups,
@@ -54,38 +54,43 @@ import {
 } from './steps.js'
 import { noteAdmitted, noteRefused, refusalOf } from './undone.js'
 import { coded, errorOf, isOwnCancellation } from './values.js'
-import { startTimer } from './waits.js'
+import { isOfLostWait, startTimer } from './waits.js'
 
 /** Further refusals in one turn are held back, so that a loop which swallows them leaves room for the cleanup of other branches. */
 const REFUSALS_IN_TURN = 100
 
-const cancellation = new AbortController()
+const cancellation = new AbortController().signal
 
 let refusalsInTurn = 0
 /** Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to it. */
 let isAborting = false
 
 /** @param {unknown} thrown */
-const noteFailure = (thrown) => {
+export const noteFailure = (thrown) => {
   if (execution.cancellation && !isOwnCancellation(thrown)) execution.hiddenFailure ??= { thrown }
 }
 
 const neverAborted = new AbortController().signal
 
 /** `comet.signal`. Inside a cleanup it never aborts, so that a helper which passes it to `fetch` works there too. */
-export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation.signal)
+export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation)
 
-// Notes when code sees that the signal has aborted. The run then ends as cancelled, even if the function returns a result.
-let isAborted = false
-Object.defineProperty(cancellation.signal, 'aborted', {
-  get() {
-    execution.isCutShort ||= isAborted
-    return isAborted
-  },
-  set(value) {
-    isAborted = value
+/**
+ * Aborts `comet.signal`. Code that reads that, or listens to it, may stop early, so the run then ends as cancelled even if the function returns a result.
+ * Listeners do not count while a cleanup runs: the run may be past its point of no return, and packages often leave their listeners behind.
+ * @param {string} message
+ */
+const abortSignal = (message) => {
+  const countsListeners = !hasCleanups() && execution.ending === undefined
+  let isDispatching = true
+  try {
+    events.abort(cancellation, coded('RUN_CANCELLED', message), (listener) => {
+      if (listener ? countsListeners && !isOfLostWait(listener) : !isDispatching) execution.isCutShort = true
+    })
+  } finally {
+    isDispatching = false
   }
-})
+}
 
 /** @param {PendingStep} step @param {Context} context */
 const admitDeclared = (step, { isCleanup }) => {
@@ -184,7 +189,7 @@ function* beginSettling(entry) {
       holdBack(step)
     }
   isAborting = execution.ending === undefined
-  yield () => cancellation.abort(coded('RUN_CANCELLED', entry.value))
+  yield () => abortSignal(entry.value)
   isAborting = false
   execution.hasCleanedUp ||= hasCleanups()
 }

@@ -9,10 +9,10 @@
 // `rules` is the run's revision of the rules, from 1. It chooses the policy: the code for races and cancellation.
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
-import { log, rules } from '../host.js'
+import { events, log, rules } from '../host.js'
 import { CALL, prepareRequest } from './calls.js'
 import { workflowComet } from './comet.js'
-import { declaredPolicy } from './declared-rules.js'
+import { declaredPolicy, noteFailure } from './declared-rules.js'
 import { setWorkflow, workflow } from './definition.js'
 import { notify } from './dispatch.js'
 import { execution } from './execution.js'
@@ -25,7 +25,7 @@ import { policy, setPolicy } from './policy.js'
 import { replayExported } from './replay.js'
 import { hasEnded, takeInput, wakeUp } from './run.js'
 import { clearTimeout, setInterval, setTimeout } from './timers.js'
-import { refuse } from './values.js'
+import { errorOf, refuse } from './values.js'
 
 /**
  * @typedef {object} Answer to a message or a request of the run
@@ -38,6 +38,12 @@ import { refuse } from './values.js'
  */
 
 setPolicy([firstPolicy, markedPolicy, declaredPolicy][rules - 1] ?? declaredPolicy)
+
+events.report = (thrown) => {
+  log(`a listener has thrown "${errorOf(thrown).message}"`)
+  // After a cancellation, the listener may have been meant to clean up.
+  noteFailure(thrown)
+}
 
 const LISTED_FIELDS = ['version', 'endedAt', 'error.code', 'cleanupError.code']
 

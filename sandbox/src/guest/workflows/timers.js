@@ -6,7 +6,7 @@
 //   policy   the code for races and cancellation under the run's revision of the rules (policy.js)
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Turns } from './inputs.js' */
-import { failure, rules } from '../host.js'
+import { events, failure, rules } from '../host.js'
 import { needRunning, now } from './execution.js'
 import { policy } from './policy.js'
 
@@ -51,12 +51,15 @@ export const setInterval = timerOf('setInterval', true)
 /** @param {number | string} id */
 export const clearTimeout = (id) => void timers.delete(+id)
 
+const { timeout: checkedSignal } = AbortSignal
+
 AbortSignal.timeout = (ms) => {
-  const controller = new AbortController()
-  const abort = () => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout'))
+  const signal = checkedSignal(ms)
+  const abort = () =>
+    events.abort(signal, failure('TimeoutError', 'The operation was aborted due to timeout'))
   // Nothing clears this timer, so cleanup would seem to wait for it. Hence it is set apart from the context of the calling code.
   policy.apart(() => Object.assign(Object(timers.get(setTimeout(abort, ms))), { isUnreferenced: true }))
-  return controller.signal
+  return signal
 }
 
 /**

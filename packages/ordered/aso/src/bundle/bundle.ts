@@ -149,9 +149,9 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   for (const message of sloppyWarnings(program, sections, fileName)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
   // Marks are inserted calls that tell the engine what waits for what, and which code is cleanup. Under later rules a workflow declares its cleanup.
-  // `hasStacks`: the engine lacks DisposableStack, so the workflow gets disposable.js, and the preludes that define the symbols of `using`.
   const isMarked = isWorkflow && rules === RULES.standards
-  const hasStacks = isWorkflow && plain.includes('DisposableStack')
+  // esbuild turns `using` into calls of `__using`. Such code gets disposable.js, and the preludes that define its symbols.
+  const disposes = /DisposableStack|\b(?:SuppressedError|__using)\b/.test(plain)
   const text = isMarked ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
   const { code, map } = await transform(text, {
     ...OUTPUT,
@@ -160,16 +160,18 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
       (isMarked ? MARKS_BANNER + (await preludeOf('marked-async.js')) : '') +
       (hasEarlierRules() ? PORTABLE_BANNER : '') +
       PRELUDES.flatMap(([sign, prelude]) =>
-        text.includes(sign) || (hasStacks && sign.startsWith('Symbol.')) ? prelude : []
+        text.includes(sign) || (disposes && sign.startsWith('Symbol.')) ? prelude : []
       ).join('') +
-      (hasStacks ? await preludeOf('disposable.js') : ''),
+      (disposes ? await preludeOf('disposable.js') : ''),
     minifyWhitespace: true,
     treeShaking: true,
     sourcemap: 'external'
   })
   // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a class read other instances.
+  // `dom` makes signals follow the standard more closely than those of earlier bundles.
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
+  if (isWorkflow || groups.includes('events')) groups.push('dom')
   const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
   return { className, code: (isWorkflow ? workflowUnder : withRules)(asking, rules), map }
 }

@@ -1,11 +1,29 @@
-// `DisposableStack` and `AsyncDisposableStack`, which the sandbox's engine lacks. A workflow that mentions one gets this script in front of
-// its code (../bundle/bundle.ts).
+// The built-ins of explicit resource management, which the sandbox's engine lacks: the two stacks, `SuppressedError`, and the disposal of iterators. A bundle
+// that may need them gets this script in front of its code (../bundle/bundle.ts).
+// It uses `then`, because workflows under the rules of 0.4.0 cannot follow an `await` without marks.
 
 /** @typedef {{ thrown: unknown } | undefined} Failure */
 
-const world = /** @type {Record<string, unknown>} */ (/** @type {unknown} */ (globalThis))
-const symbols = /** @type {Record<string, symbol>} */ (/** @type {unknown} */ (Symbol))
-const { dispose, asyncDispose } = symbols
+// biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names, and has not initialised them yet
+const { Error, Object, Promise, Reflect, ReferenceError, Symbol, TypeError } = globalThis
+const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (/** @type {unknown} */ (Symbol))
+
+/** Defines properties as built-ins have them: not enumerable. @param {object} owner @param {Record<PropertyKey, unknown>} properties */
+const hide = (owner, properties) => {
+  for (const key of Reflect.ownKeys(properties))
+    Object.defineProperty(owner, key, { value: properties[key], writable: true, configurable: true })
+}
+
+/** Not a class, because it can be called without `new`. @param {unknown} error @param {unknown} suppressed @param {unknown} message @returns {Error} */
+function SuppressedError(error, suppressed, message) {
+  const made = Reflect.construct(Error, [message], new.target ?? SuppressedError)
+  hide(made, { error, suppressed })
+  return made
+}
+Object.setPrototypeOf(SuppressedError, Error)
+Object.setPrototypeOf(SuppressedError.prototype, Error.prototype)
+Object.defineProperty(SuppressedError, 'prototype', { writable: false })
+hide(SuppressedError.prototype, { name: 'SuppressedError', message: '' })
 
 /** @param {unknown} task */
 const needFunction = (task) => {
@@ -14,11 +32,9 @@ const needFunction = (task) => {
 }
 
 /** A later error hides the earlier one, and keeps it as `suppressed`. @type {(earlier: Failure, error: unknown) => Failure} */
-const failedWith = (earlier, error) => {
-  if (earlier === undefined) return { thrown: error }
-  const fields = { name: 'SuppressedError', error, suppressed: earlier.thrown }
-  return { thrown: Object.assign(new Error('An error was suppressed during disposal'), fields) }
-}
+const failedWith = (earlier, error) => ({
+  thrown: earlier ? SuppressedError(error, earlier.thrown, 'An error was suppressed during disposal') : error
+})
 
 /** @param {(() => unknown)[]} tasks */
 const disposeAll = (tasks) => {
@@ -33,18 +49,28 @@ const disposeAll = (tasks) => {
   if (failure) throw failure.thrown
 }
 
-/** Uses `then`, because the rules of 0.4.0 cannot follow an `await` without marks. @type {(tasks: (() => unknown)[], failure?: Failure) => Promise<void>} */
+/** @type {(tasks: (() => unknown)[], failure?: Failure) => Promise<void> | void} */
 const disposeInTurn = (tasks, failure) => {
   const task = tasks.pop()
-  if (task === undefined) return failure ? Promise.reject(failure.thrown) : Promise.resolve()
-  return new Promise((resolve) => resolve(task())).then(
-    () => disposeInTurn(tasks, failure),
-    (error) => disposeInTurn(tasks, failedWith(failure, error))
-  )
+  if (task)
+    return promiseOf(task).then(
+      () => disposeInTurn(tasks, failure),
+      (error) => disposeInTurn(tasks, failedWith(failure, error))
+    )
+  if (failure) throw failure.thrown
 }
 
-/** @param {string} name @param {string} method @param {symbol} symbol @param {(tasks: (() => unknown)[]) => unknown} run */
-const defineStack = (name, method, symbol, run) => {
+/** @param {() => unknown} task */
+const promiseOf = (task) => {
+  try {
+    return Promise.resolve(task())
+  } catch (error) {
+    return Promise.reject(error)
+  }
+}
+
+/** @param {string} name @param {string} method @param {symbol} symbol */
+const defineStack = (name, method, symbol) => {
   class Stack {
     /** Undefined once it is disposed. @type {(() => unknown)[] | undefined} */
     #tasks = []
@@ -58,47 +84,77 @@ const defineStack = (name, method, symbol, run) => {
       return this.#tasks
     }
 
+    #close() {
+      const tasks = this.#tasks ?? []
+      this.#tasks = undefined
+      return tasks
+    }
+
     /** @param {Record<symbol, unknown> | null | undefined} value */
     use(value) {
       const tasks = this.#open()
-      if (value === null || value === undefined) return value
-      const task = needFunction(value[symbol] ?? value[dispose])
-      tasks.push(() => task.call(value))
+      if (value === null || value === undefined) {
+        // An async stack still awaits once.
+        if (tasks.length === 0) tasks.push(() => {})
+        return value
+      }
+      if (Object(value) !== value) throw new TypeError('a resource must be an object')
+      const own = value[symbol]
+      const task = needFunction(symbol === dispose ? own : (own ?? value[dispose]))
+      // The result of a synchronous disposer is not awaited.
+      tasks.push(own ? () => task.call(value) : () => void task.call(value))
       return value
     }
 
     /** @param {unknown} value @param {unknown} onDispose */
     adopt(value, onDispose) {
-      const task = needFunction(onDispose)
-      this.#open().push(() => task(value))
+      this.#open().push(needFunction(onDispose).bind(undefined, value))
       return value
     }
 
     /** @param {unknown} onDispose */
     defer(onDispose) {
-      const task = needFunction(onDispose)
-      this.#open().push(() => task())
+      this.#open().push(needFunction(onDispose).bind(undefined))
     }
 
     move() {
       const moved = new Stack()
       moved.#tasks = this.#open()
-      this.#tasks = undefined
+      this.#close()
       return moved
     }
 
     [method]() {
-      const tasks = this.#tasks ?? []
-      this.#tasks = undefined
-      return run(tasks)
+      return symbol === dispose ? disposeAll(this.#close()) : promiseOf(() => disposeInTurn(this.#close()))
     }
   }
-  Object.defineProperties(Stack.prototype, {
-    [symbol]: { value: Reflect.get(Stack.prototype, method), writable: true, configurable: true },
-    [Symbol.toStringTag]: { value: name, configurable: true }
-  })
-  world[name] ??= Object.defineProperty(Stack, 'name', { value: name })
+  hide(Stack.prototype, { [symbol]: Reflect.get(Stack.prototype, method) })
+  Object.defineProperty(Stack.prototype, Symbol.toStringTag, { value: name, configurable: true })
+  hide(globalThis, { [name]: Object.defineProperty(Stack, 'name', { value: name }) })
 }
 
-defineStack('DisposableStack', 'dispose', dispose, disposeAll)
-defineStack('AsyncDisposableStack', 'disposeAsync', asyncDispose, disposeInTurn)
+defineStack('DisposableStack', 'dispose', dispose)
+defineStack('AsyncDisposableStack', 'disposeAsync', asyncDispose)
+hide(globalThis, { SuppressedError })
+
+/** The prototype that all iterators of a generator's kind share. @param {Function} generator */
+const iteratorsLike = ({ prototype }) => Object.getPrototypeOf(Object.getPrototypeOf(prototype))
+
+hide(
+  iteratorsLike(function* () {}),
+  {
+    /** @this {Iterator<unknown>} */
+    [dispose]() {
+      this.return?.()
+    }
+  }
+)
+hide(
+  iteratorsLike(async function* () {}),
+  {
+    /** @this {AsyncIterator<unknown>} */
+    [asyncDispose]() {
+      return promiseOf(() => this.return?.()).then(() => {})
+    }
+  }
+)
