@@ -243,4 +243,35 @@ test('runs are started, followed and operated', async (t) => {
     assert.partialDeepStrictEqual(status, { state: 'completed', result: { by: 'CY', euros: 1 } })
     assert.equal('caller' in (status as object), false)
   })
+
+  await t.test('a cleanup that a bad deploy has failed is found and resumed', async () => {
+    const deployed = async (name: string, text: string) => {
+      await writeFile(join(folder, name), text)
+      assert.equal((await halley('deploy', join(folder, name))).code, 0)
+    }
+    await deployed('bank.js', "export default class Bank {\n release() { throw new Error('a bug') } }")
+    await deployed(
+      'sale.js',
+      `export const rules = '0.5'
+      export default async function sale() {
+        await comet.receive('go').finally(() => comet.cleanup(() => comet.object('bank', 'a').release()))
+      }`
+    )
+    const sale = async (command: string, ...args: string[]) =>
+      (await halley('run', command, 'sale', ...args)).out
+    for (const command of ['start', 'cancel', 'follow']) await sale(command, '7')
+    for (const flags of [[], ['--state', 'cleanup-failed']])
+      assert.match(
+        await sale('list', ...flags),
+        /1 cancelled \(1 cleanup-failed\)\n.*\n +7 .*cleanup: METHOD_THREW$/
+      )
+    assert.match(await sale('show', '7'), /at sale.js:3:.*thrown at bank.js:2:.*halley run resume sale 7/s)
+    const metrics = await fetch(`${gateway.url}/metrics`, { headers: { authorization: 'Bearer operator' } })
+    // The other one is the forced cancellation above.
+    assert.match(await metrics.text(), /^halley_run_cleanups_failed_total\S* 2$/m)
+    await deployed('bank.js', 'export default class Bank { release() {} }')
+    await sale('resume', '--all', '--cleanups', '--retry')
+    await sale('follow', '7')
+    assert.match(await sale('list', '--state', 'cleanup-failed'), /1 cancelled$/)
+  })
 })

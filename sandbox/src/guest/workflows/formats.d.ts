@@ -103,6 +103,8 @@ interface Place {
   file?: string
   line?: number
   column?: number
+  /** If that is a call: where the method has failed. */
+  thrownAt?: unknown
 }
 
 /** What can happen to a run. */
@@ -140,6 +142,8 @@ export interface Arguments {
 /** The value of a call, or a part of a response: its head in `value`, and its bytes in `body`. */
 export interface Outcome extends Content {
   error?: CodedFailure
+  /** Where the called method has failed. */
+  thrownAt?: unknown
   /** The node has repeated the request, and this does not tell whether an earlier attempt has taken effect. */
   isInDoubt?: true
   /** Further parts follow. */

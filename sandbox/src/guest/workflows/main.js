@@ -32,7 +32,7 @@ import { errorOf, refuse } from './values.js'
  * @property {'message' | 'request'} kind
  * @property {number} [context] the number of the step
  * @property {string} [method] of a message
- * @property {unknown} [value] what that method has returned
+ * @property {unknown} [value] what that method has returned, or where it has failed
  * @property {true} [isInDoubt] of a request (formats.d.ts)
  * @property {boolean} [resent] whether an operator has sent it again, after the run had its outcome
  */
@@ -106,9 +106,9 @@ const handlers = {
       log(`step ${step} has failed after the function's end, with ${error.code}: ${error.message}`)
     if (kind !== 'message')
       return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more, isInDoubt })
+    if (error) return takeInput(this, { type: 'outcome', step, error, thrownAt: value })
     // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and the outcome comes later, as the message `ended`.
-    if (method !== `${CALL}subscribe` || error)
-      takeInput(this, { type: 'outcome', step, value: error ? undefined : (value ?? null), error })
+    if (method !== `${CALL}subscribe`) takeInput(this, { type: 'outcome', step, value: value ?? null })
     else if (value) takeInput(this, { type: 'outcome', step, .../** @type {Outcome} */ (value) })
   },
   /** @this {Run} */

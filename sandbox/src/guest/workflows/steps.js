@@ -15,7 +15,7 @@ import { cancelled, effects, execution, isSilent, needRunning, start } from './e
 import { policy } from './policy.js'
 import { timers } from './timers.js'
 import { noteInterrupted } from './undone.js'
-import { coded, measure, real, shortName } from './values.js'
+import { coded, measure, real, shortName, thrownPlaces } from './values.js'
 
 /**
  * @typedef {object} Description
@@ -146,10 +146,11 @@ export const perform = ({ content, ...described }, take, context = policy.contex
 export const awaited = (describe, Type = NativePromise, onBegun = undefined) => {
   const site = new Error()
   return new Type((resolve, reject) => {
-    const step = perform(describe(), ({ value, error }) => {
+    const step = perform(describe(), ({ value, error, thrownAt }) => {
       if (error === undefined) return resolve(value)
       // The property is not enumerable, because stored journals may have the error as JSON.
       if (step.run && step.hasOutcome) Object.defineProperty(site, 'run', { value: step.run, writable: true })
+      if (thrownAt) thrownPlaces.set(site, thrownAt)
       reject(coded(error.code, error.message, site))
     })
     onBegun?.(step, reject)

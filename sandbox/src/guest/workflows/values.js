@@ -87,7 +87,10 @@ const printed = (value) => {
   }
 }
 
-/** @param {unknown} thrown @returns {CodedFailure} */
+/** For the error of a call: where the method has failed. It is no property, because the code may put the error into a step. @type {WeakMap<object, unknown>} */
+export const thrownPlaces = new WeakMap()
+
+/** @param {unknown} thrown @returns {CodedFailure & { thrownAt?: unknown }} */
 export const errorOf = (thrown) => {
   const error = Object(thrown)
   // A disposal has failed while another error was on its way, and this wrapper says nothing about either.
@@ -96,5 +99,9 @@ export const errorOf = (thrown) => {
   const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)
   const kind = isCoded || typeof name !== 'string' || name === 'Error' ? '' : `${name}: `
   const text = kind + printed(message)
-  return { code: isCoded ? code : 'WORKFLOW_THREW', message: shortened(text + causesOf(error, text)) }
+  return {
+    code: isCoded ? code : 'WORKFLOW_THREW',
+    message: shortened(text + causesOf(error, text)),
+    thrownAt: thrownPlaces.get(error)
+  }
 }

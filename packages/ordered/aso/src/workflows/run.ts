@@ -27,6 +27,8 @@ export interface RunError {
   readonly file?: string
   readonly line?: number
   readonly column?: number
+  /** If that place is a call: where the called method has failed, such as `account.ts:4:20`. */
+  readonly thrownAt?: string
 }
 
 /** The user, and the instance or run, that has caused something. */

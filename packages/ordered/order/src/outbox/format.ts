@@ -110,7 +110,7 @@ export function isAnswerKey(key: string): boolean {
 export interface Answer extends Extensible {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined
-  /** What the method returned, the body of a webhook's response, or the head and the body of a request's. */
+  /** What the method returned, the body of a webhook's response, or the head and the body of a request's. If a workflow's call has failed: where. */
   readonly value?: EncodedValue | undefined
   readonly error?: SendError | undefined
   /** Why a webhook that has succeeded has no body. */

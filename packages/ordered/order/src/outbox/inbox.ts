@@ -194,7 +194,8 @@ export class Inbox {
         }
         obstacle = response.failure
         if (isPassing(obstacle)) return []
-        return record({ error: errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle) })
+        const error = errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle)
+        return record({ error, value: letter.method.startsWith(RUN_CALL) ? placeOf(obstacle) : undefined })
       },
       ended: () => (answers.length > before ? this.#continue(batch) : batch.done(obstacle))
     })
@@ -207,7 +208,7 @@ export class Inbox {
       if (isOver()) return
       if (!('answer' in result)) return batch.done('code' in result ? result : RETIRING)
       const { value, error } = result.answer
-      batch.answers.push(error ? { error: errorOf(error) } : { value })
+      batch.answers.push(error ? { error: errorOf(error), value: placeOf(error) } : { value })
       this.#continue(batch)
     }
     transport.findClass(batch.key, done, letter)
@@ -286,4 +287,9 @@ function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Fa
     if (!(error instanceof ModelError)) throw error
     return { code: error.code, message: error.message }
   }
+}
+
+/** Where the author's code has failed, such as `account.ts:4:20`, for the workflow that has called it. */
+function placeOf({ details: { file, line, column } = {} }: Failure): Answer['value'] {
+  return file === undefined ? undefined : encodeValue(`${file}:${line}:${column}`.slice(-200).toWellFormed())
 }

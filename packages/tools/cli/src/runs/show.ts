@@ -86,8 +86,9 @@ export function showFailedCleanups(count: number | undefined): string {
   return count ? ` (${grouped(count)} cleanup-failed)` : ''
 }
 
-export function showError({ code, message, file, line, column }: RunError): string {
-  return printableLine(`${message}${file === undefined ? '' : `, at ${file}:${line}:${column}`} (${code})`)
+export function showError({ code, message, file, line, column, thrownAt }: RunError): string {
+  const place = file === undefined ? '' : `, at ${file}:${line}:${column}`
+  return printableLine(`${message}${place} (${code})${thrownAt ? `, thrown at ${thrownAt}` : ''}`)
 }
 
 function showState({ state, isCancelling }: RunStatus): string {

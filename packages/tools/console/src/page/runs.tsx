@@ -196,7 +196,8 @@ function Failure({ error, lead = '' }: { readonly error: RunError; readonly lead
   const place = error.file === undefined ? '' : `, at ${error.file}:${error.line}:${error.column}`
   return (
     <p class="problem">
-      <Name text={lead + error.message + place} /> <code>{printable(error.code)}</code>
+      <Name text={lead + error.message + place + (error.thrownAt ? `, thrown at ${error.thrownAt}` : '')} />{' '}
+      <code>{printable(error.code)}</code>
     </p>
   )
 }
