@@ -36,6 +36,10 @@ test('a downgrade names the unfinished runs that depend on the later rules, and 
   await node.workflow('streaming', 'completed').run(false)
   await nodes.stop()
 
+  const nearer = await captured('downgrade', nodes.folderOf('a'), '--to', '0.4.0')
+  assert.match(nearer.out, /version 0\.4\.0 can open/)
+  assert.deepEqual(nearer.err.match(/\w+\/waiting/g), ['declared/waiting'])
+
   const refused = await captured('downgrade', nodes.folderOf('a'))
   assert.match(refused.err, /DOWNGRADE_UNSAFE/)
   assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g)?.sort(), [

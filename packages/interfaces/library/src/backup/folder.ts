@@ -14,6 +14,7 @@ import {
 import {
   CLASS_BYTES,
   classNameOf,
+  EMPTY_RECORD,
   hasIntl,
   hasLargeValue,
   hasValueTypes,
@@ -25,6 +26,7 @@ import {
   mergeToFit,
   type ObjectRecord
 } from '@halley/model'
+import { withoutTable } from '@halley/objects'
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/request-path'
 import {
   type Change,
@@ -36,6 +38,7 @@ import {
 } from '@halley/storage'
 import { writeInBatches } from '../driver/disk/batches.ts'
 import { isDamage, readCopy, writeCopy } from '../driver/disk/disk.ts'
+import { localChanges } from '../driver/disk/disk-copied.ts'
 import { readNote } from '../driver/disk/notes.ts'
 import { orderDisk, orderDowngrades } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
@@ -317,20 +320,23 @@ function needsNewerGlobals(source: string | undefined): boolean {
 }
 
 /**
- * Prepares the data folder of a stopped node for an earlier release of Halley. Everything is rewritten in its old format (dht/model/src/legacy),
- * and each copy holds its source again instead of a hash. If this is interrupted, the folder stays usable by this release. Damaged copies stay as
- * they are.
- * @returns how many copies were rewritten
+ * Prepares the data folder of a stopped node for an earlier release of Halley. A key with rivals keeps only the `local` of its own object. For 0.3.0,
+ * everything is also rewritten in its old format (dht/model/src/legacy), and each copy holds its source again instead of a hash. If this is interrupted, the
+ * folder stays usable by this release. Damaged copies stay as they are.
+ * @param to the release; 0.3.0, the default, also serves earlier ones
+ * @returns how many copies and `local` states were rewritten
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
  */
-export function downgradeFolder(folder: string): Promise<number> {
+export function downgradeFolder(folder: string, to: '0.3.0' | '0.4.0' = '0.3.0'): Promise<number> {
   return withStorage(folder, async (storage) => {
+    const locals = await downgradeLocals(storage)
+    if (to === '0.4.0') return locals
     const copies = await writeInBatches(storage, copyDowngrades(storage))
     await writeInBatches(storage, orderDowngrades(storage))
     await diskSources(storage).clear()
     await forgetVersions(storage)
     await storage.write([{ space: 'meta', key: FIELDS_MARK, value: null }])
-    return copies
+    return locals + copies
   })
 }
 
@@ -340,4 +346,18 @@ function* copyDowngrades(storage: Storage): Generator<Change> {
     const rewritten = whole && writeCopy(whole, readCopy(value).mark, true)
     if (rewritten && Buffer.compare(rewritten, value) !== 0) yield { space: 'record', key, value: rewritten }
   }
+}
+
+async function downgradeLocals(storage: Storage): Promise<number> {
+  let count = 0
+  for (const { key, value } of storage.scan('local', { onCorrupt: () => {} })) {
+    const local = withoutTable(
+      value,
+      () => intactCopy(storage, keyFromBytes(key), new Set())[0] ?? EMPTY_RECORD
+    )
+    if (local === undefined) continue
+    await storage.write(localChanges(storage, key, local))
+    count++
+  }
+  return count
 }

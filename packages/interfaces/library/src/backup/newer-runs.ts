@@ -24,9 +24,10 @@ const BRANCHES =
 
 /**
  * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
+ * @param to with 0.4.0, only the runs that this release pauses
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export function findNewerRuns(folder: string): Promise<string[]> {
+export function findNewerRuns(folder: string, to: '0.3.0' | '0.4.0' = '0.3.0'): Promise<string[]> {
   return withStorage(folder, (storage) => {
     const keys: string[] = []
     const dependence = new Map<string, boolean>()
@@ -35,6 +36,7 @@ export function findNewerRuns(folder: string): Promise<string[]> {
       const hash = parseStub(instance?.code?.source)?.hash
       const run = instance && newerRunIn(instance)
       if (run === undefined || hash === undefined) continue
+      if (to === '0.4.0' && run.rules === RULES.standards) continue
       if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storage, hash))
       if (dependence.get(hash) || run.rules !== RULES.standards || run.cancellation !== undefined)
         keys.push(key)

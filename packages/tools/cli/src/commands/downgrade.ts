@@ -4,29 +4,48 @@ import { CliError, type Command, grouped, plural, printableLine, type Terminal }
 import type { Oversized } from 'halley'
 import { hasDatabase } from './backup.ts'
 
+const RELEASES = ['0.3.0', '0.4.0', '0.5.0'] as const
+
+type Release = (typeof RELEASES)[number]
+
 export function addDowngrade(program: Command, terminal: Terminal): void {
   program
     .command('downgrade')
     .description('Prepare the data folder of a stopped node for an earlier version.')
     .argument('<folder>', 'data folder that no node uses')
+    .addOption(
+      program
+        .createOption('--to <version>', 'release to go back to; 0.3.0 also serves earlier ones')
+        .choices(RELEASES)
+        .default('0.3.0')
+    )
     .option(
       '--force',
       'continue although runs or classes may fail on the earlier release, or it may remove large objects'
     )
-    .examples('halley downgrade data')
-    .action(async (folder: string, { force }: { force?: boolean }) => {
+    .examples('halley downgrade data --to 0.4.0', 'halley downgrade data')
+    .action(async (folder: string, { force, to }: { force?: boolean; to: Release }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
+      if (to === '0.5.0') return terminal.out(`version 0.5.0 can open ${folder} as it is`)
       // Loaded only here, because other commands need no database.
       const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import('halley')
-      const runs = await findNewerRuns(folder)
+      const runs = await findNewerRuns(folder, to)
+      const rewrite = async (): Promise<void> => {
+        const copies = await downgradeFolder(folder, to)
+        terminal.out(`version ${to} can open ${folder}; copies that were rewritten: ${grouped(copies)}`)
+      }
+      if (to === '0.4.0') {
+        if (runs.length > 0) terminal.err(listed('Version 0.4.0 pauses these runs:', runs).join('\n'))
+        return rewrite()
+      }
       const classes = await findNewerClasses(folder)
       const uses = classes.map(({ name, features }) => `${name}: ${features.join(', ')}`)
       const newer = [
         ...listed('These runs have begun under rules that 0.3.0 lacks:', runs),
         ...listed('These classes use what 0.3.0 lacks:', uses)
       ]
-      if (newer.length > 0) terminal.err(newer.join('\n'))
+      if (newer.length > 0) terminal.err([...newer, 'To go back only to 0.4.0, add --to 0.4.0.'].join('\n'))
       if (classes.length > 0 && !force) {
         const message =
           'these classes would fail or break their rules on version 0.3.0, so nothing was changed; start the node and deploy them without what is listed, or add --force'
@@ -44,8 +63,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         const message = `versions before 0.3.0 would remove ${plural(keys.length, 'object')} from ${folder}, so nothing was changed; to go back to 0.3.0, which keeps them, add --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys })
       }
-      const copies = await downgradeFolder(folder)
-      terminal.out(`version 0.3.0 can open ${folder}; copies that were rewritten: ${grouped(copies)}`)
+      await rewrite()
     })
 }
 

@@ -21,7 +21,7 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
     const ticksOnly = withoutState(value)
     if (ticksOnly === value) continue
     objects++
-    changes.push({ space: 'local', key, value: ticksOnly }, ...updatedIndexEntry(storage, key, ticksOnly))
+    changes.push(...localChanges(storage, key, ticksOnly))
     if (changes.length >= BATCH) await storage.write(changes.splice(0))
   }
   await storage.write(changes)
@@ -35,6 +35,11 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
       'To move a stopped node to another disk and keep `local`, copy its data folder and start it there with --moved the first time',
     details: { objects }
   })
+}
+
+/** The changes that replace the `local` of a copy, while no node runs. */
+export function localChanges(storage: Storage, key: Uint8Array, value: Uint8Array): Change[] {
+  return [{ space: 'local', key, value }, ...updatedIndexEntry(storage, key, value)]
 }
 
 /** The index entry of a copy, with the space that it takes with this `local`. */

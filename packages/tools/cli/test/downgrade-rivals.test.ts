@@ -1,0 +1,21 @@
+// Releases before 0.5.0 fail every request for a key whose `local` is a table of rivals.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { decodeValue, incarnationOf, keyBytes, unpackLocal } from '@halley/model'
+import { unpack } from '../../../../test/released/archive.ts'
+import { withStorage } from '../../../interfaces/library/src/backup/folder.ts'
+import { captured } from './captured.ts'
+
+for (const flags of [['--to', '0.4.0'], ['--force']])
+  test(`downgrade ${flags.join(' ')} leaves a key with rivals one plain local`, async (t) => {
+    const folder = join(unpack(t, '3c16245f'), 'open/node-1/data')
+    const local = () =>
+      withStorage(folder, (storage) => {
+        const packed = storage.read('local', keyBytes('name'))!
+        return decodeValue(unpackLocal([incarnationOf(packed)], packed)!)
+      })
+    assert.ok(Array.isArray(await local()))
+    assert.equal((await captured('downgrade', folder, ...flags)).code, 0)
+    assert.deepEqual(await local(), { count: 300 })
+  })
