@@ -97,3 +97,21 @@ test('a cluster on loopback is private until strangers can reach one of its node
   const { warnings } = await first.classes.deploy('counter', { code: await counterCode(1) })
   assert.match(String(warnings), /open network/)
 })
+
+test('objects that a node has made alone do not spare it the probation, and reach the homes', async (t) => {
+  const [address, data] = [[`/dns4/localhost/tcp/${await freePort()}`], temporaryFolder(t)]
+  const quorum = { n: 1, r: 1, w: 1 }
+  const joining = { ...quorum, data, bootstrap: address }
+  const alone = await start(t, joining)
+  await alone.put('made alone', { value: 1 })
+  await alone.stop()
+  const home = await start(t, { ...quorum, listen: address, tuning: { probationMs: 1 } })
+
+  for (const life of ['first', 'second']) {
+    const node = await start(t, joining)
+    await until(() => node.status().peers === 1)
+    assert.equal(node.status().role, 'probation', life)
+    await eventually(async () => assert.equal((await home.get('made alone')).value, 1))
+    await node.stop()
+  }
+})

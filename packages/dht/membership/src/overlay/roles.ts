@@ -1,9 +1,9 @@
 // Decides which nodes are only visiting: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no node judges
 // another. Each declares its own role in its greeting (the handshake of a connection), and greets again when that changes.
 //
-// A node that holds nothing greets as a newcomer, until the first answer decides. It becomes a visiting node if the network is established (has had N homes
-// for a while, standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from the same two greetings, so a visiting node is
-// never taken for a home, even briefly.
+// A node that holds only what it has made alone greets as a newcomer, until the first answer decides. It becomes a visiting node if the network is established
+// (has had N homes for a while, standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from the same two greetings, so a
+// visiting node is never taken for a home, even briefly.
 //
 // Release 0.3.0 ignores roles, but takes no node without an address for a home. So a visiting node tells it no address (network/src/libp2p/identify.ts).
 import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'

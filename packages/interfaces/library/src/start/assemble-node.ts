@@ -4,6 +4,7 @@
 //   audience     the name of this cluster in the requests that users sign (../auth/audience.ts)
 //   standing     this node's role in the overlay: on probation, a home, leaving or visiting. Undefined in a ring
 //   electorate   the nodes whose majority has to agree before the Raft groups are created
+
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'
@@ -45,6 +46,7 @@ import {
 } from '../driver/cluster/overlay.ts'
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
+import { NewcomerNote } from '../driver/disk/newcomer.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { Driver } from '../driver/driver.ts'
@@ -305,10 +307,11 @@ async function connect(
   })
   const { standing } = node
   let neighbours: ReturnType<typeof watchNeighbours> | undefined
+  const newcomer = standing && new NewcomerNote(opened.storage, countHeld() === 0)
   const role = {
     stores: !settings.isVisitor,
     // Only the answer to its first greeting may show that the network is open. A private cluster lets no newcomer wait.
-    isNewcomer: () => standing !== undefined && !settings.isClosed && countHeld() === 0,
+    isNewcomer: () => newcomer?.isSet === true && !settings.isClosed,
     isEstablished: () => standing?.isEstablished === true,
     isLate: () => standing?.isLate === true
   }
@@ -330,7 +333,11 @@ async function connect(
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
-  if (standing !== undefined) neighbours = watchNeighbours(network, feed)
+  if (standing !== undefined)
+    neighbours = watchNeighbours(network, (input) => {
+      feed(input)
+      if (standing.role === 'home' && input.neighbours.length > 1) newcomer?.clear()
+    })
   closers.push(() => neighbours?.stop())
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
   if (storedRing === undefined && isJoining && !isRefusedByCluster) await waitForRingPeer(node)

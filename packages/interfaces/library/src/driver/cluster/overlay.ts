@@ -23,7 +23,10 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
  * Tells the cores the node's neighbours now, and whenever they change. They determine for which keys the node is a home.
  * `check` looks for a change at once, instead of at the next poll. `repeat` tells them even without one.
  */
-export function watchNeighbours(network: Network, feed: (input: Input) => void) {
+export function watchNeighbours(
+  network: Network,
+  feed: (input: Input & { type: 'placement.neighbours' }) => void
+) {
   /** What the cores were last told, as text for comparing. */
   let reported: string | undefined
   const check = (): void => {
