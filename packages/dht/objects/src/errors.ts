@@ -4,7 +4,8 @@
 /** docs/reference/errors.md is generated from this table. */
 export const CALL_ERRORS = {
   FOREIGN_KEY: {
-    means: 'the call names another key, and no operator has signed the code of the object',
+    means:
+      'the call names another key, and no operator has signed the code of the object; or the object is a rival',
     advice:
       'Have an operator sign the code (`halley sign`), and start the nodes with `--operator-key`. Or let the client ask both objects.'
   },

@@ -65,7 +65,7 @@ import { packedLocal } from './edits.ts'
 import type { ObjectsEffect } from './effects.ts'
 import { withoutVoidEffects } from './events/class-upgrade.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
-import { enforceRestriction, shouldDecline } from './events/direct.ts'
+import { enforceRestriction, mayCall, shouldDecline } from './events/direct.ts'
 import { DECLINED, needsNoHandler } from './events/get.ts'
 import { withProgressKept } from './events/migrations.ts'
 import { withoutLocal } from './events/ordered.ts'
@@ -77,6 +77,7 @@ import { checkTimers } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import {
   allOf,
+  type Failed,
   hasSideEffects,
   type Invocation,
   type LaterInvocation,
@@ -86,6 +87,7 @@ import {
 import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, needsPermissionAnyway, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
+import { settingInTheWay } from './own-settings.ts'
 import { Reads, withReads } from './reads.ts'
 import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
@@ -133,6 +135,8 @@ interface ObjectsInit {
   /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
   readonly classGuard?: ClassGuard | undefined
+  /** Whether one of the `n` homes of this list comes after this node, and is up. Default: no. */
+  readonly hasSuccessor?: (list: readonly NodeId[], n: number) => boolean
 }
 
 export class Objects {
@@ -213,6 +217,7 @@ export class Objects {
       discards: 0,
       // All usual fields are set here, so that all turns have the same hidden class in V8.
       read: undefined,
+      list: undefined,
       facts: undefined,
       invocation: undefined,
       trigger: undefined,
@@ -249,6 +254,7 @@ export class Objects {
     const failure = isEarly ? CLOCK_UNCHECKED : clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#fail(turn, failure)
     turn.read = object.record
+    turn.list = object.list
     if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
       turn.stranger = { guard: this.#init.classGuard }
     const facts = this.#see(turn, object)
@@ -360,9 +366,10 @@ export class Objects {
       }
       this.spending.chargeBytes(spender, trigger, bytesOf(result.calls), now)
     }
+    const declined = 'chain' in result ? this.#declineToWait(turn, result) : undefined
     const outcome =
       'chain' in result
-        ? this.#wait(turn, result)
+        ? (declined ?? this.#wait(turn, result))
         : withoutLocal(turn.request, enforceRestriction(turn.request, withoutVoidEffects(invocation, result)))
     if (outcome === undefined) return
     this.#chains.ended(id)
@@ -371,6 +378,8 @@ export class Objects {
     const checked = checkOutcome(turn, invocation, outcome)
     if (invocation.event === 'get' && !trigger.isTrusted && checked.ok && hasSideEffects(checked))
       this.#writingMethods.note(turn.request)
+    const setting = declined?.failure ?? this.#settingInTheWay(turn, checked)
+    if (setting !== undefined) return this.#fail(turn, setting)
     if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
     const kept = withoutDroppedAttachments(turn.request, invocation, checked)
     // `turn.facts` holds the same array.
@@ -378,6 +387,26 @@ export class Objects {
       invocation.rival === undefined ? kept : withTable(kept, localAfter(facts), invocation.rival)
     )
     this.#advance(turn)
+  }
+
+  /** Why this node leaves the event to the next home (own-settings.ts). The leader of an ordered object hands over its group instead. */
+  #settingInTheWay(
+    { request, invocation, options, facts, list = [] }: Turn,
+    result: Outcome | Waiting
+  ): Failure | undefined {
+    const failure = settingInTheWay(invocation as Invocation, result, options)
+    if (failure === undefined || isOrdered(request.key) || !mayCall(request)) return undefined
+    // An outranked rival must not move the object's events to another node.
+    const { rivalry, quorum } = facts as EventFacts
+    if (rivalry?.outranked.has(invocation?.rival ?? '')) return undefined
+    return this.#init.hasSuccessor?.(list, quorum.n) ? failure : undefined
+  }
+
+  #declineToWait(turn: Turn, waiting: Waiting): Failed | undefined {
+    const failure = this.#settingInTheWay(turn, waiting)
+    if (failure === undefined) return undefined
+    this.#emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: waiting.chain })
+    return { ok: false, failure, usage: waiting.usage }
   }
 
   /** Returns a failure if the handler may not wait. */

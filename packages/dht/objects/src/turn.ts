@@ -104,6 +104,8 @@ export interface Turn {
   facts?: EventFacts | undefined
   /** The object as the replicas had it, without changes that are only in memory. */
   read?: ObjectRecord | undefined
+  /** The key's preference list at that read. Empty for an event on this node's copy alone. */
+  list?: readonly NodeId[] | undefined
   /** The turn that has to decide before this one. If that one fails, so does this one. */
   predecessor?: Turn | undefined
   /** The turns whose `predecessor` this is. They have read the object, and queue for its lock after this turn has. Undefined from then on. */

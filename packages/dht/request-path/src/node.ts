@@ -201,6 +201,11 @@ export class Node {
       isClockUnchecked: () => options.quorum.n > 1 && this.peers.clocks.isUnchecked(this.#now),
       classOf: init.classOf,
       classGuard: init.classGuard,
+      hasSuccessor: (list, n) => {
+        // An origin gives up once N nodes have declined.
+        const homes = list.slice(0, Math.min(n, options.quorum.n)).filter((node) => !this.isDown(node))
+        return homes.slice(0, -1).includes(self)
+      },
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)

@@ -67,6 +67,22 @@ test('a leader that allows few instructions hands over for a timer', async () =>
   assert.deepEqual(new Set(before.filter((leader, group) => leader !== after[group])), new Set([id]))
 })
 
+test('a home that allows few instructions leaves timers and merges to the next', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 0 })
+  const [a, b] = [network.nodes[0]!, network.nodes[1]!]
+  await network.join({ limits: { instructions: 2_000 } })
+  const code = `export default {
+    work () { let done = 0; while (done < 1000) done++; return done },
+    onPut () { comet.setTimer('work', { every: '30s' }) },
+    onTimer () { this.ticked = this.work() },
+    onMerge () { this.merged = this.work() },
+    onGet () { return [this.ticked, this.merged] }
+  }`
+  for (const key of KEYS) for (const node of [a, b]) await node.put(key, { code, value: { by: node.id } })
+  await network.advance('1m')
+  for (const key of KEYS) assert.deepEqual((await a.get(key)).value, [1000, 1000], key)
+})
+
 test('each group has a member with the limits of most nodes, also after one has died', async () => {
   await using network = await createTestNetwork({ nodes: 5, open: true, probationMs: 0 })
   const { ordered } = network.nodes[0]!

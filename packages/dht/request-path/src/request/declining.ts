@@ -70,6 +70,11 @@ export function allowancesOf(options: NodeOptions): Allowances {
     STORAGE_EXCEEDED: rank(options.storageBytes, options.ownerStorageBytes),
     BUDGET_EXCEEDED: rank(options.objectCpuMs, options.objectBytes, options.ownerCpuMs, options.ownerBytes),
     BUSY: rank(options.handlerPercent, options.mailboxEvents, options.turns),
+    DESTINATION_UNKNOWN: rank(
+      ...Object.values(options.destinations ?? {}).map((users) =>
+        users.includes('*') ? Number.POSITIVE_INFINITY : users.length
+      )
+    ),
     DURATION_INVALID: rank(options.lifetimeMostMs / options.lifetimeLeastMs),
     TIMER_INVALID: rank(2 ** 53 / options.timerLeastMs)
   })

@@ -412,10 +412,12 @@ export class Outbox {
     }
     const sender = classOfSender(from, isInstance)
     // The leader that accepted the webhook may have had other destinations.
-    if (!mayUse(options.destinations, destination, sender))
+    if (!mayUse(options.destinations, destination, sender)) {
+      this.#parts.refused('DESTINATION_UNKNOWN')
       return ended({
         problem: `the node that leads the object's group has no destination ${destination} for it`
       })
+    }
     counts.add('webhookAttempts')
     const timeoutMs = options.destinationTimeouts?.get(destination) ?? options.webhookTimeoutMs
     const abandon = transport.post(
@@ -453,6 +455,11 @@ export class Outbox {
     if (content === undefined) return this.#settle(lane, [[entry, LOST]], free)
     const sender = classOfSender(from, isInstance)
     const found = sender && route(content.url, options.destinationUrls, options.destinations, sender)
+    if (!found && this.#parts.refused('DESTINATION_UNKNOWN')) {
+      // The request is left to the next leader, and tried again here if the handover fails.
+      this.#later(BACKOFF.long.firstMs, () => this.#enqueue(entry))
+      return free(0)
+    }
     // An earlier attempt may have taken effect, or may still do so, until a response says what has become of it.
     let isInDoubt = isRepetition(entry) && !SAFE_METHODS.includes(method)
     if (!found) {

@@ -26,6 +26,8 @@ export interface OutboxParts extends LeaderParts {
   readonly isPaused: () => boolean
   /** Whether the leader's term is over. */
   readonly isOver: () => boolean
+  /** This node has to refuse something with this code. Returns whether it hands the group to a member that allows more. */
+  readonly refused: (code: string) => boolean
 }
 
 /**
