@@ -4,11 +4,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { decodeValue, incarnationOf, keyBytes, unpackLocal } from '@halley/model'
 import { unpack } from '../../../../test/released/archive.ts'
-import { withStorage } from '../../../interfaces/library/src/backup/folder.ts'
-import { captured } from './captured.ts'
+import { downgradeFolder, withStorage } from '../src/backup/folder.ts'
 
-for (const flags of [['--to', '0.4.0'], ['--force']])
-  test(`downgrade ${flags.join(' ')} leaves a key with rivals one plain local`, async (t) => {
+for (const to of ['0.4.0', '0.3.0'] as const)
+  test(`a downgrade to ${to} leaves a key with rivals one plain local`, async (t) => {
     const folder = join(unpack(t, '3c16245f'), 'open/node-1/data')
     const local = () =>
       withStorage(folder, (storage) => {
@@ -16,6 +15,6 @@ for (const flags of [['--to', '0.4.0'], ['--force']])
         return decodeValue(unpackLocal([incarnationOf(packed)], packed)!)
       })
     assert.ok(Array.isArray(await local()))
-    assert.equal((await captured('downgrade', folder, ...flags)).code, 0)
+    await downgradeFolder(folder, to)
     assert.deepEqual(await local(), { count: 300 })
   })
