@@ -1,6 +1,6 @@
 // Says why a node refuses keys: which homes it waits for, until when, and what ends the wait. outages.ts decides that. The coordinator of a read may
 // never have met those homes, so the facts travel in the replica's answer.
-import { type Failure, type Millis, type NodeId, showDuration, someOf, TTL_MS } from '@halley/model'
+import { type Failure, type Millis, type NodeId, REPLICAS, showDuration, someOf, TTL_MS } from '@halley/model'
 
 export interface MissingHomes {
   readonly count: number
@@ -20,8 +20,9 @@ export const HOMES_MISSING: Failure = {
 /** As many ids fit into a detail of a failure. */
 const IDS = 64
 
+/** Names as many nodes as a key can have homes, because the operator has to find each of them. */
 export function describeWait({ count, nodes, until }: MissingHomes, wall: Millis): string {
-  const names = nodes.length === 0 ? '' : ` (${someOf(nodes, count)})`
+  const names = nodes.length === 0 ? '' : ` (${someOf(nodes, count, REPLICAS)})`
   const [homes, back] =
     count === 1 ? ['1 missing node', 'it returns'] : [`${count} missing nodes`, 'they return']
   return `${homes}${names}. The wait ends when ${back}, when you run "halley recover", or in ${showDuration(until - wall)}`
