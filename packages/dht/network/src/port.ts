@@ -78,6 +78,8 @@ export interface Network {
   reach?(): ReachView
   /** The same as in `reach`, which is too dear for every health check. */
   readonly cutOffFrom?: IpFamily | undefined
+  /** A UDP port at which the lookups of other nodes should arrive, and do not. */
+  readonly closedUdpPort?: number | undefined
 
   /** Closes everything. Frames that were sent before get a moment to be written. No callback is called any more. May be called again. */
   stop(): Promise<void>

@@ -65,7 +65,7 @@ export const channelCrypto: typeof pureJsCrypto = {
     return { privateKey: privateKey!, publicKey: publicKey! }
   },
 
-  /** @param privateKey one that `generateX25519KeyPair` has returned */
+  /** @param privateKey one that `generateX25519KeyPair` or `importX25519` has returned */
   generateX25519SharedKey(privateKey: Bytes, publicKey: Bytes) {
     const x = Buffer.from(publicKey.subarray()).toString('base64url')
     return diffieHellman({
@@ -99,6 +99,14 @@ export const channelCrypto: typeof pureJsCrypto = {
     decipher.final()
     return withoutBuffer(text)
   }
+}
+
+/** Returns the private key, ready for `generateX25519SharedKey`. */
+export function importX25519(privateKey: Uint8Array, publicKey: Uint8Array): Uint8Array {
+  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url')
+  const key = { ...X25519, d: text(privateKey), x: text(publicKey) }
+  keys.set(privateKey, createPrivateKey({ key, format: 'jwk' }))
+  return privateKey
 }
 
 /** Noise signs the same text, its static key, in every handshake. The same key and text always give the same signature. */
