@@ -18,8 +18,9 @@ export interface DeclaredOptions {
   readonly cluster?: string
   /** Accept nodes without the secret as well, while it is introduced. Default: false. */
   readonly secretOptional?: boolean
-  /** Id of a node that may list, read and replace all copies of this one, as exports, imports and counts of instances need; * for all. A list. Default: none; with a secret or on loopback all nodes may, whatever is listed. */
+  /** Id of a trusted node, which may list, read and replace all copies of this one, as exports, imports and counts of instances need; * trusts every stranger. A list. Default: none; with a secret or on loopback all nodes may, whatever is listed. */
   readonly allowExport?: readonly string[]
+  /** Id of a node that may read the entries of all indexes, as queries and unique keys need; * for all. A list. Default: the nodes that may export. */
   readonly allowQuery?: readonly string[]
   /** How keys are assigned to nodes: by distance in an open overlay, or in a ring of known members; the same at all nodes. `xor` or `ring`. Default: xor. */
   readonly placement?: string
