@@ -343,7 +343,7 @@ export const FAILURES = {
   },
   NOT_A_HOME: {
     means:
-      'a node without a secret lists, shows and takes copies only among [their homes](../operate/trust.md#what-a-peer-gets)',
+      'a node without a secret lists, shows and takes copies only among [their homes](../internals/open-network.md#what-a-peer-gets)',
     advice:
       'Give the cluster a secret, or give its nodes the id of the node that was asked: in `--allow-query` for indexes, and otherwise in `--allow-export`.'
   },

@@ -222,7 +222,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   readonly departed: Promise<void>
   /**
    * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
-   * [hands over](../operate/open-network.md#leaving) what it holds. A node that a Raft group needs for its majority waits up to a minute
+   * [hands over](../operate/open-network.md#retire-a-node) what it holds. A node that a Raft group needs for its majority waits up to a minute
    * for a successor. Idempotent: the first call decides.
    * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped nevertheless.
    */
@@ -296,7 +296,7 @@ export interface OrderedObjects extends ObjectStore {
   groups(): Promise<readonly GroupView[]>
   /**
    * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
-   * If no node knows of any groups, this one creates them. The keys of [missing homes](../operate/open-network.md#not-found) become free.
+   * If no node knows of any groups, this one creates them. The keys of [missing homes](../internals/open-network.md#not-found) become free.
    * With `dryRun` it only says what it would do.
    */
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
@@ -352,7 +352,7 @@ export interface PeerView {
   readonly relayed?: true
   /** Both nodes have closed their unused connection. The peer still counts as connected, and the next message opens another. */
   readonly idle?: true
-  /** The peer stores nothing: it is a [visitor](../operate/open-network.md#visitors), is on probation, or is leaving. */
+  /** The peer stores nothing: it is a [visitor](../operate/open-network.md#use-it-from-a-program), is on probation, or is leaving. */
   readonly visitor?: true
   /** The round-trip time, as measured on the connection. */
   readonly rttMs?: number
@@ -366,7 +366,7 @@ export interface Status {
   readonly id: string
   readonly addresses: readonly string[]
   readonly placement: 'xor' | 'ring'
-  /** Why the node [stores nothing](../operate/open-network.md#visitors) at the moment. Absent if it is a home. */
+  /** Why the node [stores nothing](../operate/open-network.md#use-it-from-a-program) at the moment. Absent if it is a home. */
   readonly role?: 'visitor' | 'probation' | 'leaving'
   /** The cluster of the node, and whether the node fits into it. */
   readonly cluster?: ClusterView
