@@ -15,6 +15,11 @@ const ADVICE =
 const NO_PEERS = 'It expects a BitTorrent gateway without a quorum to fail, although it has peers to offer.'
 
 export const DIFFERENCES: readonly Difference[] = [
+  {
+    file: 'packages/tools/cli/test/open-network.test.ts',
+    test: 'a deploy warns of its index',
+    reason: ADVICE
+  },
   { file: 'packages/interfaces/library/test/rejoin.test.ts', reason: MERGED },
   {
     file: 'packages/interfaces/library/test/newcomers.test.ts',
