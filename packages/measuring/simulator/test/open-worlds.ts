@@ -18,6 +18,7 @@ import { createSimulation, type Simulation } from '../src/scenario.ts'
 const KEY = 'key'
 const KEYS = Array.from({ length: 20 }, (_, at) => `key ${at}`)
 const GENUINE = { by: 'owner' }
+const FORGED = { by: 'stranger' }
 
 /** Its onUpdate refuses every change. */
 const GUARD = JSON.stringify({ program: 'stubborn' })
@@ -81,7 +82,7 @@ class OpenWorld {
   forgery(home: NodeId, changes: { born?: string } = {}): ObjectRecord {
     const { context, siblings } = this.simulation.copy(home, KEY).record
     const dot = { ...siblings[0]!.dot, counter: siblings[0]!.dot.counter + 1 }
-    const forged = { ...siblings[0]!, dot, state: encodeValue({ by: 'stranger' }), ...changes }
+    const forged = { ...siblings[0]!, dot, state: encodeValue(FORGED), ...changes }
     return { context: { ...context, [dot.actor]: dot.counter }, siblings: [forged] }
   }
 }
@@ -131,6 +132,20 @@ export const OPEN_WORLDS: Readonly<Record<string, () => void>> = {
     world.simulation.advance(TRANSITION_MS)
     world.insist(others[0]!, homes, { type: 'write', id: 1, key: KEY, record: world.forgery(homes[0]!) })
     assert.deepEqual(world.get(homes[0]!, KEY), [GENUINE])
+  },
+
+  'a home that brings in a rival is outvoted, whatever its clock says'() {
+    for (const skew of [-10_000, 10_000]) {
+      const world = new OpenWorld(4)
+      const { homes, others } = world.put(KEY, { code: GUARD })
+      const forged = world.forgery(homes[0]!, GUESSED).siblings[0]!
+      const dot = { actor: 'a'.repeat(16), counter: 1 }
+      const rival = { ...forged, dot, writtenAt: forged.writtenAt + skew }
+      const record = { context: { [dot.actor]: dot.counter }, siblings: [rival] }
+      world.insist(homes[0]!, homes.slice(1), { type: 'write', id: 1, key: KEY, record })
+      // The last response stands for the object.
+      for (const node of [...homes, ...others]) assert.deepEqual(world.get(node, KEY), [FORGED, GENUINE])
+    }
   },
 
   'a stranger cannot answer a read in place of slow homes'() {

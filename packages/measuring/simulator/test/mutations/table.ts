@@ -1186,6 +1186,13 @@ export const OPEN_NETWORK: readonly Mutation[] = [
     replace: '.filter(isSteady).length > n'
   },
   {
+    what: 'casts no vote for the object that it held before a rival came',
+    caughtBy: 'a home that brings in a rival is outvoted, whatever its clock says',
+    file: 'dht/model/src/record/seniority.ts',
+    find: 'context === merged.context ? merged : { ...merged, context }',
+    replace: 'merged'
+  },
+  {
     what: "screens a stranger's answer before the homes have answered",
     caughtBy: 'a stranger cannot answer a read in place of slow homes',
     file: 'dht/replication/src/coordinate/screening.ts',
