@@ -122,6 +122,7 @@ test('probation ends early if homes fall below N, or shrink below 2N', () => {
   assert.equal(onProbation('AB').sees('ABC').untilHome(), TRANSITION_MS)
   assert.equal(onProbation('AB').untilHome(), SHORTAGE_MS.most)
   assert.equal(onProbation('ABCDEF').sees('ABCDE').untilHome(), SHORTAGE_MS.most)
+  assert.equal(among('SA', 5_000).declares('S', false).untilHome(), SHORTAGE_MS.most)
   assert.equal(onProbation('A', 2).untilHome(), MEETING_MS)
   assert.equal(onProbation('ABC', 2).declares('A', false).untilHome(), SUCCESSION_MS.most)
 })
@@ -130,6 +131,7 @@ test('an outvoted node steps in last, then relies on nobody, and stores for the 
   const node = onProbation('ABCDE')
   node.standing.outvoted([5, 3, 3])
   assert.equal(node.sees('ABC', 2 * TRANSITION_MS).standing.role, 'probation')
+  assert.equal(node.standing.hasProved('A'), true)
   assert.ok(node.sees('AB').untilHome() > SHORTAGE_MS.most)
   assert.deepEqual([node.standing.hasProved('A'), node.standing.largerQuorum?.n], [false, 5])
   const { standing } = new Observer(PRIVATE)
@@ -173,6 +175,7 @@ test('a home is early until it meets copies: anywhere at its arrival, and later 
   for (const node of [
     among('Sab'),
     among(`S${TWENTY}`, 10_000).sees(`S${TWENTY}A`),
+    among(`S${TWENTY}`, 10_000).sees(`S${TWENTY}A`).sees('SaA'),
     among('Sa', MEETING_MS, 2)
   ])
     assert.equal(node.standing.isEarly('a'), true)
@@ -234,4 +237,35 @@ test('one of N homes waits for a newcomer to succeed it, and then introduces it'
     node.leaves(0, false, () => node.declares('c', true).sees('ABc')),
     [INTRODUCTION_MS, 0, true]
   )
+})
+
+test('a node with N successors waits for no newcomer, and says farewell to the nodes that are up', () => {
+  const node = Object.assign(among('SABCD'), { down: 'D' }).declares('e', false)
+  assert.deepEqual(
+    node.leaves(0, false, () => node.declares('F', true)),
+    [0, 0, true]
+  )
+  assert.deepEqual(node.effects.find((effect) => effect.type === 'farewell')?.nodes, [...'ABCe'])
+})
+
+test('a node is not early before it knows the homes, or once it hands over', () => {
+  const leaver = among('Sabc')
+  leaver.standing.leave()
+  for (const { standing } of [new Observer(), leaver]) assert.equal(standing.isEarly('a'), false)
+})
+
+test('a late node does not take a node that it has yet to meet for a former home', () => {
+  assert.equal(among('SA').standing.isLatecomer('B'), true)
+})
+
+test('a home is reported as forgotten only if it is down and the overlay has dropped it', () => {
+  const isReported = (down: string): boolean =>
+    Object.assign(among('AB'), { down }).standing.neighbours([{ id: 'A', position: new Uint8Array(32) }])
+  assert.deepEqual([...'AB'].map(isReported), [false, true])
+})
+
+test('a node on probation looks for homes at once and then regularly, and a home never does', () => {
+  const searches = (node: Observer): number =>
+    node.sees('ABC', 2 * EXPLORE_MS.usual).count('placement.explore')
+  assert.deepEqual([onProbation('ABC'), among('SABC')].map(searches), [3, 0])
 })

@@ -91,3 +91,14 @@ it('a former neighbour has stayed up only if it is met within a minute of the re
     )
   assert.deepEqual([metAfter(0.9), metAfter(1)], [true, false])
 })
+
+it('a node has been a home from the moment that it is seen up', () => {
+  const tenures = after([['B', 0]])
+  assert.deepEqual([tenures.wasHome('B'), tenures.wasHome('C')], [true, false])
+})
+
+it('an arrival is stored for ten minutes, and only with its home', () => {
+  const word = firstWord(NEIGHBOURS[0]!.position)
+  assert.deepEqual(after([['BC', 10]]).arrivals([word]), [[word, 0]])
+  assert.deepEqual(after([['BC', 11]]).arrivals([word]), [])
+})

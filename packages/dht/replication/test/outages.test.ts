@@ -1,15 +1,25 @@
 // When a node doubts that a key is free, and when it ceases to.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEFAULT_QUORUM, MEETING_MS, type Message, positionOf, Tenures, TRANSITION_MS } from '@halley/model'
+import {
+  DEFAULT_QUORUM,
+  MEETING_MS,
+  type Message,
+  positionOf,
+  REGION_BITS,
+  Tenures,
+  TRANSITION_MS
+} from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
-import { notice } from '../src/repair/inheritance.ts'
-import { readMissingHomes } from '../src/repair/missing-homes.ts'
+import { covers, DOUBTS_OF_A_NODE, notice, type Span, union } from '../src/repair/inheritance.ts'
+import { HOMES_MISSING, readMissingHomes } from '../src/repair/missing-homes.ts'
 import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.ts'
 
 const DAY = 24 * 3_600_000
 
-/** A node among A to G, which are nearest to the key in this order. */
+const wordOf = (id: string, shift = 0): number => (positionOf('key').high ^ (id.charCodeAt(0) << shift)) >>> 0
+
+/** A node among A to G, which are nearest to the key in this order. V has no data folder. */
 class Observer {
   readonly sent: Message[] = []
   isCatchingUp = false
@@ -35,24 +45,29 @@ class Observer {
       self,
       options: this.options,
       stored,
+      isVolatile: self === 'V',
       isCatchingUp: () => this.isCatchingUp,
       ...clocks,
       send: (_, message) => this.sent.push(message),
       changed: () => this.stores.push(this.outages.stored)
     })
-    this.sees(up)
+    if (up !== '') this.sees(up)
   }
 
   /** Only these nodes are up, for some time. */
   sees(up: string, ms = 5_000): this {
     const neighbours = [...up].map((id) => {
       const position = Buffer.alloc(32)
-      position.writeUInt32BE((positionOf('key').high ^ (id.charCodeAt(0) << this.#shift)) >>> 0)
+      position.writeUInt32BE(wordOf(id, this.#shift))
       return { id, position, machine: this.together.includes(id) ? 'shared' : id }
     })
     this.#tenures.setHomes(neighbours)
     this.#tenures.setUp(neighbours)
     this.outages.update(neighbours, this.#now)
+    return this.waits(ms)
+  }
+
+  waits(ms: number): this {
     this.#now += ms
     this.outages.tick(this.#now)
     return this
@@ -162,7 +177,8 @@ test('a neighbour that came after an outage cannot advise that it is over', () =
 })
 
 /** Says that three nodes have been missing for an hour, and held all keys. */
-const claim = (homes = '1 2 3'): Message => notice('doubt', { ageMs: DAY / 24, homes, keys: '0 1048576' })
+const claim = (homes = '1 2 3', ageMs = DAY / 24): Message =>
+  notice('doubt', { ageMs, homes, keys: '0 1048576' })
 
 /** The nodes A to G differ in the bits by which ranges are divided. */
 const spread = (self: string, up: string): Observer => new Observer(self, up, undefined, 29)
@@ -319,7 +335,10 @@ test('a node gives no advice while it is alone, stores nothing, or has doubts fr
 test('the wait after a restart ends when a neighbour has kept running, even if that one misses the same nodes', () => {
   const { stored } = new Observer('A', 'ABCDE').outages
   const advice = notice('tell', { inTouchMs: DAY, homes: stored!.homes.join(' ') })
-  assert.equal(new Observer('A', 'ABC', stored).hears('B', advice).doubts, false)
+  const once = new Observer('A', 'ABC', stored)
+  assert.equal(once.hears('B', advice).doubts, false)
+  const twice = new Observer('A', 'ADE', new Observer('A', 'ADE', stored).outages.stored)
+  assert.equal(twice.hears('D', advice).doubts, false)
 })
 
 test('a doubt is passed on once, when the homes have been gone and the heir has been there for five seconds', () => {
@@ -359,10 +378,11 @@ test('after a claim, a newcomer tells each neighbour once that it is new, for te
 })
 
 test('an inherited doubt outlasts the return of a former home by the time for its handover', () => {
-  const missing = [...'EFG'].map((id) => (positionOf('key').high ^ (id.charCodeAt(0) << 29)) >>> 0)
+  const missing = [...'EFG'].map((id) => wordOf(id, 29))
   const heir = (up: string): Observer => spread('A', up).hears('B', claim(missing.join(' ')))
   const node = heir('ABC').sees('ABCE')
   assert.deepEqual([node.doubts, node.sees('ABCE', MEETING_MS).doubts], [true, false])
+  assert.equal(node.count('doubt'), 0, 'it is no longer passed on')
   assert.equal(heir('AB').sees('ABE').doubts, false)
 })
 
@@ -379,12 +399,108 @@ test('an interrupted view concerns only the keys that miss W homes, and survives
 })
 
 test('a later outage of the same nodes is inherited with its own time', () => {
-  const later = notice('doubt', { ageMs: 0, homes: '1 2 3', keys: '0 1048576' })
-  assert.equal(
-    spread('A', 'ABC')
-      .hears('B', claim())
-      .hears('C', later)
-      .sees('ABC', 0.99 * DAY).doubts,
-    true
+  const node = spread('A', 'ABC').hears('B', claim()).hears('C', claim('1 2 3', 0))
+  assert.equal(node.outages.missingFor('key')?.until, 5_000 + DAY)
+})
+
+test('doubts about the same N or more nodes share a view, and a doubt about fewer gets none', () => {
+  const node = spread('A', 'ABC')
+  for (const homes of ['1 2 3 4', '1 2 3', '3 2 1', '1 2']) node.hears('B', claim(homes))
+  assert.deepEqual(
+    node.outages.stored?.views.map(({ homes }) => homes.length),
+    [4, 3]
   )
+})
+
+test('a node that inherits a doubt still knows the machines of its neighbours', () => {
+  assert.equal(spread('A', 'ABC').hears('B', claim()).outages.stored?.machines.length, 3)
+})
+
+test("a burst of doubts is stored after a pause, and uses up its teller's limit only until it expires", () => {
+  const node = new Observer('A', 'ABC', undefined, 29, true)
+  for (let at = 0; at < DOUBTS_OF_A_NODE; at++) node.hears('B', claim(`1 2 ${3 + at}`, DAY - MEETING_MS))
+  assert.equal(node.waits(1_000).stores.at(-1)?.views.length, DOUBTS_OF_A_NODE)
+  assert.deepEqual([node.waits(MEETING_MS).doubts, node.hears('B', claim()).doubts], [false, true])
+})
+
+test('an inherited doubt is passed on only once it is five seconds old', () => {
+  const node = spread('A', 'AB').hears('B', claim()).waits(3_000).hears('B', claim('4 5 6', 0))
+  assert.deepEqual([node.waits(2_000).count('doubt'), node.waits(5_000).count('doubt')], [1, 2])
+})
+
+test('only a node of a private cluster says that it has no folder, and nobody reports it as missing', () => {
+  const says = (self: string, isPrivate: boolean) =>
+    new Observer(self, 'AV', undefined, 0, isPrivate).count('volatile')
+  assert.deepEqual([says('V', true), says('V', false), says('A', true)], [1, 0, 0])
+  const node = new Observer('D', 'ABCDE', undefined, 29, true)
+  for (const id of 'ABC') node.hears(id, notice('volatile'))
+  assert.equal(node.sees('DE', 0).outages.missing, undefined)
+})
+
+test('a restarted node waits only ten minutes for fewer than N homes, and then gives advice again', () => {
+  const node = new Observer('A', 'AD', new Observer('A', 'BC').outages.stored)
+  assert.equal(node.outages.missingFor('key')?.until, TRANSITION_MS)
+  assert.equal(node.waits(TRANSITION_MS).hears('D', notice('ask')).count('tell'), 1)
+})
+
+test('a key is not in doubt if one home has stayed, even after newcomers have displaced it, or after a restart', () => {
+  assert.equal(new Observer('D', 'DEFG').sees('ABCD').doubts, false)
+  const { stored } = new Observer('A', 'ABCDE').sees('AE').outages
+  assert.equal(new Observer('A', 'AE', stored).doubts, false)
+})
+
+test('a restarted node that awaits its former neighbours also misses new homes that go at once', () => {
+  const { stored } = new Observer('D', 'DEF').outages
+  assert.equal(new Observer('D', '', stored).sees('ABCD', 0).sees('DEF').doubts, true)
+})
+
+test('a neighbour that saw the same outage cannot advise that it is over', () => {
+  const advice = notice('tell', { inTouchMs: DAY, homes: '' })
+  assert.equal(new Observer('D', 'ABCDE').sees('DE').hears('E', advice).doubts, true)
+})
+
+test('replaced homes are not missed again when another home returns', () => {
+  const advice = notice('tell', { inTouchMs: DAY, homes: String(wordOf('E')) })
+  const node = new Observer('D', 'ABCDE').sees('D').sees('DF').hears('F', advice)
+  assert.equal(node.sees('DEF', 0).sees('DEFG').doubts, false)
+})
+
+test('a notice of an unknown kind changes nothing, and other messages are left to their handlers', () => {
+  const node = new Observer('D', 'ABCD', undefined, 0, true).sees('DE')
+  const failure = { code: HOMES_MISSING.code, message: 'unknown', details: { inTouchMs: DAY, homes: '' } }
+  const messages: Message[] = [
+    { type: 'failed', id: 0, failure },
+    { type: 'failed', id: 0, failure: { code: 'BUSY', message: 'lost' } },
+    { type: 'read', id: 0, key: 'key' }
+  ]
+  assert.deepEqual(
+    messages.map((message) => node.outages.receive('E', message)),
+    [true, false, false]
+  )
+  assert.equal(node.doubts, true)
+})
+
+test('a node whose cluster has joined another believes the home that it displaced for ten minutes, if it came empty', () => {
+  const believes = (wasEmpty: boolean, ms: number): boolean => {
+    const node = spread('A', 'ABCD')
+    node.outages.rejoined(wasEmpty)
+    return node.waits(ms).hears('D', claim()).doubts
+  }
+  assert.deepEqual(
+    [believes(true, 5_000), believes(false, 5_000), believes(true, TRANSITION_MS)],
+    [true, false, false]
+  )
+})
+
+test('only a neighbour can say that it is new', () => {
+  assert.equal(spread('A', 'ACD').hears('B', notice('new')).sees('ABCD').hears('D', claim()).doubts, false)
+})
+
+test('a span excludes its end, and a union keeps the gaps', () => {
+  const at = positionOf('key').high >>> (32 - REGION_BITS)
+  const before: Span = [0, at]
+  const only: Span = [at, at + 1]
+  const behind: Span = [at + 1, at + 2]
+  assert.deepEqual([covers([only], 'key'), covers(union([before, behind]), 'key')], [true, false])
+  assert.deepEqual(union([behind, before, only]), [[0, at + 2]])
 })

@@ -5,6 +5,7 @@ import {
   type Message,
   type NodeId,
   type ObjectRecord,
+  ownedKey,
   positionOf,
   type Sibling,
   sameRecord,
@@ -14,6 +15,7 @@ import {
 import { record } from '../../model/test/words.ts'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { HOMES_MISSING } from '../src/repair/missing-homes.ts'
+import { isRefusedAsLate, judge } from '../src/replica/senders.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const KEY = 'k'
@@ -61,6 +63,20 @@ function started(held: Record<string, ObjectRecord>, options: HomesOptions = {})
 
 function write(homes: Homes, from: NodeId, to: NodeId, copy: ObjectRecord, hint?: NodeId): void {
   homes.forge(from, to, { type: 'write', id: 1, key: KEY, record: copy, ...(hint && { hint }) })
+}
+
+/** How A decides about the node's record. */
+function decision(homes: Homes, from: NodeId, copy: ObjectRecord, key = KEY): string {
+  let result = 'undecided'
+  homes
+    .core('A')
+    .background(homes.now)
+    .senders.admit({ from, key, record: copy }, (refusal) => {
+      if (refusal === undefined) result = 'admitted'
+      else result = isRefusedAsLate(refusal) ? 'late' : 'refused'
+    })
+  homes.pass(1_000, () => result !== 'undecided')
+  return result
 }
 
 function assertHeld(homes: Homes, names: string, expected: ObjectRecord): void {
@@ -274,12 +290,28 @@ describe('a former holder', () => {
       }
   })
 
+  const source = stubOf({ version: 1, hash: CODE.hash })
+  const instance = recordOf('{e2} e2=forged', {
+    born: FOREIGN,
+    code: { ...CODE, source, hash: sha256(source) }
+  })
+
+  it('brings in an instance from afar while it hands over, unlike a visiting node, which can import only plain objects', () => {
+    const standings = { ...TRUSTED_MEMBERS, isVisitor: (node: NodeId) => node === 'E' }
+    const homes = started({}, { standings })
+    homes.list = [...'ABCD']
+    assert.deepEqual([decision(homes, 'E', instance), decision(homes, 'E', REAL)], ['refused', 'admitted'])
+    standings.leaving = ['E']
+    assert.equal(decision(homes, 'E', instance), 'admitted')
+  })
+
+  it('is not late with a copy that the other homes have too', () => {
+    const homes = settled()
+    for (const home of 'BC') homes.hold(home, KEY, LATER)
+    assert.equal(decision(homes, 'E', LATER), 'admitted')
+  })
+
   it('brings in an instance that the homes lack only while it is near the key', () => {
-    const source = stubOf({ version: 1, hash: CODE.hash })
-    const instance = recordOf('{e2} e2=forged', {
-      born: FOREIGN,
-      code: { ...CODE, source, hash: sha256(source) }
-    })
     const decoy = recordOf('{e1} e1=decoy', { born: FOREIGN, code: { ...CODE, handlers: [] } })
     for (const [list, before, isTaken] of [
       ['ABCD', [], false],
@@ -420,4 +452,56 @@ it('a node that is no home cannot make a guard seem deleted when a home asks abo
   write(homes, 'E', 'A', FORGED['a value over it']!)
   homes.pass(1_000)
   assertHeld(homes, 'A', REAL)
+})
+
+it('a record is forged if it displaces any version of a guard that it does not name', () => {
+  const both = recordOf('{a1 b1} a1=mine b1=too', { born: OWN, code: CODE })
+  assert.equal(judge(both, FORGED['a value over it']!, 0), 'forged')
+  assert.equal(judge(REAL, FORGED['another version under its dot']!, 0), 'forged')
+})
+
+it("a stranger's record is admitted if it adds nothing, and its forgery is not invited back as a rival", () => {
+  const homes = started({ ABC: LATER })
+  assert.equal(decision(homes, 'E', SIBLING), 'admitted')
+  assert.equal(decision(homes, 'E', recordOf('{a1 e2} e2=theirs', { born: FOREIGN })), 'refused')
+})
+
+it('a node that has never stored cannot pass off a change of a guard as a rival', () => {
+  const homes = started(
+    { ABC: REAL },
+    { standings: { ...TRUSTED_MEMBERS, isVisitor: (node) => node === 'E' } }
+  )
+  homes.core('A').background(homes.now).senders.wasApart()
+  const backdated = (born: string) => recordOf('{e1} e1=theirs', { born, writtenAt: 0 })
+  assert.deepEqual(
+    [OWN, FOREIGN].map((born) => decision(homes, 'E', backdated(born))),
+    ['refused', 'admitted']
+  )
+})
+
+it('a node counts as a replica if enough nodes before it are down or failing', () => {
+  const homes = started({ ABC: REAL })
+  homes.kill('B')
+  assert.equal(decision(homes, 'E', SIBLING), 'refused')
+  const failure = { code: 'BUSY', message: '' }
+  homes.bend = (from, message) =>
+    from === 'C' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
+  assert.equal(decision(homes, 'E', SIBLING), 'admitted')
+})
+
+it('a home that is full counts the next node as a replica', () => {
+  const homes = started({ ABC: REAL }, { storageBytes: 1 })
+  assert.equal(decision(homes, 'D', SIBLING), 'refused')
+  write(homes, 'B', 'A', SIBLING)
+  assert.equal(decision(homes, 'D', SIBLING), 'admitted')
+})
+
+it('the sender does not matter for an owned key, whose entries are verified instead', () => {
+  const homes = started({})
+  homes.list = [...'BCDAE']
+  const keys = [KEY, ownedKey(`${Buffer.alloc(32, 1).toString('base64url')}/name`)]
+  assert.deepEqual(
+    keys.map((key) => decision(homes, 'E', SIBLING, key)),
+    ['refused', 'admitted']
+  )
 })

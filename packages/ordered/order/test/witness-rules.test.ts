@@ -12,6 +12,7 @@ const { electionMs, heartbeatMs } = ORDER_DEFAULTS
 class Judge {
   now = 0
   questions = 0
+  list = 'abcde'
   readonly witnesses: Witnesses
 
   constructor({ n = 3, mayBeCreator = false } = {}) {
@@ -19,7 +20,7 @@ class Judge {
       self: 'self',
       options: { electionMs, heartbeatMs, quorum: { n, r: n, w: n } },
       now: () => this.now,
-      placement: { list: (_, found) => found([...'abcde']) },
+      placement: { list: (_, found) => found([...this.list]) },
       memberOf: () => undefined,
       mayBeCreator: () => mayBeCreator,
       ask: () => this.questions++
@@ -88,4 +89,10 @@ test('a node that the witnesses have named counts for ten minutes', () => {
     return [judge.believes('x'), judge.witnesses.wasMember(0, 'x')]
   })
   assert.deepEqual(verdicts, [true, true, true, true, false, false])
+})
+
+test('the word of a witness ends when it leaves the list', () => {
+  const judge = new Judge({ mayBeCreator: true }).hears({ a: 'ax' })
+  judge.list = 'bcde'
+  assert.equal(judge.witnesses.wasMember(0, 'x'), false)
 })

@@ -250,7 +250,7 @@ const NOT_A_REPLICA: Failure = {
 const LATE: Failure = { ...NOT_A_REPLICA, details: { late: 1 } }
 
 export function isRefusedAsLate(failure: Failure | undefined): boolean {
-  return failure?.code === LATE.code && failure.details?.late !== undefined
+  return failure?.details?.late !== undefined
 }
 
 const TOO_MANY: Failure = {
