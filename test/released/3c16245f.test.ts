@@ -135,7 +135,7 @@ async function checkRules(t: TestContext, { folder, options, upgrade }: Stored<P
   for (const name of WORKFLOWS) {
     await upgrade(name)
     const run = client.workflow(name, 'new')
-    await run.start('now')
+    await run.start('now', 0)
     const typeOfSignal = name === 'rental' ? 'object' : 'undefined'
     assert.partialDeepStrictEqual((await ended(run)).result, { edition: 3, seen: [typeOfSignal] })
   }

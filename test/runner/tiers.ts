@@ -41,14 +41,14 @@ const SLOW: readonly string[] = [
   'packages/measuring/testing/test/{absence,answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/measuring/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
   'packages/measuring/testing/test/{odd-node,outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
-  'packages/measuring/testing/test/{answers,churn,code,copies,deploy-warnings,other-quorums,replication,rivals}.test.ts',
-  'packages/measuring/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
+  'packages/measuring/testing/test/{answers,churn,code,copies,deploy-warnings,orderly-stops,other-quorums,replication,rivals,seniority}.test.ts',
+  'packages/measuring/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,repetitions,replay,resume,rules}}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,oversize,pool-lost,thread-choice,translation}.test.ts',
   'test/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
   'test/{differential,open}/**/*.test.ts',
   'test/pages/{classes,lab}.test.ts',
-  'test/queries/{changed-fields,drawn-deploys,filters,live-pages,simulated,unique}.test.ts',
+  'test/queries/{changed-fields,clocks,drawn-deploys,filters,live-pages,provisional,simulated,unique}.test.ts',
   'test/released/journals/*.test.ts'
 ]
 
