@@ -1,5 +1,6 @@
 // Answers the lookups that arrive as datagrams. It keeps nothing about an asker, and is silent towards whatever it does not accept: an
 // honest asker then dials. The cheap checks come first, so that a flood takes a bounded share of the CPU.
+import type { KeyObject } from 'node:crypto'
 import { LruMap, type Millis, TokenBucket } from '@halley/model'
 import { sourceOf } from '../shares.ts'
 import { KEY_BYTES, readQuestion, staticKeyOf, staticSecretOf, type Terms } from './noise.ts'
@@ -29,7 +30,7 @@ export interface ClusterTerms extends Pick<Terms, 'prologue'> {
 
 export class Answerer {
   readonly #staticKey: Uint8Array
-  readonly #staticSecret: Uint8Array
+  readonly #staticSecret: KeyObject
   readonly #report: (position: Uint8Array) => Report | undefined
   readonly #all = new TokenBucket(RATES.all)
   readonly #sources = new LruMap<string, TokenBucket>(SOURCES)

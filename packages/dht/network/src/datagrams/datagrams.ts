@@ -10,7 +10,7 @@ import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { FORMS, parsePeerVersion } from '@halley/model'
+import { FORMS, LruMap, parsePeerVersion } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
 import { withinLimit } from '../addresses.ts'
@@ -31,11 +31,13 @@ import { Asker, type Exchange } from './asker.ts'
 import { KEY_BYTES, staticKeyOf } from './noise.ts'
 import { decodeAnswers, prologueOf, type Report, unlessThrown } from './packets.ts'
 
-const TEST_MS = 2_000
+/** How long a test waits, and for how long an answer to a lookup takes the place of one. */
+const TEST_MS = 5_000
+const RECENT_ANSWERS = 256
 /** At this interval one of the peers that have failed their test is tested again, because its port may have been opened. */
 const RETEST_MS = 30_000
-/** This node's port seems closed if so many peers have connected since the last question. Each of them has tested it. */
-const TESTERS = 8
+/** This node's port seems closed if so many peers have connected since the last question. Each of them has tested it, or asked just before. */
+const TESTERS = 16
 const NO_SECRET = new Uint8Array(KEY_BYTES)
 
 /** An address of plain TCP: its kind of host, the host, and the port. */
@@ -63,6 +65,8 @@ export class Datagrams {
   readonly #sockets: Socket[] = []
   /** The address at which the peer of each connection is tested. */
   readonly #testedAt = new WeakMap<Connection, string>()
+  /** When homes have answered a lookup. The coordinator among them is dialled next. */
+  readonly #answeredAt = new LruMap<NodeId, number>(RECENT_ANSWERS)
   readonly #tests = new Set<AbortController>()
   readonly #stopRetests = every(RETEST_MS, () => this.#retest())
   #testers = 0
@@ -103,15 +107,17 @@ export class Datagrams {
 
   /** A home is connected, or has new addresses. It is tested only at the IP address of its connection, so it cannot aim the test at others. */
   onHome(connection: Connection, agent: string, addresses: readonly string[]): void {
+    const id = connection.remotePeer.toString()
     const ip = ipOf(connection.remoteAddr)?.replace(/^::ffff:(?=\d+\.)/, '')
     const listener = listenersIn(addresses).find(({ host, isName }) => isName || host === ip)
     if (ip === undefined || listener === undefined || !isDirect(connection) || !takesDatagrams(agent))
-      return this.#init.presence.answersAt(connection.remotePeer.toString(), undefined)
+      return this.#init.presence.answersAt(id, undefined)
     const address = `/ip${isIPv6(ip) ? 6 : 4}/${ip}/udp/${listener.port}`
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
     this.#testedAt.set(connection, address)
     if (this.#init.roster.hasSelf) this.#testers++
-    void this.#test(connection)
+    const answeredAt = this.#answeredAt.peek(id) ?? Number.NEGATIVE_INFINITY
+    if (steadyMs() - answeredAt > TEST_MS) void this.#test(connection)
   }
 
   /** Resolves to the nodes that a home knows near a position, or to undefined if it has to be asked on a stream. Never rejects. */
@@ -132,6 +138,7 @@ export class Datagrams {
     )
     const addresses = report.addresses.filter(isUsableAddress).map((bytes) => multiaddr(bytes).toString())
     if (nearest === undefined || !presence.sighted(id, address, { ...report, addresses })) return undefined
+    this.#answeredAt.set(id, steadyMs())
     return nearest.filter((other) => other !== roster.self && other !== id).slice(0, BUCKET_SIZE)
   }
 

@@ -5,10 +5,10 @@
 //     ◄───── e, ee ──       only that node can have written the answer
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519, so a peer id is all that an asker needs.
-import { hash } from 'node:crypto'
+import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
 import { invert, mod } from '@noble/curves/abstract/modular.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
-import { channelCrypto, importX25519 } from '../libp2p/ciphers.ts'
+import { channelCrypto, jwkOf, sharedSecret } from '../libp2p/ciphers.ts'
 
 export const KEY_BYTES = 32
 /** A message is this much longer than its payload: by an ephemeral key and a tag. */
@@ -34,9 +34,10 @@ export function staticKeyOf(publicKey: Uint8Array): Uint8Array {
 }
 
 /** Converts a private Ed25519 key, which is its seed and then its public key. */
-export function staticSecretOf(privateKey: Uint8Array): Uint8Array {
+export function staticSecretOf(privateKey: Uint8Array): KeyObject {
   const scalar = hash('sha512', privateKey.subarray(0, KEY_BYTES), 'buffer').subarray(0, KEY_BYTES)
-  return importX25519(scalar, staticKeyOf(privateKey.subarray(KEY_BYTES)))
+  const key = { ...jwkOf(staticKeyOf(privateKey.subarray(KEY_BYTES))), d: scalar.toString('base64url') }
+  return createPrivateKey({ key, format: 'jwk' })
 }
 
 /** `readAnswer` throws for anything but the answer, and may then be called again. @throws Error if the static key is invalid */
@@ -46,7 +47,7 @@ export function writeQuestion(terms: Terms, payload: Uint8Array) {
 }
 
 /** @throws Error if the question was changed, or written on other terms */
-export function readQuestion(terms: Terms, staticSecret: Uint8Array, question: Uint8Array) {
+export function readQuestion(terms: Terms, staticSecret: KeyObject, question: Uint8Array) {
   const { payload, state, remoteKey } = read(begin(terms), staticSecret, question)
   return { payload, writeAnswer: (answer: Uint8Array) => write(state, remoteKey, answer).message }
 }
@@ -63,19 +64,15 @@ function begin({ prologue, psk, staticKey }: Terms): State {
 }
 
 function write(before: State, remoteKey: Uint8Array, payload: Uint8Array) {
-  const { publicKey, privateKey: ephemeral } = channelCrypto.generateX25519KeyPair()
-  const { ck, h, key } = mixKeys(
-    before,
-    publicKey,
-    channelCrypto.generateX25519SharedKey(ephemeral, remoteKey)
-  )
+  const { publicKey, ephemeral } = generateKeys()
+  const { ck, h, key } = mixKeys(before, publicKey, sharedSecret(ephemeral, remoteKey))
   const sealed = channelCrypto.chaCha20Poly1305Encrypt(payload, NONCE, h, key).subarray()
   return { message: Buffer.concat([publicKey, sealed]), state: { ck, h: mixHash(h, sealed) }, ephemeral }
 }
 
-function read(before: State, secret: Uint8Array, message: Uint8Array) {
+function read(before: State, secret: KeyObject, message: Uint8Array) {
   const [remoteKey, sealed] = [message.subarray(0, KEY_BYTES), message.subarray(KEY_BYTES)]
-  const { ck, h, key } = mixKeys(before, remoteKey, channelCrypto.generateX25519SharedKey(secret, remoteKey))
+  const { ck, h, key } = mixKeys(before, remoteKey, sharedSecret(secret, remoteKey))
   const payload = channelCrypto.chaCha20Poly1305Decrypt(sealed, NONCE, h, key).subarray()
   return { payload, state: { ck, h: mixHash(h, sealed) }, remoteKey }
 }
@@ -84,6 +81,16 @@ function read(before: State, secret: Uint8Array, message: Uint8Array) {
 function mixKeys(before: State, ephemeralKey: Uint8Array, shared: Uint8Array) {
   const [ck, key] = channelCrypto.getHKDF(channelCrypto.getHKDF(before.ck, ephemeralKey)[0], shared)
   return { ck, key, h: mixHash(before.h, ephemeralKey) }
+}
+
+/** The private key stays a key object, because importing it again would take as long as generating it. Node's types lack this form. */
+function generateKeys() {
+  const generate = generateKeyPairSync as (type: 'x25519', options: object) => unknown
+  const pair = generate('x25519', { publicKeyEncoding: { format: 'jwk' } }) as {
+    publicKey: { x: string }
+    privateKey: KeyObject
+  }
+  return { publicKey: Buffer.from(pair.publicKey.x, 'base64url'), ephemeral: pair.privateKey }
 }
 
 function mixHash(h: Uint8Array, data: Uint8Array): Uint8Array {

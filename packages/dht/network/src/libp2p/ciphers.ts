@@ -65,13 +65,9 @@ export const channelCrypto: typeof pureJsCrypto = {
     return { privateKey: privateKey!, publicKey: publicKey! }
   },
 
-  /** @param privateKey one that `generateX25519KeyPair` or `importX25519` has returned */
+  /** @param privateKey one that `generateX25519KeyPair` has returned */
   generateX25519SharedKey(privateKey: Bytes, publicKey: Bytes) {
-    const x = Buffer.from(publicKey.subarray()).toString('base64url')
-    return diffieHellman({
-      privateKey: keys.get(privateKey as Uint8Array) as KeyObject,
-      publicKey: createPublicKey({ key: { ...X25519, x }, format: 'jwk' })
-    })
+    return sharedSecret(keys.get(privateKey as Uint8Array) as KeyObject, publicKey.subarray())
   },
 
   chaCha20Poly1305Encrypt(plain: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
@@ -101,12 +97,13 @@ export const channelCrypto: typeof pureJsCrypto = {
   }
 }
 
-/** Returns the private key, ready for `generateX25519SharedKey`. */
-export function importX25519(privateKey: Uint8Array, publicKey: Uint8Array): Uint8Array {
-  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url')
-  const key = { ...X25519, d: text(privateKey), x: text(publicKey) }
-  keys.set(privateKey, createPrivateKey({ key, format: 'jwk' }))
-  return privateKey
+export function jwkOf(publicKey: Uint8Array) {
+  return { ...X25519, x: Buffer.from(publicKey).toString('base64url') }
+}
+
+/** X25519. @throws Error if the public key is invalid */
+export function sharedSecret(privateKey: KeyObject, publicKey: Uint8Array): Buffer {
+  return diffieHellman({ privateKey, publicKey: createPublicKey({ key: jwkOf(publicKey), format: 'jwk' }) })
 }
 
 /** Noise signs the same text, its static key, in every handshake. The same key and text always give the same signature. */
