@@ -84,6 +84,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Under load',
     load: () => import('./suites/load.ts')
   },
+  unseen: {
+    what: 'what a request costs if its key is far from the node that asks, beside hyperdht',
+    takes: '5 min',
+    input: 'numbers of nodes, by default 20,50,200',
+    heading: 'Unseen keys',
+    load: () => import('./suites/unseen.ts')
+  },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
     takes: '1 min',

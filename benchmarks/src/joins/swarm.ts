@@ -1,4 +1,4 @@
-// A child process that hosts many nodes of one system, for the suite `joins`. The parent calls the functions of `swarm`.
+// A child process that hosts many nodes of one system, for the suites `joins` and `unseen`. The parent calls the functions of `swarm`.
 import { setTimeout as pause } from 'node:timers/promises'
 import { createLibp2p } from 'libp2p'
 import { sum } from '../figures.ts'
@@ -73,9 +73,26 @@ const swarm = {
     for (let at = from; at < from + count; at++) {
       // The offset makes a get go through another node than the put of its key.
       const node = nodes[(op === 'put' ? at : at + 7) % nodes.length]!
-      if (!(await succeeds(node[op](keyOf(at), VALUE)))) failures++
+      const request = op === 'put' ? node.put(keyOf(at), VALUE) : node.get(keyOf(at), true)
+      if (!(await succeeds(request))) failures++
     }
     return failures
+  },
+
+  /** What `request` costs all nodes together. */
+  async costOf(op: 'put' | 'get', count: number): Promise<Record<'cpuMs' | 'dials' | 'failures', number>> {
+    const dials = (): number => sum(nodes.map((node) => node.dials?.() ?? Number.NaN))
+    const [cpuBefore, dialsBefore] = [cpuMs(), dials()]
+    const failures = await swarm.request(op, 0, count)
+    return { cpuMs: cpuMs() - cpuBefore, dials: dials() - dialsBefore, failures }
+  },
+
+  /** A new visitor gets the first keys, and stays. */
+  async browse(bootstrap: readonly string[], count: number) {
+    const visitor = await start({ bootstrap, isVisitor: true })
+    let failures = 0
+    for (let at = 0; at < count; at++) if (!(await succeeds(visitor.get(keyOf(at))))) failures++
+    return { connections: connectionsOf(visitor), failures }
   },
 
   /** A new visitor starts and makes one get. Its CPU time is that of the get alone, with the lookup and its connections. */

@@ -196,9 +196,9 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: 
   return { ...served, failures: served.failures + (await others.call('request', 'get', firstKey, keys)) }
 }
 
-type Child = Awaited<ReturnType<typeof startSwarm>>
+export type Child = Awaited<ReturnType<typeof startSwarm>>
 
-async function startSwarm(system: string, { limitMs, stepMs }: Plan) {
+export async function startSwarm(system: string, { limitMs, stepMs }: Pick<Plan, 'limitMs' | 'stepMs'>) {
   const execArgv = [...process.execArgv, '--expose-gc']
   const child = startChild<Swarm>(new URL('../joins/swarm.ts', import.meta.url), [system], { execArgv })
   // The start of the process does not count against the limit of the first step.

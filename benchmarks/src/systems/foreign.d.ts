@@ -16,7 +16,10 @@ declare module 'hyperdht' {
     fullyBootstrapped(): Promise<void>
     address(): { readonly port: number }
     mutablePut(pair: KeyPair, value: Uint8Array, options: { readonly seq: number }): Promise<unknown>
-    mutableGet(publicKey: Uint8Array): Promise<{ readonly value: Uint8Array; readonly seq: number } | null>
+    mutableGet(
+      publicKey: Uint8Array,
+      options: { latest: boolean }
+    ): Promise<{ readonly value: Uint8Array; readonly seq: number } | null>
     destroy(): Promise<void>
   }
 }

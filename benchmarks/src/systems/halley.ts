@@ -27,6 +27,11 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
       return { found: value, context }
     }
   })
+  let dials = 0
+  // The nodes of early releases do not show their libp2p.
+  node.libp2p?.addEventListener('connection:open', ({ detail }) => {
+    if (detail.direction === 'outbound') dials++
+  })
   const servers = new AsyncDisposableStack()
   return {
     addresses: node.addresses(),
@@ -34,6 +39,7 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
     get: (key) => client.get(key),
     putActive: (key, code) => client.put(key, { code }),
     connections: () => node.libp2p.getConnections().length,
+    dials: () => dials,
     async serve() {
       const { startGateway } = await importPackage<Gateway>('@halley/gateway', checkout)
       const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
