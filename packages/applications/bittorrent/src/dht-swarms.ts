@@ -37,8 +37,9 @@ export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
       await store()
         .announce(infoHash, peer, what)
         .catch((error: unknown) => {
-          // Without a quorum the gateway still is a useful node, which a client would drop for its errors.
-          if (tolerateOutage(error).code === 'SWARM_BUSY') throw error
+          // A client would drop a gateway that answers with errors throughout an outage. But one that is busy or slow is worth a retry.
+          const { code, details } = tolerateOutage(error)
+          if (code === 'SWARM_BUSY' || details.cause === 'TIMEOUT') throw error
         })
     },
 
