@@ -214,6 +214,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
   },
+  mainline: {
+    what: 'CPU of one and three gateways for queries of BitTorrent’s DHT, beside libtorrent; needs python3-libtorrent',
+    takes: '3 min',
+    heading: 'Mainline DHT',
+    load: () => import('./suites/mainline.ts')
+  },
   'web-cache': {
     what: 'requests a second of `halley serve web-cache` beside nginx; needs wrk and nginx',
     takes: '1 min',

@@ -88,7 +88,7 @@ export class Client {
     let lost = 0
     // A transaction id is a slot and that slot's sequence number, 16 bits each, so that a late response is not mistaken for the next one.
     const askedAt = new Float64Array(inFlight)
-    const sequences = new Uint16Array(inFlight)
+    const sequences = new Uint16Array(inFlight).fill(randomInt(65_536))
     const ask = (slot: number): void => {
       const socket = slot % SOCKETS
       sequences[slot]!++
@@ -200,39 +200,75 @@ function trackerAnswer(action: number): RequestKind['read'] {
   }
 }
 
-/** Ends of packets of the Mainline DHT (BEP 5). The four bytes before the end are the transaction. */
-const ANSWER = '1:y1:re'
-const FAULT = '1:y1:ee'
-const QUESTION = '1:y1:qe'
+export function portOf(address = ''): number {
+  return Number(address.split(':').at(-1))
+}
 
-/** `get_peers` of random swarms. An answer without peers is a fault: it is what an unproven address gets. */
-export function peerQueries(port: number, { hashes }: Swarms): RequestKind {
-  const id = randomBytes(20).toString('latin1')
-  const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
+/** The end of a packet of the Mainline DHT (BEP 5): its transaction, libtorrent's version, and its type. */
+const DHT_END = /1:t4:(.{4})(?:1:v4:.{4})?1:y1:([req])e$/s
+const NODE_ID = randomBytes(20).toString('latin1')
+
+const bytesOf = (text: string): Buffer => Buffer.from(text, 'latin1')
+
+/** @param more bencoded arguments after the info-hash */
+function dhtQuery(transaction: number, method: string, hash: Buffer, more = ''): Buffer {
+  const args = `d2:id20:${NODE_ID}9:info_hash20:${hash.toString('latin1')}${more}e`
+  const packet = bytesOf(`d1:a${args}1:q${method.length}:${method}1:t4:____1:y1:qe`)
+  packet.writeUInt32BE(transaction, packet.lastIndexOf('____'))
+  return packet
+}
+
+/** `get_peers` of random swarms, or of unknown ones. For a known swarm, an answer without peers is a fault: it is what an unproven address gets. */
+export function peerQueries(port: number, swarms?: Swarms): RequestKind {
+  const endOf = (packet: Buffer) => DHT_END.exec(packet.subarray(-32).toString('latin1')) ?? []
   return {
     port,
-    ask: (transaction) => {
-      const head = bytes(`d1:ad2:id20:${id}9:info_hash20:`)
-      const packet = Buffer.concat([
-        head,
-        hashes[randomInt(hashes.length)] as Buffer,
-        bytes(`e1:q9:get_peers1:t4:____${QUESTION}`)
-      ])
-      packet.writeUInt32BE(transaction, packet.length - QUESTION.length - 4)
-      return packet
-    },
+    ask: (transaction) =>
+      dhtQuery(transaction, 'get_peers', swarms?.hashes[randomInt(swarms.hashes.length)] ?? randomBytes(20)),
     read: (packet) => {
-      const end = packet.length - ANSWER.length
-      const type = packet.toString('latin1', end)
-      if (type !== ANSWER && type !== FAULT) return undefined
-      const transaction = packet.readUInt32BE(end - 4)
-      if (type === FAULT) return { transaction, fault: 'error' }
-      return packet.includes('6:values') ? { transaction } : { transaction, fault: 'no peers' }
+      const [, id, type] = endOf(packet)
+      if (id === undefined || type === 'q') return undefined
+      const transaction = bytesOf(id).readUInt32BE()
+      if (type === 'e') return { transaction, fault: 'error' }
+      return swarms === undefined || packet.includes('6:values')
+        ? { transaction }
+        : { transaction, fault: 'no peers' }
     },
     reply: (packet) => {
-      const end = packet.length - QUESTION.length
-      if (packet.toString('latin1', end) !== QUESTION) return undefined
-      return bytes(`d1:rd2:id20:${id}e1:t4:${packet.toString('latin1', end - 4, end)}${ANSWER}`)
+      const [, id, type] = endOf(packet)
+      return type === 'q' ? bytesOf(`d1:rd2:id20:${NODE_ID}e1:t4:${id}1:y1:re`) : undefined
+    }
+  }
+}
+
+/** Each slot of a flood alternates between `get_peers` of a random swarm, and `announce_peer` with the token of that answer. */
+export function dhtAnnouncements(port: number, { hashes, peers }: Swarms): RequestKind {
+  const lookups = peerQueries(port)
+  const slots = new Map<number, { readonly hash: Buffer; token?: string }>()
+  return {
+    ...lookups,
+    ask: (transaction) => {
+      const slot = transaction >>> 16
+      const last = slots.get(slot)
+      slots.delete(slot)
+      if (last?.token !== undefined)
+        return dhtQuery(
+          transaction,
+          'announce_peer',
+          last.hash,
+          `4:porti${1 + randomInt(peers)}e${last.token}`
+        )
+      const hash = hashes[randomInt(hashes.length)] as Buffer
+      slots.set(slot, { hash })
+      return dhtQuery(transaction, 'get_peers', hash)
+    },
+    read: (packet) => {
+      const answer = lookups.read(packet)
+      const slot = answer && slots.get(answer.transaction >>> 16)
+      const token = /5:token(\d+):/.exec(packet.toString('latin1'))
+      if (slot && token)
+        slot.token = token.input.slice(token.index, token.index + token[0].length + Number(token[1]))
+      return answer
     }
   }
 }

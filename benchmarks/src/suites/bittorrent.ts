@@ -20,6 +20,7 @@ import {
   Client,
   connections,
   peerQueries,
+  portOf,
   type RequestKind,
   type Swarms
 } from './bittorrent-client.ts'
@@ -189,10 +190,6 @@ function summary(what: string, system: string, rounds: readonly Round[]): Bittor
     faults: failuresOf(rounds),
     cpuUs: mediansOf(rounds, 'gateway', 'others')
   }
-}
-
-function portOf(address = ''): number {
-  return Number(address.split(':').at(-1))
 }
 
 export function show({ rounds, seconds, cases, memory }: BittorrentResult): string {
