@@ -107,7 +107,8 @@ async function measure(ports: readonly number[], pids: readonly number[], second
   }
   const hot = { hashes: [randomBytes(20)], peers: 400 }
   const small = { hashes: Array.from({ length: SMALL_SWARMS }, () => randomBytes(20)), peers: 10 }
-  for (let answers = 0; answers < hot.peers; ) answers += (await round((port) => dhtAnnouncements(port, hot))).answers
+  for (let answers = 0; answers < hot.peers; )
+    answers += (await round((port) => dhtAnnouncements(port, hot))).answers
   return {
     hot: await costOf((port) => peerQueries(port, hot)),
     unknown: await costOf((port) => peerQueries(port)),

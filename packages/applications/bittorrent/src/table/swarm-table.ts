@@ -19,7 +19,6 @@ import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
 import { Table } from '../ledger/table.ts'
 import { keyBytes, keyText } from '../policy/keys.ts'
-import type { Policy } from '../policy/policy.ts'
 import { SILENT_MS } from '../swarm/limits.ts'
 import {
   type Announcement,
@@ -203,7 +202,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
    * newer list, so each gateway removes only the peers that announced themselves to it.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
-  async endRefused(policy: Pick<Policy, 'admits' | 'denies'>): Promise<void> {
+  async endRefused(policy: Record<'admits' | 'denies', (infoHash: Uint8Array) => boolean>): Promise<void> {
     const { index } = this
     await this.#ledger.commit()
     for (let swarm = index.after(0); swarm !== 0; await setImmediate()) {
