@@ -29,6 +29,8 @@ interface Contest {
   /** The place of the rival's node among the key's homes. Default: it is none. */
   readonly rank?: number
   readonly clockAheadMs?: number
+  /** The time that passes after the partition. Default: enough for all copies to meet. */
+  readonly healedMs?: number
 }
 
 async function contest(network: TestNetwork, terms: Contest = {}) {
@@ -46,7 +48,7 @@ async function contest(network: TestNetwork, terms: Contest = {}) {
   // More writes give the rival the later dot.
   for (const payload of ['a', 'b', 'c']) await laptop.get(key, { payload })
   network.heal()
-  await network.advance('2m')
+  await network.advance(terms.healedMs ?? 120_000)
   return { owner, laptop, key }
 }
 
@@ -111,6 +113,39 @@ for (const [what, theirs] of Object.entries<Put>({
       ['tombstone']
     )
   })
+
+for (const [what, theirs] of Object.entries<Put>({
+  'a rival with R = 1': { code: THEIRS },
+  'a rival with N = 1': { code: THEIRS, n: 1 },
+  'a plain value with R = 1': { value: 'theirs' }
+}))
+  test(`a coordinator that returns with ${what} never answers from it`, async () => {
+    await using network = await open()
+    const { owner, key } = await contest(network, { theirs, rank: 0, healedMs: 1 })
+    for (let round = 0; round < 60; round++) {
+      await assertValue([owner], key, 'mine')
+      await network.advance(50)
+    }
+  })
+
+test('an object with R = 1 waits for a second home once, and does without if none answers', async () => {
+  await using network = await createTestNetwork({ nodes: 8, open: true, latencyMs: 50, story: false })
+  const node = network.nodes[0]!
+  const keys: string[] = []
+  for (let key = 'k'; keys.length < 2; key += '+')
+    if ((await node.inspect(key)).replicas[0]?.node === node.id) keys.push(key)
+  for (const key of keys) await node.put(key, { value: 'mine', r: 1, w: 1 })
+  await network.advance('1s')
+  const msOfGet = async (key: string): Promise<number> => {
+    const { now } = network
+    await assertValue([node], key, 'mine')
+    return network.now - now
+  }
+  assert.ok((await msOfGet(keys[0]!)) >= 100)
+  assert.ok((await msOfGet(keys[0]!)) < 50)
+  for (const other of network.nodes.slice(1)) other.pause(10_000)
+  assert.ok((await msOfGet(keys[1]!)) < 2_500)
+})
 
 test('a pinned delete removes only the rival', async () => {
   await using network = await open()

@@ -26,7 +26,8 @@
 // starts with the defaults and follows what the records say.
 //
 // Rivals. While it is contested which of several objects the key belongs to (model/record/seniority.ts), the read waits for all homes. It adds the votes
-// of those that have yet to hear of the other object.
+// of those that have yet to hear of the other object. A copy with a lower R of its own may be a rival that has not met the object yet. So until the usual R
+// of the present homes have been read once (`wasCompared`), the read waits for that many, unless they fail.
 import {
   EMPTY_RECORD,
   hasSeveralIncarnations,
@@ -70,6 +71,8 @@ export interface ReadPlan {
   readonly mayDecline?: boolean | undefined
   /** Present on an open network: the network's N, and the wall clock. */
   readonly voting?: { readonly n: number; readonly now: Millis } | undefined
+  /** Present on an open network: whether an earlier read has compared the record's incarnations with the present homes. */
+  readonly wasCompared?: ((record: ObjectRecord) => boolean) | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
   readonly narrow?: (homes: readonly NodeId[]) => readonly NodeId[]
 }
@@ -146,6 +149,8 @@ export class QuorumRead {
   unanswered(node: NodeId, isWithheld = false): NodeId[] {
     this.isWithheld ||= isWithheld
     this.#failed.add(node)
+    // A comparison is not worth a timeout at each fallback.
+    if (this.#awaitsComparison && this.#counted >= this.#quorum.r) this.#fallbacks.drop()
     const more = this.phase === 'reading' ? [...this.#askAnother(), ...this.#askFormerHomes()] : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
     this.#updatePhase(more)
@@ -197,6 +202,17 @@ export class QuorumRead {
   get #isContested(): boolean {
     const { voting } = this.#plan
     return voting !== undefined && isContested(this.record, voting.n)
+  }
+
+  get #awaitsComparison(): boolean {
+    const { quorum, wasCompared } = this.#plan
+    return this.#quorum.r < quorum.r && this.#counted < quorum.r && wasCompared?.(this.record) === false
+  }
+
+  /** Whether the object has a lower R of its own, and the usual R have answered all the same. */
+  get hasCompared(): boolean {
+    const { r } = this.#plan.quorum
+    return this.#quorum.r < r && this.#counted >= r
   }
 
   /** The object's (N, R, W), as far as the answers tell. */
@@ -454,7 +470,11 @@ export class QuorumRead {
     const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {
       const everyone =
-        this.#plan.everyone || this.#isContested || this.#asksWholeList || (this.isWidened && this.#isUnknown)
+        this.#plan.everyone ||
+        this.#isContested ||
+        this.#awaitsComparison ||
+        this.#asksWholeList ||
+        (this.isWidened && this.#isUnknown)
       const enough = this.#counted >= this.#quorum.r && (!everyone || isNonePending)
       if (enough && !this.isUnsure) this.phase = 'settling'
       else if (isNonePending) this.phase = 'failed'

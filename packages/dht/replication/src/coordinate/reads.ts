@@ -23,6 +23,7 @@ import {
   isEmptyRecord,
   isOwned,
   type Key,
+  LruMap,
   type Millis,
   mergeToFit,
   type NodeId,
@@ -86,11 +87,15 @@ interface Read {
 /** A narrow read asks only R homes. One in this many asks all of them, which finds stale homes and shows how fast each home answers. */
 const ALL_HOMES_EVERY = 16
 
+const COMPARED_KEYS = 10_000
+
 export class Reads {
   readonly #init: ReadsInit
   readonly #deadlines = new Deadlines<Read>()
   readonly #responseTimes = new ResponseTimes()
   readonly #hedging: Hedging
+  /** The latest comparison of each object that has a lower R of its own: see "Rivals" in quorum-read.ts. */
+  readonly #compared = new LruMap<Key, string>(COMPARED_KEYS)
   #readsBegun = 0
   #inFlight = 0
 
@@ -217,6 +222,8 @@ export class Reads {
       replaces,
       mayDecline,
       voting: read.screening && { n: options.quorum.n, now: this.#init.wall() },
+      wasCompared:
+        read.screening && ((record) => this.#compared.get(read.key) === this.#comparison(read, record)),
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })
     if (standings.isEarly(self) && !replica.isFull) read.quorumRead.early.add(self)
@@ -226,6 +233,13 @@ export class Reads {
     if (!isNarrow || read.isOver) return
     const lateAt = now() + (this.#hedging.begin() ?? DEFAULT_LATE_MS)
     read.cancelHedge = this.#deadlines.set(lateAt, 'a replica is late', read)
+  }
+
+  /** Changes with the incarnations and with the homes, as when a partition heals. */
+  #comparison({ list }: Read, { siblings }: ObjectRecord): string {
+    const { isDown, options } = this.#init
+    const homes = list.filter((node) => !isDown(node)).slice(0, options.quorum.n)
+    return [...new Set(siblings.map(({ born }) => born)), ...homes].join()
   }
 
   /** @param isIrreplaceable no other node is left to ask, so these get all the time that the request has */
@@ -348,7 +362,10 @@ export class Reads {
     }
     if (quorumRead.phase === 'settling') return
     this.#end(read)
-    if (quorumRead.phase === 'settled') this.#repair(read, quorumRead)
+    if (quorumRead.phase !== 'settled') return
+    if (read.screening && quorumRead.hasCompared)
+      this.#compared.set(read.key, this.#comparison(read, quorumRead.record))
+    this.#repair(read, quorumRead)
   }
 
   #reconcile({ turn, key, scope, list }: Read, quorumRead: QuorumRead, here: Copy): void {
