@@ -231,8 +231,7 @@ export class Node {
       isDown: (node: NodeId) => this.isDown(node),
       lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.release05),
       // A node that has announced no version yet does not count as earlier. That is safe, because it is sent no tagged fields at all.
-      isEarlier: (node: NodeId, level: number = FORMS.release05) =>
-        (this.peers.versions.of(node)?.forms ?? level) < level,
+      isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.release05) < FORMS.release05,
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),
@@ -240,6 +239,7 @@ export class Node {
     }
     const origin = new Origin({
       ...parts,
+      levelOf: (node) => this.peers.versions.of(node)?.forms,
       hasParted: (node) => this.peers.hasParted(node),
       isJoining: () => this.standing?.isJoining === true,
       // A node that coordinates reads with its own R, and so relies on its own W, named or not.

@@ -42,6 +42,24 @@ describe('routing a request', () => {
     `)
   })
 
+  it('a pinned delete waits for the level of a coordinator, and skips one that is silent or too old', () => {
+    scenario(`
+      > request 5 pinned-delete k
+        locate k
+      > located k BCDA
+        to B: ping 1
+      > lost B
+        to C: ping 2
+      > level C 37
+      > from C pong 2
+        to D: ping 3
+      > from D pong 3
+      > level D 38
+      > at 250
+        to D: request 4 delete k
+    `)
+  })
+
   it('nodes that are down are skipped', () => {
     scenario(`
       > down B

@@ -55,6 +55,8 @@ export interface OriginInit
   extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
+  /** The protocol level that the node has announced, if it has. */
+  readonly levelOf: (node: NodeId) => number | undefined
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
   /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
@@ -105,6 +107,7 @@ interface Route extends Progress {
 type Due =
   | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home' }
   | { readonly id: number; readonly what: 'join'; readonly failure: Failure }
+  | { readonly id: number; readonly what: 'forward'; readonly to: NodeId }
 
 /** A coordinator gets a ping if it has not answered within this time. */
 const PING_AFTER_MS = 250
@@ -305,9 +308,13 @@ export class Origin {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
     const { id, request, until, check } = route
-    if (request.op === 'delete' && request.pin !== undefined && this.#init.isEarlier(to, FORMS.release06)) {
-      route.refusers = [...route.refusers, to]
-      return this.#declined(route, to, CANNOT_PIN, TROUBLE)
+    if (request.op === 'delete' && request.pin !== undefined) {
+      const level = this.#init.levelOf(to)
+      if (level === undefined) return this.#meet(route, to)
+      if (level < FORMS.release06) {
+        route.refusers = [...route.refusers, to]
+        return this.#declined(route, to, CANNOT_PIN, TROUBLE)
+      }
     }
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
@@ -335,6 +342,20 @@ export class Origin {
     route.cancelPing()
     const due = { id, what: 'ping' } as const
     route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
+  }
+
+  // A peer closes the connection if it cannot read a request. So a ping connects first, and the handshake tells the peer's level.
+  #meet(route: Route, to: NodeId): void {
+    const { replication, options, levelOf, now } = this.#init
+    route.cancelPing()
+    replication.shared.rpcs.query(to, now() + options.replicaTimeoutMs, { type: 'ping' }, (pong) => {
+      if (route.asked !== to) return
+      if (pong === undefined) return this.#tryNext(route, {})
+      if (levelOf(to) !== undefined) return this.#forward(route, to)
+      // The pong has overtaken the handshake.
+      const due = { id: route.id, what: 'forward', to } as const
+      route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a handshake is late', due)
+    })
   }
 
   // A node of 0.4.0 would show the fields that it does not know to its handlers.
@@ -654,6 +675,7 @@ export class Origin {
       if (route === undefined) continue
       if (what === 'timeout') this.#timeOut(route)
       else if (due.what === 'join') this.#awaitJoin(route, due.failure)
+      else if (due.what === 'forward') this.#forward(route, due.to)
       else if (what === 'ping') this.#pingCoordinator(route)
       else if (what === 'ping homes') this.#pingHomes(route)
       else if (route.check !== undefined && this.#checks.giveUp(route.check))
