@@ -9,7 +9,7 @@ import { eventually, until } from '../../../../test/support/wait.ts'
 import { createOperatorKey, signCode } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
-test('a coordinator without the operator’s key leaves the gets and timers of signed code to the next home', async () => {
+test('a coordinator without the operator’s key leaves the puts, gets and timers of signed code to the next home', async () => {
   const { publicKey, privateKey } = createOperatorKey()
   await using nodes = new Nodes({ tuning: { timerPatienceMs: 100, timerLeastMs: 100 } })
   await nodes.start('ab', { operatorKeys: [publicKey] })
@@ -27,7 +27,7 @@ test('a coordinator without the operator’s key leaves the gets and timers of s
   let key = 'k'
   while ((await odd.lookup(key))[0] !== odd.id) key += '+'
   await eventually(() => odd.set('target', 'seen'))
-  await odd.put(key, { code, signature: signCode(code, privateKey) })
+  assert.equal((await odd.put(key, { code, signature: signCode(code, privateKey) })).signed, true)
   await eventually(async () => assert.ok((await odd.get(key)).value))
   for (const node of nodes.all) assert.deepEqual((await node.get(key)).value, ['seen', 'seen'])
 })
