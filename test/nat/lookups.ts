@@ -20,7 +20,6 @@ export async function runLookups(internet: Internet, words: readonly string[]): 
     const options = {
       listen: [`/ip${isIPv6 ? 6 : 4}/${ip}/tcp/0`],
       bootstrap,
-      tuning: { probationMs: 0 },
       workers: 1
     }
     const job: Job = { does, nodes: NODES, options, from }
