@@ -63,18 +63,22 @@ export class QuorumVote {
     const isHeld = others.length === 0 || others.some(({ quorum }) => quorum?.join() === told?.join())
     const isFollowing = told !== undefined && isHeld
     if (!isHeld && isHome) this.#told = undefined
-    const { winner, isAgreed } = isFollowing ? { winner: told, isAgreed: true } : this.#tally(others)
+    const { winner, isAgreed } = isFollowing ? { winner: told, isAgreed: true } : this.#tally(others, isHome)
     this.outvotedBy = quorumsDiffer(own, winner) ? winner : undefined
     this.agreed = this.isOpen && isAgreed ? winner : undefined
     this.abstains = isFollowing && this.outvotedBy !== undefined
   }
 
-  /** A tie goes to the node with the smallest id, so that all nodes come to the same result. */
-  #tally(others: readonly Vote[]): { readonly winner: QuorumSettings; readonly isAgreed: boolean } {
+  /** A tie goes to the home with the smallest id, so that all nodes come to the same result. */
+  #tally(
+    others: readonly Vote[],
+    isHome: boolean
+  ): { readonly winner: QuorumSettings; readonly isAgreed: boolean } {
     const own = this.#own
+    const isLast = (vote: Vote): number => Number(vote === own && !isHome)
     const votes = [own, ...others]
       .filter(({ quorum }) => quorum !== undefined && needed(quorum) <= others.length + 1)
-      .sort((a, b) => (a.node < b.node ? -1 : 1))
+      .sort((a, b) => isLast(a) - isLast(b) || (a.node < b.node ? -1 : 1))
     const groups = [...Map.groupBy(votes, ({ quorum }) => quorum?.join()).values()]
     const needsTrust = this.isOpen || needed(own.quorum) === 1
     const [majority = []] = groups.sort((a, b) => b.length - a.length)

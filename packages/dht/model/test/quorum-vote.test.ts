@@ -50,3 +50,9 @@ for (const [what, votes, told, outvotedBy, agreed] of [
     assert.deepEqual([vote.outvotedBy?.join(''), vote.agreed?.join('')], [outvotedBy, agreed])
     assert.equal(vote.abstains, told !== undefined && outvotedBy !== undefined)
   })
+
+it('a visiting node loses a tie', () => {
+  const vote = new QuorumVote('a', [3, 2, 2], true)
+  vote.count([{ node: 'b', quorum: [1, 1, 1], isTrusted: true }], false)
+  assert.deepEqual(vote.outvotedBy, [1, 1, 1])
+})

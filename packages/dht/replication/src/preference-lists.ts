@@ -29,6 +29,8 @@ export interface Standings {
   readonly leaving: readonly NodeId[]
   /** The network's quorum, if its N is larger than this node's. That N then decides which nodes are the replicas of a key. */
   readonly largerQuorum?: Quorum | undefined
+  /** The quorum for a visitor's owned keys, if the network's N is smaller than its own. */
+  readonly smallerQuorum?: Quorum | undefined
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
   /** Whether the node is more likely gone than restarting, if it falls silent. */

@@ -590,3 +590,17 @@ test('a client reads and watches through two gateways, and counts an address onl
   const twice = clientOf(t, undefined, { nodes: [gateway.url, `${gateway.url}/`] })
   await assert.rejects(twice.get(key, { gateways: 2 }), { code: 'REQUEST_INVALID' })
 })
+
+test('a visitor of a single node demands only the numbers that it has named', async (t) => {
+  const [home, user] = [await createNode({ n: 1, workers: 1 }), await createUser()]
+  t.after(() => home.stop())
+  const visit = async (named = {}) => {
+    const visitor = await createNode({ ...named, bootstrap: home.addresses(), visitor: true, workers: 1 })
+    t.after(() => visitor.stop())
+    return ownedKeys(visitor, { user })
+  }
+  const [owned, key] = [await visit(), `${user.id}/profile`]
+  await owned.put(key, 1)
+  assert.equal((await owned.get(key)).value, 1)
+  await assert.rejects((await visit({ w: 2 })).put(key, 2), { code: 'WRITE_QUORUM_UNMET' })
+})

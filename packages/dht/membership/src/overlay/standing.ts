@@ -31,6 +31,7 @@ import {
   type PeerRules,
   type Quorum,
   type QuorumSettings,
+  raisedQuorum,
   SHORTAGE_MS,
   SUCCESSION_MS,
   sha256,
@@ -59,7 +60,8 @@ export type StandingEffect =
 
 export interface StandingInit {
   readonly self: NodeId
-  readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
+  readonly options: StandingOptions &
+    PeerRules & { readonly quorum: Quorum; readonly namedQuorum?: Quorum; readonly isVisitor?: boolean }
   readonly tenures: Tenures
   readonly isDown: (node: NodeId) => boolean
   /** Whether this node has started without any stored data. */
@@ -217,6 +219,14 @@ export class Standing {
     if (this.#outvotedBy === undefined || !this.#isOpen) return undefined
     const [n, r, w] = this.#outvotedBy
     return n > this.#init.options.quorum.n ? { n, r, w } : undefined
+  }
+
+  /** For a visitor of a network with fewer copies than its own N: that network's quorum, raised to the numbers that the program has named. */
+  get smallerQuorum(): Quorum | undefined {
+    const { isVisitor, quorum, namedQuorum = quorum } = this.#init.options
+    if (this.#outvotedBy === undefined || !isVisitor) return undefined
+    const [n, r, w] = this.#outvotedBy
+    return n < quorum.n ? (raisedQuorum({ n, r, w }, namedQuorum) ?? { n, r, w }) : undefined
   }
 
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */

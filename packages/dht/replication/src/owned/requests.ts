@@ -89,7 +89,8 @@ export class OwnedRequests {
     this.#reads.set(turn, (effect) =>
       effect.type === 'unread' ? answer({ ok: false, failure: effect.failure }) : found(effect.reconciled)
     )
-    this.#init.read(turn, key, scope)
+    const quorum = this.#init.standings.smallerQuorum
+    this.#init.read(turn, key, { ...scope, ...(quorum && { quorum }) })
   }
 
   #get(key: Key, everyone: boolean, from: string | undefined, answer: Answer): void {
@@ -163,8 +164,8 @@ export class OwnedRequests {
     until: Millis,
     done: (failure?: Failure) => void
   ): void {
-    const { self, options, n, handoff, replica, remote, counts, now } = this.#init
-    const write = quorumWriteOf(this.#init, key, list, options.quorum)
+    const { self, options, standings, n, handoff, replica, remote, counts, now } = this.#init
+    const write = quorumWriteOf(this.#init, key, list, standings.smallerQuorum ?? options.quorum)
     const hint = write.ownHint
     const keepsCopy = hint !== undefined || list.slice(0, n).includes(self)
     let isAnswered = false
