@@ -115,3 +115,22 @@ test('objects that a node has made alone do not spare it the probation, and reac
     await node.stop()
   }
 })
+
+test('a node that only the others name recovers their group, and a stranger is told the flag', async (t) => {
+  const tuning = { orderedGroups: 1 }
+  const first = await start(t, { tuning })
+  const joining = { tuning, bootstrap: first.addresses() }
+  const operator = await start(t, { ...joining, visitor: true })
+  const survivor = await start(t, { ...joining, allowExport: [operator.id] })
+  const third = await start(t, joining)
+  const stranger = await start(t, { ...joining, visitor: true })
+  await eventually(() => survivor.ordered.put('key', { value: 1 }))
+  for (const { ordered } of [operator, stranger]) await eventually(() => ordered.get('key'))
+  const group = async () => (await survivor.ordered.groups())[0]
+  await until(async () => (await group())?.members.length === 3)
+  await Promise.all([first.stop(), third.stop()])
+  await until(async () => (await group())?.state === 'lost')
+  await assert.rejects(stranger.ordered.recover(), { code: 'NOT_A_HOME', message: /--allow-export/ })
+  assert.equal((await operator.ordered.recover()).groups.length, 1)
+  assert.equal((await survivor.ordered.get('key')).value, 1)
+})

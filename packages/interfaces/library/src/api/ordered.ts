@@ -99,8 +99,6 @@ export function orderedApi({
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
-    if (!dryRun && standing && !mayExport(standing.trust, standing.self))
-      checkMayRecover(standing.self, await groups())
     const missing = missingHomes()
     const before = await survey(dryRun ? 'order.survey' : 'order.recover')
     const recovery = {
@@ -111,9 +109,19 @@ export function orderedApi({
     if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
       const now = await groups()
-      if (now.length === 0 || now.some(({ leader }) => leader === undefined)) continue
-      await recovered()
-      return recovery
+      const left = now.filter(({ leader }) => leader === undefined)
+      if (now.length > 0 && left.length === 0) {
+        await recovered()
+        return recovery
+      }
+      if (!standing?.trust.isOpenNetwork || left.length === 0) continue
+      if (!left.every((group) => hasRefused(before[group.group], group, standing))) continue
+      const done = recovery.groups.length - left.length
+      if (done > 0) void recovered()
+      throw new HalleyError(
+        done > 0 ? 'NO_MAJORITY' : 'NOT_A_HOME',
+        `${done} of ${recovery.groups.length} groups were recovered, and the others refuse this node. On an open network, recover at a surviving member of each group, or start every node, including this one, with --allow-export ${standing.self}`
+      )
     }
     // Some groups may have recovered all the same.
     void recovered()
@@ -178,17 +186,14 @@ export function orderedApi({
   return { api, scanOrdered, findOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
 }
 
-/** A group ignores a stranger's recovery in silence, so the node refuses before it has recovered only some. @throws HalleyError NOT_A_HOME */
-function checkMayRecover(self: string, groups: readonly GroupView[]): void {
-  const isOwn = ({ revision, survivor, members, outgoing = [] }: GroupView): boolean =>
-    revision > 0 && (survivor === self || [...members, ...outgoing].some(({ node }) => node === self))
-  const lost = groups.filter(({ state }) => state === 'lost')
-  const { length } = lost.filter((group) => !isOwn(group))
-  if (length === 0) return
-  throw new HalleyError(
-    'NOT_A_HOME',
-    `this node is not a surviving member of ${length} of the ${lost.length} groups without a majority, so nothing was changed. On an open network, start every node, including this one, with --allow-export ${self}`
-  )
+/** Only a group's survivor knows whom it obeys, and it refuses in silence. One that obeys leaves its epoch before it answers the next poll. */
+function hasRefused(
+  before: GroupView | undefined,
+  after: GroupView,
+  { self, trust }: NonNullable<OrderedParts['standing']>
+): boolean {
+  if (before?.state !== 'lost' || after.state !== 'lost' || after.era !== before.era) return false
+  return before.revision === 0 ? !mayExport(trust, self) : after.survivor === before.survivor
 }
 
 function checkedOrderedKey(key: string): Key {
