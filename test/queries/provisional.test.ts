@@ -1,11 +1,16 @@
 // A provisional result is marked, or fails (docs/build/indexes.md).
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
 import { createTestNetwork } from '@halley/testing'
+import { type Bundles, RECORDING } from '../../packages/measuring/testing/test/released/meanings.ts'
+import { LARGE_CLASS } from '../../packages/ordered/classes/src/classes/shapes.ts'
+import { COPIED_ROWS } from '../../packages/ordered/classes/src/dry-run/upgrade.ts'
 import { classCode } from '../support/class-code.ts'
 
 const post = (members = '') =>
-  classCode(`import { count, indexes, query } from 'halley-dht/object'
+  classCode(`import { count, indexes, query, Refusal } from 'halley-dht/object'
   export default class Post {
     rank = 0
     static indexes = indexes({ all: { key: ['rank'] } })
@@ -16,6 +21,8 @@ const post = (members = '') =>
     static async page() { return query(Post, 'all') }
     static async renamed() { return { total: await Post.total(), isShort: (await Post.page()).isProvisional === true } }
     static async careful() { return (await Post.page()).isProvisional ? 'later' : Post.total() }
+    static async find() { if (!(await Post.ids()).includes('p3')) throw new Refusal('NO_SUCH_POST') }
+    static async strict() { throw new Refusal((await Post.page()).isProvisional ? 'LATER' : 'NO_SUCH_POST') }
     save(rank: number) { this.rank = rank }
     ${members}
   }`)
@@ -45,6 +52,8 @@ test('a call that gives only a value fails, unless the value shows that it is pr
     await assert.rejects(reader.pass!(name), failure, name)
     assert.equal((await node.classes.callQuery('post', name)).isProvisional, true)
   }
+  await assert.rejects(posts.find!(), failure)
+  await assert.rejects(posts.strict!(), { code: 'LATER' })
   await assert.rejects(reader.items!(), failure)
   await assert.rejects(node.classes.count('post', 'all'), failure)
 
@@ -59,3 +68,32 @@ test('a call that gives only a value fails, unless the value shows that it is pr
   await node.classes.deploy('post', { code: await post('onUpgrade() {}') })
   assert.deepEqual(await posts.ids!(), ['p1', 'p2', 'p3'])
 })
+
+test('a result is provisional if an instance has too many rows for a copy', async (t) => {
+  t.mock.property(COPIED_ROWS, 'bytes', 100)
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const node = network.nodes[0]!
+  await node.classes.deploy('post', { code: await post("fill() { comet.rows.put('a', 'x'.repeat(200)) }") })
+  for (const rank of [1, 2, 3]) await node.classes.call('post', `p${rank}`, 'save', [rank])
+  await node.classes.call('post', 'p1', 'fill')
+  const code = await post("onUpgrade() { comet.rows.get('a') }")
+  await node.classes.deploy('post', { code, percent: 1 })
+  await assert.rejects(node.queries('post').ids!(), { code: 'INDEX_BUILDING' })
+  await node.classes.deploy('post', { code, percent: 100 })
+  await network.advance('10s')
+  assert.deepEqual(await node.queries('post').ids!(), ['p1', 'p2', 'p3'])
+})
+
+for (const isLarge of [false, true])
+  test(`a query of 0.4.0 has all instances of a ${isLarge ? 'large' : 'small'} class whose failing upgrade writes no indexed field`, async (t) => {
+    if (isLarge) t.mock.property(LARGE_CLASS, 'instances', 1)
+    const [old]: [Bundles] = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())
+    await using network = await createTestNetwork({ nodes: 3, story: false })
+    const node = network.nodes[0]!
+    await node.classes.deploy('post', { code: old.post })
+    for (const rank of [1, 2, 3]) await node.classes.call('post', `p${rank}`, 'save', [rank])
+    await node.classes.deploy('post', { code: old.failingElsewhere })
+    assert.deepEqual(await node.queries('post').ids!(), ['p1', 'p2', 'p3'])
+    await network.advance('10s')
+    assert.deepEqual(await node.classes.countEntries('post', 'all'), { count: 3 })
+  })

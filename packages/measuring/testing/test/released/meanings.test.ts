@@ -58,6 +58,7 @@ test('a query of 0.4.0 has all instances or fails, and one of 0.5.0 leaves out a
   for (const rank of [1, 2, 3]) await node.classes.call('post', `p${rank}`, 'save', [rank])
   await deploy('post', OF_04.failingPost)
   await assert.rejects(node.classes.callQuery('post', 'ids'), { code: 'INDEX_BUILDING' })
+  await assert.rejects(node.classes.count('post', 'all'), { code: 'INDEX_BUILDING' })
   await using watch = node.classes.watchQuery('post', 'ids')
   assert.equal((await watch.next()).value?.error?.code, 'INDEX_BUILDING')
 

@@ -25,16 +25,20 @@ export default class Post {
 
 export const RECORDING = join(import.meta.dirname, 'meanings.json.gz')
 
-export type Bundles = Record<'table' | 'post' | 'failingPost', string>
+export type Bundles = Record<'table' | 'post' | 'failingPost' | 'failingElsewhere', string>
 
 export async function bundlesBy(read: typeof readObject): Promise<Bundles> {
   const versions = [
     TABLE,
     postWith(''),
-    postWith("onUpgrade() { if (this.rank++ === 1) throw new Error('no') }")
+    postWith("onUpgrade() { if (this.rank++ === 1) throw new Error('no') }"),
+    postWith("note = ''; onUpgrade() { if (this.rank < 3) throw new Error('no'); this.note = 'new' }")
   ]
-  const [table = '', post = '', failingPost = ''] = await compile(read, { versions, calls: [] })
-  return { table, post, failingPost }
+  const [table = '', post = '', failingPost = '', failingElsewhere = ''] = await compile(read, {
+    versions,
+    calls: []
+  })
+  return { table, post, failingPost, failingElsewhere }
 }
 
 if (process.argv[1] === import.meta.filename) {

@@ -32,8 +32,14 @@ export interface Row {
   readonly revision: number | undefined
   readonly entries: readonly Attachment[]
   readonly bytes: number
-  /** Why it is left out, and whether that is because its upgrade fails, or because it is ahead of the query's code. */
-  readonly leftOut?: { readonly reason: string; readonly fails?: true; readonly later?: Misfit }
+  readonly missing?: Correction['missing']
+  /** Why it is left out, and whether that is because its upgrade fails or cannot be tried, or because it is ahead of the query's code. */
+  readonly leftOut?: {
+    readonly reason: string
+    readonly fails?: true
+    readonly isUntried?: true
+    readonly later?: Misfit
+  }
 }
 
 /** How a query's result has to differ from the stored index. It inherits `missing`: the values that an upgrade will give to fields of `with`. */
@@ -45,6 +51,8 @@ export interface Correction extends Exclude<Verdict, Misfit> {
   readonly entries: readonly Attachment[]
   /** The entries may be incomplete, or older than the query. */
   readonly isProvisional?: boolean
+  /** Some instances are left out because their upgrade fails. */
+  readonly omitsOutdated: boolean
 }
 
 /** Why a query cannot be answered. `failed`: for how many instances the upgrade fails, if these are the majority. */
@@ -138,7 +146,8 @@ export class ComputedIndex {
     let [isSlow, isRefused] = [false, false]
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
-      const computed = { ...computedFrom(rows.map(({ row }) => row).toArray()), isProvisional, isRefused }
+      const listed = computedFrom(rows.map(({ row }) => row).toArray())
+      const computed = { ...listed, ...(isProvisional && { isProvisional }), isRefused }
       answer(computed)
       answeredAt = steady()
       this.#provisional = isSlow ? computed : undefined
@@ -173,8 +182,10 @@ export function computedFrom(rows: readonly Row[]): Computed {
   const byVersion = [...Map.groupBy(failures, ({ version }) => version).values()]
   const [first] = byVersion.sort((a, b) => b.length - a.length).flat()
   return {
-    missing: {},
+    missing: Object.fromEntries(rows.flatMap(({ missing = {} }) => Object.entries(missing))),
     isWhole: true,
+    isProvisional: left.some(({ isUntried }) => isUntried),
+    omitsOutdated: failures.length > 0,
     instances: rows.length,
     entries: rows.flatMap(({ entries }) => entries).sort(byPosition),
     leftOut: new Map(left.map(({ id, reason }) => [id, reason])),

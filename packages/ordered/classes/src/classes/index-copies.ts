@@ -4,8 +4,9 @@
 // It does that for the whole class (computed-index.ts), or for the instances that a page returns (index-pages.ts). After the sweep of a
 // large class, it fetches only the instances that the sweep failed to upgrade.
 //
-// An instance whose upgrade fails is left out. The result is provisional if that is true of most, or if the upgrade is a rollback. If both hold,
-// the newer query functions answer instead (queries/queries.ts), because these instances still run the newer code.
+// An instance whose upgrade fails is left out, unless its bundle vouches for the stored entry (upgrade-notes.ts). The result is provisional
+// if most are left out, or if the upgrade is a rollback. If both hold, the newer query functions answer instead
+// (queries/queries.ts), because these instances still run the newer code.
 //
 //   reader       the version of the class whose query function reads the index
 //   verdict      whether the reader may use the stored entries of another version: a `misfit`, or yes with the fields that they lack (`missing`).
@@ -46,7 +47,7 @@ import {
   versionReader
 } from './record.ts'
 import type { ShapeChecks, Verdict } from './shape-checks.ts'
-import { LARGE_CLASS } from './shapes.ts'
+import { fitByNotes, LARGE_CLASS } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
 
 /** The most failed upgrades that a query fetches. With more, the node computes the whole index. */
@@ -60,6 +61,9 @@ const CONCURRENCY = 64
 
 /** Copies show whole instances, so the right to query does not cover them. */
 const NO_COPIES = 'this node may read indexes, but may not copy instances to upgrade them'
+
+/** The upgrade itself may well succeed, so a result without this instance is provisional. */
+const TOO_LARGE: Failure = { code: 'VALUE_TOO_LARGE', message: 'its rows are too large for a copy' }
 
 interface Instance {
   readonly id: string
@@ -204,15 +208,19 @@ export class IndexCopies {
     if (!present || !isSwept(record)) return undefined
     const keys = await this.#failedKeys(className, record, memory)
     if (keys === undefined) return undefined
-    const failed = (await this.#fetch(className, keys)).filter(({ stub }) => stub.hash !== reader.hash)
-    const others = present.filter(({ hash }) => failed.every(({ stub }) => stub.hash !== hash))
+    const outdated = (await this.#fetch(className, keys)).filter(({ stub }) => stub.hash !== reader.hash)
+    const others = present.filter(({ hash }) => outdated.every(({ stub }) => stub.hash !== hash))
     const verdict = await this.#shapes.check(record, index, reader, others)
     if ('misfit' in verdict || verdict.isPresumed) return undefined
+    const stubs = outdated.map(({ stub }) => stub)
+    const noted = await this.#shapes.check(record, index, reader, stubs, fitByNotes)
+    const failed = 'misfit' in noted ? outdated : []
     const definition = definitionsOf(reader)[index] as IndexDefinition
     const indexer = new Indexer(definition)
     return {
-      ...verdict,
+      missing: { ...verdict.missing, ...('missing' in noted && noted.missing) },
       isWhole: false,
+      omitsOutdated: failed.length > 0,
       isProvisional: failed.some(({ stub }) => isRollbackFrom(stub.version, { record, reader })),
       leftOut: new Map(failed.map(({ id }) => [id, 'its upgrade fails'])),
       entries: failed
@@ -270,12 +278,17 @@ export class IndexCopies {
         'missing' in verdict && !verdict.isPresumed && Object.keys(verdict.missing).length === 0
       const state = isAsStored ? stored.state : await copyOf(className, instance, upgrade, memory)
       if (state === undefined) return empty
-      if ('code' in state)
-        return { ...empty, leftOut: { reason: `its upgrade fails: ${state.message}`, fails: true } }
-      const indexed = indexer.of(id, state, undefined)
-      const reason = faultOf(definition, indexed)
-      if (reason !== undefined) return { ...empty, leftOut: { reason } }
-      return { ...empty, entries: [...indexed.entries], bytes: indexed.bytes }
+      const rowWith = (state: EncodedValue): Row => {
+        const indexed = indexer.of(id, state, undefined)
+        const reason = faultOf(definition, indexed)
+        if (reason !== undefined) return { ...empty, leftOut: { reason } }
+        return { ...empty, entries: [...indexed.entries], bytes: indexed.bytes }
+      }
+      if (!('code' in state)) return rowWith(state)
+      const noted = await this.#shapes.check(record, index, reader, [stub], fitByNotes)
+      if ('missing' in noted) return { ...rowWith(stored.state), missing: noted.missing }
+      if (state === TOO_LARGE) return { ...empty, leftOut: { reason: state.message, isUntried: true } }
+      return { ...empty, leftOut: { reason: `its upgrade fails: ${state.message}`, fails: true } }
     }
     const rows: Row[] = []
     for (const instance of instances) rows.push(await rowOf(instance))
@@ -306,7 +319,7 @@ export async function upgradedCopy(
   upgrade: Upgrade
 ): Promise<Copy> {
   const result = await upgrade.try(`${className}/${id}`, stored)
-  if (result === 'skipped') return { code: 'VALUE_TOO_LARGE', message: 'its rows are too large for a copy' }
+  if (result === 'skipped') return TOO_LARGE
   if (!('code' in result)) return result.deleteSelf ? undefined : result.state
   if (isTemporary(result.code)) throw errorOf(result)
   return result

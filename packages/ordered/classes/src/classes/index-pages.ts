@@ -189,6 +189,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
 
   /** The positions of the stored entries that have failed their check, and the instances that it has found the index cannot hold. */
   const [refuted, unfit] = [new Set<string>(), new Set<string>()]
+  let provisional: Correction | undefined
 
   const matchOf = (entry: Attachment): IndexItem | undefined => {
     const { id, fields } = itemOfEntry(definition, entry)
@@ -226,6 +227,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     }
     for (const position of nominated.keys()) refuted.add(position)
     for (const id of copies.leftOut.keys()) unfit.add(id)
+    if (copies.isProvisional) provisional = copies
     return { ...answer, hasMore, entries: [...entries].sort(([a], [b]) => (a < b === reverse ? 1 : -1)) }
   }
 
@@ -254,7 +256,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     // If the answer includes the groups' census (`versions`), `unindexed` already counts the instances with a value of the wrong type.
     const ended = (end: Scan['end']): Scan => {
       const all = unindexed + unfit.size + (versions ? 0 : mistyped)
-      const { correction } = found
+      const { correction = provisional } = found
       return { definition, positions, matches, end, unindexed: all, hasRefuted: refuted.size > 0, correction }
     }
     if (!checked(() => entries.every(take))) return ended('room')

@@ -21,7 +21,7 @@ import {
   indexId
 } from '@halley/class-model'
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
-import { CodedError, getOrInsert, isPlainObject, parseClassName } from '@halley/model'
+import { CodedError, getOrInsert, isCompiledBefore05, isPlainObject, parseClassName } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
 import type { VersionView } from './api.ts'
 import { type Catalog, usable } from './catalog.ts'
@@ -56,6 +56,8 @@ export interface Effort {
   entries: number
   /** The result depends on more than the index, so it may change although the index does not. */
   isCorrected?: true
+  /** The result lacks instances whose upgrade fails. */
+  omitsOutdated?: true
 }
 
 /** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
@@ -173,8 +175,12 @@ export class Indexes {
   }
 
   async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
-    const { count, isProvisional } = await this.countEntries(className, index, range, only)
-    if (isProvisional) throw incomplete(`the count of the index ${index}`, className)
+    const effort: Effort = { reads: 0, ranges: 0, entries: 0 }
+    const { count, isProvisional } = await this.countEntries(className, index, range, only, undefined, effort)
+    const record = effort.omitsOutdated && this.#catalog.records.get(className)
+    // Releases before 0.5.0 promised all instances or an error.
+    const breaksPromise = record && isCompiledBefore05(await this.#parts.sources.get(latestOf(record).hash))
+    if (isProvisional || breaksPromise) throw incomplete(`the count of the index ${index}`, className)
     return count
   }
 
@@ -214,15 +220,18 @@ export class Indexes {
         })
         const { correction, entriesOf } = found
         if (correction ?? entriesOf) effort.isCorrected = true
+        if (correction?.omitsOutdated) effort.omitsOutdated = true
         if (correction?.isWhole && variant !== undefined) computed = { found, correction, variant }
         only = found.definition
         effort.reads++
         effort.ranges += ranges
         effort.entries += found.answer.entries.length
         if (entriesOf === undefined) return found
-        const counted: typeof entriesOf = (ids) => {
+        const counted: typeof entriesOf = async (ids) => {
           effort.ranges += ids.length
-          return entriesOf(ids)
+          const copies = await entriesOf(ids)
+          if (copies.omitsOutdated) effort.omitsOutdated = true
+          return copies
         }
         return { ...found, entriesOf: counted }
       }

@@ -9,6 +9,7 @@ import { definitionsOf } from './index-variants.ts'
 import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
+import { upgradeNotesOf } from './upgrade-notes.ts'
 
 /** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
 export interface Misfit {
@@ -18,7 +19,7 @@ export interface Misfit {
 
 export type Verdict = Exclude<Fit, { misfit: string }> | Misfit
 
-type CodeShape = Pick<Shape, 'fields' | 'initial'>
+type CodeShape = Pick<Shape, 'fields' | 'initial' | 'notes'>
 
 const UNKNOWN: CodeShape = { fields: undefined, initial: new Map() }
 
@@ -44,14 +45,15 @@ export class ShapeChecks {
     record: ClassRecord,
     index: string,
     reader: VersionView,
-    present: readonly ClassVersion[] = presumedVersions(record)
+    present: readonly ClassVersion[] = presumedVersions(record),
+    rule = fitOf
   ): Promise<Verdict> {
     const missing = {}
     let isPresumed = false
     for (const { version, hash } of present) {
       if (hash === reader.hash) continue
       const instance = await this.shapeOf(record, { version, hash })
-      const fit = fitOf(await this.shapeOf(record, reader), index, instance)
+      const fit = rule(await this.shapeOf(record, reader), index, instance)
       const later = Math.max(version, reader.version)
       if ('misfit' in fit)
         return {
@@ -99,7 +101,7 @@ export class ShapeChecks {
       if (value !== undefined && reader.isSame(outcome.state, second.outcome.state))
         initial.set(field, decodeValue(value, field, value.length))
     }
-    return { fields, initial }
+    return { fields, initial, notes: upgradeNotesOf(code) }
   }
 }
 

@@ -21,6 +21,7 @@ import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
 import type { Value } from '@halley/model'
 import type { ClassFields } from '@halley/objects'
 import type { UpgradeTrial } from './api.ts'
+import { hasNewWrite, type UpgradeNotes } from './upgrade-notes.ts'
 
 /** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy, so its queries are always exact. */
 export const LARGE_CLASS = { instances: 1_000 }
@@ -37,6 +38,7 @@ export interface Shape {
   /** The initial values that are the same for all instances. */
   readonly initial: ReadonlyMap<string, Value>
   readonly trial: UpgradeTrial | undefined
+  readonly notes?: UpgradeNotes | undefined
 }
 
 export type Fit =
@@ -73,6 +75,25 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     missing[path] = value
   }
   return { missing, isPresumed: reader.fields?.hasOnUpgrade !== false }
+}
+
+/** Like `fitOf`, for an instance whose upgrade fails. The notes of old bundles stand in for a trial on that instance. */
+export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
+  const [from, to] = [instance.notes, reader.notes]
+  if (!from || !to) return { misfit: 'does not list what its upgrade writes' }
+  const writes = (path: string, earlier: UpgradeNotes, later: UpgradeNotes): boolean =>
+    hasNewWrite(path, earlier, later, typeof (reader.initial.get(fieldOf(path)) ?? null) !== 'object')
+  const isEdited =
+    reader.fields?.hasOnUpgrade !== false && (to.digest === undefined || to.digest !== from.digest)
+  const changed = pathsOf(reader.indexes[index]).find(
+    (path) =>
+      writes(path, from, to) ||
+      (reader.origin < instance.origin && writes(path, to, from)) ||
+      (isEdited && !has(instance, fieldOf(path)))
+  )
+  if (changed !== undefined) return { misfit: `may change ${changed} in onUpgrade` }
+  const trial = { ...LARGE_CLASS, from: [instance.hash], changes: reader.trial?.changes ?? [] }
+  return fitOf({ ...reader, trial }, index, instance)
 }
 
 /** Undefined if an upgrade leaves this field of a state as it is. */

@@ -35,7 +35,7 @@ import type { StoredVersion } from '../classes/parts.ts'
 import type { SourceParts } from '../classes/sources.ts'
 
 /** The most bytes of an instance's rows that are copied into memory, if its upgrade uses them. */
-const ROWS_BYTES = 64 * 1024 * 1024
+export const COPIED_ROWS = { bytes: 64 * 1024 * 1024 }
 
 /** The most batches that are run. A migration that puts further rows into its own range would never end. */
 const MIGRATION_STEPS = 2_000
@@ -163,7 +163,7 @@ export class Upgrade {
     let after: string | undefined
     do {
       const page = await unlessFails('NOT_FOUND', this.#parts.listRows?.(key, { after, limit: 1_000 }))
-      if (page === undefined || page.bytes > ROWS_BYTES) return undefined
+      if (page === undefined || page.bytes > COPIED_ROWS.bytes) return undefined
       for (const row of page.rows) copy.set(rowName(row.key), encodeValue(row.value, 'the row', ROW_BYTES))
       after = page.next
     } while (after !== undefined)

@@ -1,6 +1,7 @@
 // One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
 // its reads. ordered/aso/src/guest/queries.js is the other side, in the bundle.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { IndexDefinition, IndexItem, IndexQuery } from '@halley/class-model'
 import { errorOf, HalleyError, methodError } from '@halley/local-client'
 import {
@@ -26,7 +27,7 @@ import {
 } from '@halley/objects'
 import { afterReads, isSameError } from '../calls/reads.ts'
 import type { VersionView } from '../classes/api.ts'
-import type { Effort, Indexes } from '../classes/indexes.ts'
+import { type Effort, type Indexes, incomplete } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
 
 /** What distinguishes one caller from another, as a query function sees them. */
@@ -75,7 +76,7 @@ interface Caveats {
   readonly provisional?: Provisional | undefined
 }
 
-/** `ms`: the query's price in milliseconds of CPU. `omitsOutdated`: it leaves out instances whose upgrade gives no entry, as when that fails. */
+/** `ms`: the query's price in milliseconds of CPU. `omitsOutdated`: it leaves out instances whose upgrade fails. */
 export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) &
   Caveats & { readonly ms: number; readonly omitsOutdated?: boolean }
 
@@ -156,6 +157,12 @@ export async function runFunction(
     return { outcome, hasAsked }
   }
   const { outcome, hasAsked } = await runWith(resultOf, resultOfRead)
+  const cause = inputs.find((one) => one.provisional)?.provisional
+  // A run is deterministic, so a replay differs only by what the function has made of the marks.
+  const replay = async () => {
+    const replayed = ({ id }: Call | ReadCall) => unmarkedInput(inputs, id)
+    return (await runWith(replayed, replayed)).outcome
+  }
 
   if (outage !== undefined) return { error: outage }
   if (!outcome.ok) {
@@ -166,7 +173,13 @@ export async function runFunction(
       return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
     }
     // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
-    return { error: failures.find((failure) => isSameError(failure, error)) ?? error }
+    const uncaught = failures.find((failure) => isSameError(failure, error))
+    if (uncaught || !cause) return { error: uncaught ?? error }
+    // An error has no mark, and one such as "no such user" may come only from a short list.
+    const again = await replay()
+    const isHidden =
+      !again.ok && (isTemporary(again.failure.code) || isDeepStrictEqual(again.failure, outcome.failure))
+    return { error: isHidden ? incomplete(`the result of ${name}`, cause.className) : error }
   }
   if (hasSideEffects(outcome)) {
     const message = `${name} is a query function, so it cannot send, set timers or write; nothing was done. Do that in a method of an instance`
@@ -180,15 +193,12 @@ export async function runFunction(
   // The sandbox reports the clock only for a run that has waited.
   const isFleeting =
     !hasAsked || outcome.hasReadClock === true || failures.length > 0 || inputs.some((one) => one.isFleeting)
-  // A run is deterministic, so a replay differs only by what the function has made of the marks.
   const unmarked = async () => {
-    const replayed = ({ id }: Call | ReadCall) => unmarkedInput(inputs, id)
-    const again = (await runWith(replayed, replayed)).outcome
+    const again = await replay()
     if (again.ok) return REPLY.encoded(again.reply ?? NULL)[0] ?? NULL
     // A sandbox that is busy has shown no difference.
     return isTemporary(again.failure.code) ? value : undefined
   }
-  const cause = inputs.find((one) => one.provisional)?.provisional
   return { value, usage: outcome.usage, isFleeting, provisional: cause && { ...cause, unmarked } }
 }
 
@@ -255,7 +265,7 @@ export async function ask(indexes: Indexes, question: Question): Promise<Answer>
     if (!effort.isCorrected) return { value, ms }
     const { isProvisional, ...rest } = shown
     const provisional = isProvisional && { className, unmarked: async () => encoded(rest) }
-    return { value, ms, isFleeting: true, provisional, omitsOutdated: found.unindexed !== undefined }
+    return { value, ms, isFleeting: true, provisional, omitsOutdated: effort.omitsOutdated === true }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     const own = error instanceof HalleyError ? error : new HalleyError(error.code, error.message)
