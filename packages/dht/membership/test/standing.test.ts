@@ -127,6 +127,14 @@ test('probation ends early if homes fall below N, or shrink below 2N', () => {
   assert.equal(onProbation('ABC', 2).declares('A', false).untilHome(), SUCCESSION_MS.most)
 })
 
+test('a node on probation that has lost all homes waits for one, unless they are leaving or it has never met any', () => {
+  const offline = (): Observer => Object.assign(onProbation('ABC'), { down: 'ABC' }).sees('ABC')
+  assert.equal(offline().sees('', 2 * TRANSITION_MS).standing.role, 'probation')
+  assert.ok(offline().sees('', MEETING_MS).sees('D').untilHome() > SHORTAGE_MS.least)
+  assert.equal(onProbation('A').declares('A', false).untilHome(), SUCCESSION_MS.most)
+  assert.equal(onProbation('').untilHome(), SHORTAGE_MS.most)
+})
+
 test('an outvoted node steps in last, then relies on nobody, and stores for the larger N', () => {
   const node = onProbation('ABCDE')
   node.standing.outvoted([5, 3, 3])

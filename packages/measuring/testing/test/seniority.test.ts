@@ -147,6 +147,22 @@ test('an object with R = 1 waits for a second home once, and does without if non
   assert.ok((await msOfGet(keys[1]!)) < 2_500)
 })
 
+test('two newcomers that were offline together do not outvote the homes', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 600_000, story: false })
+  const owner = network.nodes[0]!
+  await network.advance('3m')
+  for (const key of 'abcdefgh') await owner.put(key, { code: MINE })
+  const pair = [await network.join(), await network.join()]
+  await network.advance('10s')
+  network.partition(pair)
+  await network.advance('90s')
+  for (const key of 'abcdefgh') await assert.rejects(pair[0]!.put(key, { code: THEIRS }))
+  network.heal()
+  await network.advance('1m')
+  for (const key of 'abcdefgh') await assertValue([owner, ...pair], key, 'mine')
+  for (const { role } of pair) assert.equal(role, 'probation')
+})
+
 test('a pinned delete removes only the rival', async () => {
   await using network = await open()
   const { owner, laptop, key } = await contest(network)
@@ -167,7 +183,7 @@ test('a rival cannot give copies of the key away', async () => {
   await using network = await open()
   const code = `export default {
     async onGet () {
-      try { await comet.put(comet.key, this, await comet.lookup()) } catch ({ code }) { return code }
+      try { await comet.put(comet.getASOKey(), this, await comet.lookup()) } catch ({ code }) { return code }
     }
   }`
   const { owner, key } = await contest(network, { theirs: { code } })

@@ -111,6 +111,8 @@ export class Standing {
   #mayLackCopies = false
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
+  /** This node on probation has lost all homes, and so is probably offline. As a home it would take every key for free, and later vote for its own objects. */
+  #isCutOff = false
   /** With fewer homes up, the network is short of them, since `#shortSince`. See RESERVE. */
   #homesNeeded = 0
   /** The network's N, R and W, if they differ from this node's and it has to yield to them. The node is then "outvoted". */
@@ -324,6 +326,13 @@ export class Standing {
       const [usualN, usualR, usualW] = this.#outvotedBy
       this.#homesNeeded = Math.max(usualR, usualW, Math.min(usualN, n))
     }
+    // The homes come back one by one, so the shortage counts from the first.
+    if (this.#isCutOff && homes > 0) this.#shortSince = undefined
+    // Homes that leave in order are not down, and need a successor.
+    this.#isCutOff =
+      this.#role === 'probation' &&
+      homes === 0 &&
+      (this.#isCutOff || [...this.#neighbours.keys()].filter((node) => this.#init.isDown(node)).length >= n)
     if (homes >= this.#homesNeeded) this.#shortSince = undefined
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
@@ -395,6 +404,7 @@ export class Standing {
 
   /** When this node's probation ends: at the regular time, or sooner during a shortage of homes. */
   get #homeAt(): Millis {
+    if (this.#isCutOff) return Number.POSITIVE_INFINITY
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
     const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
     // An outvoted node steps in after all other waiting nodes. Outvoted nodes are ordered by the hashes of their ids, so that no more step in than are
