@@ -111,6 +111,24 @@ test('a retry repeats neither the cancelled work, nor a step that has got a subs
   }
 })
 
+test('a step that has failed in the middle of a cleanup is repeated as the refusal advises', async (t) => {
+  const body = (handler: string) =>
+    undoing(`let isDue; {
+      await using stack = new AsyncDisposableStack()
+      stack.defer(() => comet.cleanup(() => log.add('once')))
+      stack.defer(() => comet.cleanup(() => release('a')${handler}))
+    } if (isDue) await comet.cleanup(() => release('a'))`)
+  const { run, deploy, bank, ending, lines } = await startBank(t, body(''))
+  await run.start(null)
+  await run.cancel()
+  assert.equal(await ending(), 'cancelled METHOD_THREW')
+  await bank().open()
+  await assert.rejects(run.resume({ retry: true }), /catches its error inside the cleanup.*without --retry/)
+  await deploy(body('.catch(() => { isDue = true })'))
+  await run.resume()
+  assert.deepEqual([await ending(), await lines()], ['cancelled clean a', ['once']])
+})
+
 test('a void that its destination has refused is retried, also after its timeout has run out', async (t) => {
   const slow = Promise.withResolvers<Response>()
   const responses = [new Response('busy', { status: 503 }), slow.promise]

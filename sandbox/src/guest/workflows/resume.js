@@ -85,7 +85,7 @@ export const reopenCleanup = (run, isRetry) => {
   }
   if (isRetry && retried.size === 0 && hasFunctionEnded)
     refuseRetry(
-      'no step has failed since the last one that may have taken effect; "halley run show" lists the steps'
+      'no step has failed since the last one that may have taken effect. To repeat an earlier one, deploy code that catches its error inside the cleanup and repeats it after the last step, and resume without --retry'
     )
   if (retried.size > 0) run.retry = [...retried.keys()].sort((a, b) => a - b)
   run.done = Math.min(run.done, index)
