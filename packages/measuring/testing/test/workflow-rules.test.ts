@@ -25,9 +25,9 @@ const POST = `const post = (path, signal) => fetch('https://out.test/' + path, {
   });`
 
 /** One workflow with several bodies. A run is named after its body. */
-async function startBodies(t: TestContext, bodies: Record<string, string>, rules = '0.5') {
+async function startBodies(t: TestContext, bodies: Record<string, string>, rules = '0.5', limits = {}) {
   const cases = Object.entries(bodies).map(([name, body]) => `if (input === '${name}') { ${body} }`)
-  const flow = await startFlow(t, cases.join('\n'), { rules, more: POST })
+  const flow = await startFlow(t, cases.join('\n'), { rules, limits, more: POST })
   const begin = async (name: string) => {
     const run = flow.node.workflow('flow', name)
     await run.start(name)
@@ -260,6 +260,33 @@ test('under 0.5, a run that learns of its cancellation from the signal does not 
     unread: 'completed clean',
     committed: 'completed done clean'
   })
+})
+
+test('under 0.5, a listener keeps a run from completing only if it has made a difference', async (t) => {
+  const flag = 'let stop = false; comet.signal.onabort = () => { stop = true }'
+  const bodies = {
+    sdk: `const own = new AbortController(); comet.signal.addEventListener('abort', () => own.abort())
+      await log.add('once'); await post('held'); return { id: crypto.randomUUID(), error: new Error('kept') }`,
+    delay: `await new Promise((done, fail) => {
+        setTimeout(done, 1); comet.signal.addEventListener('abort', () => fail(comet.signal.reason))
+      }); return (await post('held')).status`,
+    lastRound: `${flag}; for (const path of ['held']) if (!stop) await post(path)`,
+    result: `${flag}; await post('held'); return stop`,
+    skipped: `${flag}; await post('held'); if (!stop) await comet.cleanup(() => log.add('never'))`,
+    batches: `${flag}; while (!stop) await comet.cleanup(() => post('held'))`,
+    spinning: `${flag}; await post('held'); while (!stop);`
+  }
+  const { node, outcomes } = await startBodies(t, bodies, '0.5', { instructions: 1_000_000 })
+  assert.deepEqual(await outcomes(), {
+    sdk: 'completed once clean',
+    delay: 'completed clean',
+    lastRound: 'completed clean',
+    result: 'cancelled clean',
+    skipped: 'cancelled clean',
+    batches: 'cancelled clean',
+    spinning: 'cancelled clean'
+  })
+  assert.equal(await node.workflow('flow', 'delay').result(), 200)
 })
 
 test('under 0.5, a cleanup waits for earlier requests without a cancellation too', async (t) => {

@@ -21,7 +21,7 @@
 //   isCutShort            the cancellation has kept the code from doing something, so even a returned result does not complete the run
 //   hiddenFailure         a failure after the cancellation that the function's own end does not show. The run ends with it
 /** @import { End } from './execution.js' */
-/** @import { Cancel } from './formats.js' */
+/** @import { Cancel, Entry } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
 /** @import { Context, Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
@@ -54,7 +54,7 @@ import {
 } from './steps.js'
 import { noteAdmitted, noteRefused, refusalOf } from './undone.js'
 import { coded, errorOf, isOwnCancellation } from './values.js'
-import { isOfLostWait, startTimer } from './waits.js'
+import { startTimer } from './waits.js'
 
 /** Further refusals in one turn are held back, so that a loop which swallows them leaves room for the cleanup of other branches. */
 const REFUSALS_IN_TURN = 100
@@ -76,16 +76,17 @@ const neverAborted = new AbortController().signal
 export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation)
 
 /**
- * Aborts `comet.signal`. Code that reads that, or listens to it, may stop early, so the run then ends as cancelled even if the function returns a result.
- * Listeners do not count while a cleanup runs: the run may be past its point of no return, and packages often leave their listeners behind.
- * @param {string} message
+ * Aborts `comet.signal`. Code that reads that may stop early, so the run then ends as cancelled even if the function returns a result.
+ * Whether a listener has made a difference is decided at the end (listeners.js).
+ * @param {Entry<Cancel>} entry
  */
-const abortSignal = (message) => {
-  const countsListeners = !hasCleanups() && execution.ending === undefined
+const abortSignal = ({ value, index, isMuted }) => {
+  if (isMuted || execution.isMuted) return
   let isDispatching = true
   try {
-    events.abort(cancellation, coded('RUN_CANCELLED', message), (listener) => {
-      if (listener ? countsListeners && !isOfLostWait(listener) : !isDispatching) execution.isCutShort = true
+    events.abort(cancellation, coded('RUN_CANCELLED', value), (listener) => {
+      if (listener && execution.ending === undefined) execution.heardAt = index
+      if (!isDispatching) execution.isCutShort = true
     })
   } finally {
     isDispatching = false
@@ -175,7 +176,7 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value: race })
 }
 
-/** Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series continue. @param {Cancel} entry @returns {Turns} */
+/** Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series continue. @param {Entry<Cancel>} entry @returns {Turns} */
 function* beginSettling(entry) {
   keepBegunSeries()
   for (const step of [...pending.values()])
@@ -189,7 +190,7 @@ function* beginSettling(entry) {
       holdBack(step)
     }
   isAborting = execution.ending === undefined
-  yield () => abortSignal(entry.value)
+  yield () => abortSignal(entry)
   isAborting = false
   execution.hasCleanedUp ||= hasCleanups()
 }
@@ -242,15 +243,18 @@ const afterDeclaredTurn = () => {
 
 /** Ends the run once the function and its cleanups have ended. A cancelled run also waits for its calls and requests in flight. */
 const finishIfOver = () => {
-  const { ending, hiddenFailure } = execution
+  const { ending, hiddenFailure, heardAt } = execution
   if (ending === undefined || !haveCleanupsEnded()) return
   if (!execution.cancellation) return finish(ending)
   if (series.size > 0 || pending.values().some(({ send, isWait }) => send && !isWait)) return
   // A function that has returned without being affected by the cancellation completes the run.
-  if ('result' in ending && !execution.isCutShort && !hiddenFailure) finish({ ...ending, isComplete: true })
+  const hasResult = 'result' in ending && !execution.isCutShort && !hiddenFailure
+  if (hasResult && heardAt === undefined) finish({ ...ending, isComplete: true })
   // Other branches may have yet to hear of the cancellation, and to clean up.
   else if (execution.isCancellationThrown)
-    finish(hiddenFailure ?? (isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() }))
+    finish(
+      hiddenFailure ?? (hasResult || isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() })
+    )
 }
 
 /** @returns {Context} */

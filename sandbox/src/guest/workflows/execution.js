@@ -31,6 +31,10 @@ export const execution = {
   isCancellationThrown: false,
   /** Whether the cancellation has kept the code from doing something. */
   isCutShort: false,
+  /** The index of the cancellation, if it has called a listener of `comet.signal` before the function ended. @type {number | undefined} */
+  heardAt: undefined,
+  /** Whether `comet.signal` does not abort in this replay (listeners.js). */
+  isMuted: false,
   /** Whether a step has thrown RUN_CANCELLED. */
   isTold: false,
   /** Whether a declared cleanup has run since the cancellation. */

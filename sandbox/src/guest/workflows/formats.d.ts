@@ -39,6 +39,8 @@ export interface Run {
   sentAtCancellation?: number
   /** The cancellation still waits for the steps that were in flight. */
   isSettling?: true
+  /** While the run is replayed without its listeners (listeners.js): the index of the cancellation, and the digest of the result. */
+  mutedReplay?: { index: number; digest: string }
   /** When those steps had ended, or when the cleanup was resumed. */
   cleanupAt?: number
   /** For a cancelled run: why its cleanup has not finished, or the error with which it had failed before. */
@@ -166,6 +168,8 @@ export interface Signal extends Content {
 
 export interface Cancel extends Content {
   type: 'cancel'
+  /** The listeners of `comet.signal` have made no difference, so a replay leaves them out. */
+  isMuted?: true
   /** The run's `sent` at that time. Release 0.3.0 writes none. */
   sent?: number
   /** The message. */

@@ -48,7 +48,7 @@ function* deliverOutcome(outcome) {
   yield () => step.take(outcome)
 }
 
-/** @param {Cancel} entry */
+/** @param {Entry<Cancel>} entry */
 const deliverCancellation = (entry) => {
   // Fixed code may have returned before it reaches the cancellation.
   if (execution.end && 'result' in execution.end && unsent.size === 0) execution.end.isComplete = true

@@ -66,7 +66,7 @@ export const readEntry = (index) => {
   return entry
 }
 
-/** Adds to an entry what was not known when it was written. @param {number} index @param {{ isRetried: true } | { step: 0 } | { at: number, rules?: number }} fields */
+/** Adds to an entry what was not known when it was written. @param {number} index @param {{ isRetried: true } | { isMuted: true } | { step: 0 } | { at: number, rules?: number }} fields */
 export const amendEntry = (index, fields) =>
   rows.put(rowKey(index), { ...entryRow(rowKey(index)), ...fields })
 

@@ -12,7 +12,7 @@
 //   cleanup    code that may still begin steps after a cancellation, such as a refund
 //   held back  of a step that a cancellation stops: it stays unsettled until the steps in flight have settled, and then throws RUN_CANCELLED
 /** @import { End } from './execution.js' */
-/** @import { Cancel, Outcome } from './formats.js' */
+/** @import { Cancel, Entry, Outcome } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
@@ -40,7 +40,7 @@
  * @property {(messages: string[]) => void} [noteRejections] sees the unhandled rejections, after each entry
  * @property {(end: End, called?: Promise<unknown>) => void} end the function has ended or restarted, or a callback has thrown. `called` is the function's
  *   promise, if that has settled
- * @property {(entry: Cancel) => Turns | void} cancel delivers the entry of a cancellation
+ * @property {(entry: Entry<Cancel>) => Turns | void} cancel delivers the entry of a cancellation
  * @property {() => (() => void) | void} [afterTurn] runs after each turn, and may return the task of a further one
  * @property {() => Turns} [afterInput] continues a cancellation after each entry, before signals are delivered
  * @property {() => Turns | void} [whenStuck] runs if no step and no timer is left. Unless it changes that, the function ends with PROMISE_PENDING

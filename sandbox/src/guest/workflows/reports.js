@@ -107,10 +107,10 @@ export const currentProgress = () => {
 
 /** Makes the function's result fit for the state. One that cannot be stored counts as thrown, so that fixed code may do more. */
 export const settleResult = () => {
-  const { end, cancellation } = execution
+  const { end, cancellation, heardAt } = execution
   const result = end?.result
-  // A cancelled run has no result, unless the cancellation came too late to change anything (`isComplete`).
-  if (typeof result !== 'object' || (cancellation && !end?.isComplete) || isValue(result)) return
+  // A cancelled run has no result, unless the cancellation came too late to change anything (`isComplete`), or may have (listeners.js).
+  if (typeof result !== 'object' || (cancellation && !end?.isComplete && !heardAt) || isValue(result)) return
   try {
     const { copy, hasErrors } = storable(result, 'the result')
     if (hasErrors) execution.end = { ...end, result: copy }

@@ -19,6 +19,7 @@ import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution } from './execution.js'
 import { amendEntry, append, removeEntry } from './journal.js'
+import { beginMutedReplay, continueMutedReplay } from './listeners.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
 import { isAttended, pending, unsent } from './steps.js'
@@ -133,6 +134,7 @@ const WHILE_LIVE = [
   'waitsFor',
   'inFlight',
   'isSettling',
+  'mutedReplay',
   'abandonAt'
 ]
 
@@ -184,14 +186,17 @@ const rest = (run) => {
   else real.dropCached('run')
 }
 
+/** @param {Run} run */
+const continueInNextEvent = (run) => {
+  Object.assign(run, { state: 'running', isBehind: true })
+  schedule(run)
+}
+
 /** Catches up with the journal, sends new steps, and ends, restarts or suspends the run. Throws the run's failure. @param {Run} run @param {Entry} [fresh] */
 const execute = (run, fresh) => {
   delete run.isRestarting
   delete run.warmUntil
-  if (!catchUp(run, fresh)) {
-    Object.assign(run, { state: 'running', isBehind: true })
-    return schedule(run)
-  }
+  if (!catchUp(run, fresh)) return continueInNextEvent(run)
   if (run.retry !== undefined && (earliestDue() ?? NEVER) <= Date.now())
     run.graceUntil = Date.now() + RETRY_GRACE_MS
   const { count, hasMore } = dispatch(run)
@@ -207,6 +212,10 @@ const execute = (run, fresh) => {
   if (end && unsent.size === 0) {
     const failed = execution.cancellation && !end.isComplete ? failureOfCleanup(end) : end
     if (failed && 'thrown' in failed) throw failed.thrown
+    if ('result' in end && execution.heardAt !== undefined) {
+      beginMutedReplay(run, execution.heardAt, end.result)
+      return continueInNextEvent(run)
+    }
     if (end.isComplete) delete run.cancellation
     return end.restart && !run.cancellation
       ? restart(run, end.restart)
@@ -232,8 +241,13 @@ export const advance = (run, fresh, isTrial = false) => {
   const { stopped } = run
   const place = stopped && { file: stopped.file, line: stopped.line, column: stopped.column }
   try {
+    if (run.mutedReplay) {
+      const ending = continueMutedReplay(run, run.mutedReplay)
+      if (ending) endRun(run, ending)
+      else continueInNextEvent(run)
+    }
     // A thrown error is produced again, which records the steps before it. Any other failure, such as a limit, would only stop this attempt too.
-    if (stopped === undefined || stopped.isThrown) execute(run, fresh)
+    else if (stopped === undefined || stopped.isThrown) execute(run, fresh)
     else endRun(run, { state: 'failed', error: { ...errorOf(stopped), ...place } })
   } catch (thrown) {
     const error = errorOf(thrown)

@@ -23,12 +23,6 @@ export const startTimer = (step) => {
   if (step.until !== undefined) step.timer = addTimer(step.until - now, () => conclude(step, {}))
 }
 
-/** The wait that each listener of an `AbortSignal` ends. @type {WeakMap<object, PendingStep>} */
-const waitOf = new WeakMap()
-
-/** @param {object} listener */
-export const isOfLostWait = (listener) => waitOf.get(listener)?.isParked === true
-
 /** Ends the wait when the signal aborts. @param {PendingStep} step @param {AbortSignal} signal @param {(error: unknown) => void} reject */
 const abortWith = (step, signal, reject) => {
   const abort = () => {
@@ -36,7 +30,6 @@ const abortWith = (step, signal, reject) => {
     step.isParked = false
     reject(signal.reason)
   }
-  waitOf.set(abort, step)
   const { take } = step
   step.take = (outcome) => {
     signal.removeEventListener('abort', abort)
