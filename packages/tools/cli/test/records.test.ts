@@ -62,6 +62,7 @@ test('a column has the type that it is given, and no number is guessed', async (
   assert.equal(await cell('', 'number'), undefined)
   for (const text of ['1,234', '1.234', '1,5', '-', '4 €', '9007199254740993'])
     await assert.rejects(cell(text, 'number'), /line 2: /, text)
+  await assert.rejects(cell(' -   ', 'comma-number'), /may mean zero or no value/)
 })
 
 test('the command chooses the spelling of a column', async (t) => {

@@ -23,6 +23,8 @@ export function numberIn(
     return { why: `is ambiguous; ${TYPES}` }
   const [unit] = /[\p{Sc}%]/u.exec(text) ?? []
   if (unit) return { why: `has the unit ${unit}; format the column as plain numbers, or load it as text` }
+  if (/^[-–—]$/.test(text))
+    return { why: 'may mean zero or no value; format the column as plain numbers, or load it as text' }
   const [, sign, whole = '', fraction, exponent = ''] =
     (type === 'comma-number' ? WITH_COMMA : WITH_POINT).exec(text) ?? []
   if (!whole && !fraction) return { why: `is no ${type}; ${TYPES}` }
