@@ -123,6 +123,18 @@ test('a large class answers without its failed upgrades, and is listed only once
   assert.equal(listed.callCount(), 0)
 })
 
+test('a large class is provisional after a rollback that some instances cannot take', async (t) => {
+  const { node, deploy, swept } = await start(t)
+  t.mock.property(LARGE_CLASS, 'instances', 5)
+  await deploy(RENAMED, 30)
+  await swept()
+  await node.classes.rollback('note')
+  await swept()
+  // Only the first query lists the class.
+  for (const round of ['first', 'second'])
+    assert.equal((await node.classes.callQuery('note', 'list')).isProvisional, true, round)
+})
+
 const MARKS = "fate = ''; mark(fate: string) { this.fate = fate }"
 const [MARKED, FATED] = await Promise.all([
   note('isPrivate', MARKS),

@@ -479,22 +479,22 @@ test('the undo of an import brings back the sends that the import has cancelled'
     { account: account() },
     keys
   )
-  const code = `export default { n: 0, onUpdate() { this.n++; comet.send('single').count() }, onMessage() {} }`
-  await node.ordered.put('single', { code })
+  const code = `export default { n: 0, onUpdate() { this.n++; comet.send('other').count() }, onMessage() { this.n++ }, onGet() { return this.n } }`
+  for (const key of ['single', 'other']) await node.ordered.put(key, { code })
   const file = join(folder, 'all.jsonl')
   await captured('export', file, '--node', url)
   const release = await holdMessages()
   await call('account/0', 'transfer', 'account/1', 5)
   await node.ordered.set('single', 1)
   for (const key of ['account/0', 'single']) {
-    assert.equal(
-      /may be lost.*objects without a class/.test(await halley('import', file, key)),
-      key === 'single'
-    )
+    const said = await halley('import', file, key)
+    assert.match(said, /cancelled 1 waiting message; "halley undo"/)
+    assert.equal(/may be lost.*objects without a class/.test(said), key === 'single')
     assert.match(await halley('undo', '--yes'), /1 message or webhook that waited then continues/)
   }
   await release()
   assert.deepEqual(await balances(), [996, 1006])
+  await until(async () => (await node.ordered.get('other'))?.value === 1)
 })
 
 test('code that goes back without the state shortens no list in silence', async (t) => {
@@ -511,6 +511,7 @@ test('code that goes back without the state shortens no list in silence', async 
     'onUpgrade(old: any) { this.bid = old.price ?? this.bid; delete (this as any).price }'
   )
   const { folder, node, url, halley, deploy, call } = await bank(t, { lot: lot('price') }, keysOf('lot', 12))
+  const status = () => captured('class', 'status', 'lot', '--wait', '--node', url)
   const list = async () => (await node.classes.callQuery('lot', 'list')).value
   const file = join(folder, 'all.jsonl')
   await captured('export', file, '--node', url)
@@ -523,8 +524,9 @@ test('code that goes back without the state shortens no list in silence', async 
     assert.match(err, /deploy the newer code again, or .*"halley undo"/)
     assert.doesNotMatch(out + err, /all instances|roll back/)
     assert.deepEqual([code, await list()], [0, 'provisional'])
+    assert.equal((await status()).code, 1)
     await follow()
-    assert.equal(await list(), 12)
+    assert.deepEqual([(await status()).code, await list()], [0, 12])
   }
 
   await call('lot/new', 'earn', 1)
@@ -553,6 +555,12 @@ test('the advice about code and pages that stay or go back can be followed', asy
   await deploy({ account: ZEROING, bank: ZEROING })
   const { err } = await attempt('restore', file, ...keys)
   await halley('restore', file, '--yes', ...advised(err, /whole class with (.*?), or/))
+  assert.deepEqual(await balances(), [1001, 1001])
+
+  await deploy({ account: ZEROING, bank: good })
+  assert.match((await attempt('restore', file, 'account/0')).err, /roll it back first/)
+  await captured('class', 'rollback', 'account', '--node', url)
+  await halley('restore', file, 'account/0')
   assert.deepEqual(await balances(), [1001, 1001])
 
   mkdirSync(join(folder, 'public'))

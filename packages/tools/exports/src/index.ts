@@ -3,6 +3,7 @@ export { type Checkpoint, Collector, type ExportTotals } from './export/collect.
 export { HeldCut } from './export/cut.ts'
 export { type BackupOptions, ScheduledBackups, thinnedOut } from './export/scheduled-backups.ts'
 export { type Output, openOutput, resumeOutput } from './export/write.ts'
+export { notingCancelled } from './import/cancelled.ts'
 export { checkImport } from './import/check.ts'
 export { noticingMistakes, prepareInstances } from './import/instances.ts'
 export { readExport } from './import/read.ts'

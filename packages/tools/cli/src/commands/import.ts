@@ -10,6 +10,7 @@ import {
   type Line,
   markedKeyOf,
   noticingMistakes,
+  notingCancelled,
   prepareInstances,
   Review,
   readExport,
@@ -61,7 +62,9 @@ export function addImport(program: Command, terminal: Terminal): void {
         beforeRepeat: options.ifAbsent ? undefined : saveNow
       }
       const noted = contents ? lines : noting(review.checkingPipe(lines), () => save)
-      await storeObjects(noted, { ...options, keys }, terminal, resumption)
+      await notingCancelled(save, options, terminal, () =>
+        storeObjects(noted, { ...options, keys }, terminal, resumption)
+      )
       await review.finish()
     })
   withSaveOptions(withStoreOptions(command)).examples(

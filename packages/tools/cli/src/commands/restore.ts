@@ -22,6 +22,7 @@ import {
   deployedClasses,
   type Line,
   noticingMistakes,
+  notingCancelled,
   prepareInstances,
   Review,
   readExport,
@@ -115,8 +116,8 @@ async function restore(
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
   const scope = { classes: [], code: upgrading, keys: contents.keys }
   const save = () => saveFirst('restore', scope, options, terminal)
-  const isSaved = options.after === undefined && !options.ifAbsent && (await save()) !== undefined
-  const review = new Review(options, terminal, isSaved)
+  const saved = options.after === undefined && !options.ifAbsent ? await save() : undefined
+  const review = new Review(options, terminal, saved !== undefined)
   await review.checkFile(untilDamage((readAll ?? lines)()), contents)
   await addClasses()
   await bringBackCode(earlier, contents, options, retries)
@@ -124,7 +125,7 @@ async function restore(
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
   const restored = renumbered(noticingMistakes(lines(), retries, warn), await classes())
-  await storeObjects(restored, options, terminal, resumption)
+  await notingCancelled(saved, options, terminal, () => storeObjects(restored, options, terminal, resumption))
   await review.finish()
 }
 

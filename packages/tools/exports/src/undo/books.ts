@@ -4,7 +4,7 @@
 //
 //   goes back    the message since     so
 //   sender       still waits           it waits again
-//   sender       was cancelled         it waits again. An import cancels without a trace, so this shows only if nothing has reached the class
+//   sender       was cancelled         it waits again. The import has noted that in its save, or nothing has reached the class
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
@@ -37,6 +37,8 @@ export interface Sides {
   readonly workflows: readonly string[]
   /** The classes that are not partners, so that no message of those that go back has reached them. */
   readonly unreached?: readonly string[]
+  /** The ids of the messages that an import has cancelled. */
+  readonly cancelled?: ReadonlySet<string> | undefined
   /** The partners that have instances which stay. */
   readonly staying: readonly string[]
 }
@@ -77,10 +79,9 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
   const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
   const sends = waited.flatMap((send) => {
     const isCancelled =
-      send.isInstance &&
       goesBack(send.from) &&
       !now.sends.has(send.send) &&
-      sides.unreached?.includes(classOf(send.to))
+      (sides.cancelled?.has(send.send) || (send.isInstance && sides.unreached?.includes(classOf(send.to))))
     if (crosses(send) && !isCancelled) return settled(send, now.sends.get(send.send), goesBack(send.from))
     return goesBack(send.from) ? [send] : []
   })
@@ -107,7 +108,7 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
 }
 
 /** Whether the send is a message that has not reached its receiver. */
-function isInFlight(send: ExportedSend | undefined): boolean {
+export function isInFlight(send: ExportedSend | undefined): boolean {
   return send?.kind === 'message' && send.answer === undefined && send.failure === undefined
 }
 

@@ -128,7 +128,7 @@ export async function bringBack(
       }
       await renewHold()
       const spared = plan.classes.flatMap(({ scope }) => scope.spared)
-      for (const save of [wanted.save, own]) await save?.noteSpared(spared)
+      for (const save of [wanted.save, own]) await save?.note('spared', spared)
     } catch (error) {
       await pause?.end()
       await own?.discard()
@@ -146,6 +146,8 @@ export async function bringBack(
         )
       const sends = plan.books.sends.filter(({ from }) => !kept.has(orderedKey(from)))
       if (pause !== undefined) await storeSends(retries, sends)
+      // They wait again, and may have been delivered by the time this undo is repeated.
+      await wanted.save?.note('cancelled', [])
       if ((await pause?.end()) === false)
         throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
       if (plan.release !== undefined) await returnToRelease(options, plan.release, terminal)

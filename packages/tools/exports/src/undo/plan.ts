@@ -122,7 +122,9 @@ export async function planOf(
           isDeploy: save.about.action === 'deploy',
           // Any code may have reached the instances that a finished undo has spared.
           before:
-            save.about.action === 'deploy' && save.about.isUndone ? new Set<string>() : await save.spared(),
+            save.about.action === 'deploy' && save.about.isUndone
+              ? new Set<string>()
+              : await save.noted('spared'),
           canPause: await honoursPauses(retries)
         }
   const classes: Plan['classes'][number][] = []
@@ -136,7 +138,7 @@ export async function planOf(
   const unreached = present.flatMap(({ name, ordered }) => (ordered && !partners.includes(name) ? name : []))
   const books = await booksOf(
     wanted.lines(),
-    { goesBack, staying, unreached, workflows },
+    { goesBack, staying, unreached, workflows, cancelled: await save?.noted('cancelled') },
     senders.length > 0,
     retries
   )

@@ -5,6 +5,7 @@
 //                                                   catalog and the code of their classes
 //                                   keys.jsonl      for an import: the keys that it writes. Those that the export lacks were absent
 //                                   spared.json     the keys of the instances that an undo has left alone (scope.ts)
+//                                   cancelled.json  the ids of the messages that an import has cancelled (../import/cancelled.ts)
 //                                   about.json      written last, so a folder without it is no save
 import { appendFileSync, existsSync } from 'node:fs'
 import { access, constants, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
@@ -27,9 +28,10 @@ import {
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, sha256 } from '@halley/model'
 import { Option } from 'commander'
-import type { ClassView, Status } from 'halley'
+import type { ClassView, ExportedSend, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
+import { isInFlight } from './books.ts'
 import { CATALOG_KEY, classOf, deployedClasses, inspected, markedKeyOf, sourceHashOf } from './classes.ts'
 import { type ClassCode, knownLinks, partnersOf, type Traffic, trafficOf } from './partners.ts'
 import { isInstanceOf } from './scope.ts'
@@ -68,6 +70,9 @@ export interface About {
   readonly isUndone?: true
 }
 
+/** The lists that are added to a finished save. */
+type List = 'spared' | 'cancelled'
+
 /** Saves that are kept for each cluster. */
 const KEPT = 10
 
@@ -85,6 +90,8 @@ export class Save {
   readonly folder: string
   readonly id: string
   readonly about: About
+  /** Whether it has a message that waits. Only the command that has made the save knows. */
+  hasMessages = false
 
   constructor(saves: string, id: string, about: About) {
     this.folder = join(saves, id)
@@ -117,13 +124,13 @@ export class Save {
     return keys
   }
 
-  async spared(): Promise<Set<string>> {
-    const file = join(this.folder, 'spared.json')
+  async noted(list: List): Promise<Set<string>> {
+    const file = join(this.folder, `${list}.json`)
     return new Set(existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : [])
   }
 
-  noteSpared(keys: readonly string[]): Promise<void> {
-    return this.#replace('spared.json', keys)
+  note(list: List, items: readonly string[]): Promise<void> {
+    return this.#replace(`${list}.json`, items)
   }
 
   describe(about: About): Promise<void> {
@@ -197,7 +204,8 @@ export async function saveFirst(
     const { partners = [], traffic } = await partnersIn(scope, retries)
     const others = partners.filter(({ name }) => !classes.includes(name))
     const whole = { ...scope, classes: [...scope.classes, ...others] }
-    const { objects, doubts, flaw } = await write(save.file, whole, retries, terminal)
+    const { objects, hasMessages, doubts, flaw } = await write(save.file, whole, retries, terminal)
+    save.hasMessages = hasMessages
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
     await save.describe({ ...about, objects, partners: namesOf(partners), traffic, flaw })
@@ -274,9 +282,15 @@ async function write(file: string, scope: Scope, retries: Retries, terminal: Ter
   const output = await openOutput(file, terminal)
   try {
     const { part, ordered } = partOf(scope, await hasWaitingSends(scope, retries))
-    const found = await new Collector(retries, ordered, part).collect(output)
+    let hasMessages = false
+    const found = await new Collector(retries, ordered, part).collect({
+      write(lines) {
+        hasMessages ||= lines.some((line) => isInFlight(line as ExportedSend))
+        return output.write(lines)
+      }
+    })
     await output.finish(true)
-    return found
+    return { ...found, hasMessages }
   } catch (error) {
     await output.abandon()
     throw error
