@@ -127,7 +127,8 @@ export type Input =
   | { readonly type: 'order.stop'; readonly id: number }
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
-  | { readonly type: 'order.recover'; readonly id: number }
+  /** With `only`, it recovers just these groups, and gives up no missing homes. */
+  | { readonly type: 'order.recover'; readonly id: number; readonly only?: readonly number[] }
   /** A question to the leader of a group (packages/ordered/order/src/questions.ts). Answered by `operator.answered`. */
   | { readonly type: 'order.ask'; readonly id: number; readonly question: Question }
   /** Answers `order.post`, `order.request` and `order.findClass`. */

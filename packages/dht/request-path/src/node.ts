@@ -534,7 +534,7 @@ export class Node {
       case 'membership.leave':
         return this.#leave(input.id, input.member, now)
       case 'order.recover':
-        replication.background(now).outages.giveUp()
+        if (input.only === undefined) replication.background(now).outages.giveUp()
         return this.#ordered.take(input)
       case 'owned.validated':
         return replication.validated(input.id, input.verdict, now)

@@ -184,9 +184,11 @@ export class Ordered {
         order.creationFacts = input
         return
       case 'order.survey':
+        return order.statusPoll((groups) => emit({ type: 'operator.surveyed', id: input.id, groups }))
       case 'order.recover':
-        return order[input.type === 'order.survey' ? 'statusPoll' : 'recover']((groups) =>
-          emit({ type: 'operator.surveyed', id: input.id, groups })
+        return order.recover(
+          (groups) => emit({ type: 'operator.surveyed', id: input.id, groups }),
+          input.only
         )
       case 'order.stop':
         return this.#stop((left) => emit({ type: 'operator.excused', id: input.id, left }))

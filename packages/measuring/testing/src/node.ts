@@ -160,7 +160,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   const orderedWith = (wait: Wait) =>
     orderedApi({
       clientWith: (mark) => clientOf(mark, undefined, wait),
-      survey: async (type) => ((await report(wait, { type })) as Report<'operator.surveyed'>).groups,
+      survey: async (type, only) =>
+        ((await report(wait, { type, ...(only && { only }) })) as Report<'operator.surveyed'>).groups,
       ask: askWith(wait),
       logs,
       importCatalog: (...entry) => time.during(classes.arrivals.importCatalog(...entry)),

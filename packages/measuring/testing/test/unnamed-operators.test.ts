@@ -1,4 +1,4 @@
-// On an open network, the requests that need a node named by --allow-export fail at any other, and change nothing in the groups of others.
+// On an open network, the requests that need a node named by --allow-export fail at any other before they change anything.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { ExportedSend } from 'halley'
@@ -35,7 +35,6 @@ test('only the named node imports sends, cancels them and recovers the groups of
   for (const node of others) node.crash()
   await network.advance('30s')
   const lost = async () => (await unnamed.ordered.recover({ dryRun: true })).groups.length
-  await assert.rejects(unnamed.ordered.recover(), { ...REFUSAL, code: 'NO_MAJORITY' })
   const before = await lost()
   await assert.rejects(unnamed.ordered.recover(), REFUSAL)
   await network.advance('10s')
@@ -53,7 +52,7 @@ test('a member of all groups needs no name', async (t) => {
   assert.notEqual((await unnamed.ordered.recover()).groups.length, 0)
 })
 
-test('unnamed survivors recover their groups in turn', async (t) => {
+test('an unnamed survivor leaves its own groups alone if those of others refuse it', async (t) => {
   const { network, unnamed, named, others } = await start(t, 5)
   await unnamed.ordered.put('key', { value: 1 })
   await network.advance('10s')
@@ -62,15 +61,8 @@ test('unnamed survivors recover their groups in turn', async (t) => {
   const { groups } = await others[0]!.ordered.recover({ dryRun: true })
   const ownedBy = ({ id }: TestNode) => groups.filter(({ survivor }) => survivor === id).length
   others.sort((a, b) => ownedBy(a) - ownedBy(b))
-  const results: string[] = []
-  for (const { ordered } of others)
-    results.push(
-      await ordered.recover().then(
-        () => 'done',
-        ({ message }) => message
-      )
-    )
-  assert.match(results[0]!, /refuse this node.*--allow-export/)
-  assert.equal(results.at(-1), 'done')
-  assert.equal((await others[0]!.ordered.get('key')).value, 1)
+  const { ordered } = others.find((node) => ownedBy(node) > 0)!
+  await assert.rejects(ordered.recover(), REFUSAL)
+  await network.advance('10s')
+  assert.equal((await ordered.recover({ dryRun: true })).groups.length, groups.length)
 })

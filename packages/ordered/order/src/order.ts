@@ -252,12 +252,12 @@ export class Order {
    * Creates the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be
    * found. `done` gets the groups in their state before the recovery.
    */
-  recover(done: (groups: readonly GroupView[]) => void): void {
+  recover(done: (groups: readonly GroupView[]) => void, only?: readonly number[]): void {
     const { self, mayExport } = this.#init
     this.#statusPoll.begin((groups) => {
       if (groups.length === 0) this.#members?.create()
       for (const { group, state, survivor, revision, era: found } of groups) {
-        if (state !== 'lost') continue
+        if (state !== 'lost' || only?.includes(group) === false) continue
         const epoch = epochAfter(Math.max(found, this.#router.epochOf(group)), sha256(this.#unique()))
         if (survivor !== undefined && revision > 0) this.#send(survivor, { type: 'recover', group, epoch })
         // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger must not, since the members may merely be restarting.

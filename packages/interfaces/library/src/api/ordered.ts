@@ -32,7 +32,10 @@ export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */
   readonly clientWith: (mark: (key: string) => Key) => Client
   /** Returns the state of all groups. `order.recover` also forces the recovery of those without a majority. */
-  readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
+  readonly survey: (
+    type: 'order.survey' | 'order.recover',
+    only?: readonly number[]
+  ) => Promise<readonly GroupView[]>
   readonly ask: AskLeader
   readonly logs: Logs
   readonly importCatalog: Arrivals['importCatalog']
@@ -100,28 +103,48 @@ export function orderedApi({
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
     const missing = missingHomes()
+    const foreign = dryRun ? [] : await recoverForeign()
     const before = await survey(dryRun ? 'order.survey' : 'order.recover')
     const recovery = {
       founded: before.length === 0,
-      groups: before.filter(({ state }) => state === 'lost'),
+      groups: before
+        .map((view) => foreign.find(({ group }) => group === view.group) ?? view)
+        .filter(({ state }) => state === 'lost'),
       ...(missing > 0 && { missingHomes: missing })
     }
     if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
+    await awaitLeaders(before)
+    await recovered()
+    return recovery
+  }
+
+  /** A node that may be unnamed begins with the groups of others, so that their refusal leaves its own groups and missing homes as they are. */
+  async function recoverForeign(): Promise<GroupView[]> {
+    if (!standing || mayExport(standing.trust, standing.self)) return []
+    const { self } = standing
+    const lost = (await groups()).filter(({ state }) => state === 'lost')
+    if (lost.some(({ revision }) => revision === 0)) throw recoveryRefused(self, 0)
+    const foreign = lost.filter(
+      ({ survivor, members, outgoing = [] }) =>
+        survivor !== self && [...members, ...outgoing].every(({ node }) => node !== self)
+    )
+    const only = foreign.map(({ group }) => group)
+    if (only.length > 0) await awaitLeaders(await survey('order.recover', only), only)
+    return foreign
+  }
+
+  /** @param before all groups, as the recovery has found them */
+  async function awaitLeaders(before: readonly GroupView[], only?: readonly number[]): Promise<void> {
+    const isWanted = ({ group }: GroupView): boolean => only?.includes(group) ?? true
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
-      const now = await groups()
+      const now = (await groups()).filter(isWanted)
       const left = now.filter(({ leader }) => leader === undefined)
-      if (now.length > 0 && left.length === 0) {
-        await recovered()
-        return recovery
-      }
+      if (now.length > 0 && left.length === 0) return
       if (!standing?.trust.isOpenNetwork || left.length === 0) continue
-      if (!left.every((group) => hasRefused(before[group.group], group, standing))) continue
-      const done = recovery.groups.length - left.length
+      if (!left.every((group) => hasRefused(before[group.group], group))) continue
+      const done = before.filter((group) => isWanted(group) && group.state === 'lost').length - left.length
       if (done > 0) void recovered()
-      throw new HalleyError(
-        done > 0 ? 'NO_MAJORITY' : 'NOT_A_HOME',
-        `${done} of ${recovery.groups.length} groups were recovered, and the others refuse this node. On an open network, recover at a surviving member of each group, or start every node, including this one, with --allow-export ${standing.self}`
-      )
+      throw recoveryRefused(standing.self, done)
     }
     // Some groups may have recovered all the same.
     void recovered()
@@ -187,13 +210,18 @@ export function orderedApi({
 }
 
 /** Only a group's survivor knows whom it obeys, and it refuses in silence. One that obeys leaves its epoch before it answers the next poll. */
-function hasRefused(
-  before: GroupView | undefined,
-  after: GroupView,
-  { self, trust }: NonNullable<OrderedParts['standing']>
-): boolean {
+function hasRefused(before: GroupView | undefined, after: GroupView): boolean {
   if (before?.state !== 'lost' || after.state !== 'lost' || after.era !== before.era) return false
-  return before.revision === 0 ? !mayExport(trust, self) : after.survivor === before.survivor
+  return before.revision > 0 && after.survivor === before.survivor
+}
+
+/** @param done how many groups have obeyed */
+function recoveryRefused(self: string, done: number): HalleyError {
+  const outcome = done > 0 ? `only ${done} of them were recovered` : 'none was recovered'
+  return new HalleyError(
+    done > 0 ? 'NO_MAJORITY' : 'NOT_A_HOME',
+    `groups without a majority refuse this node, so ${outcome}. On an open network, start every node, including this one, with --allow-export ${self}`
+  )
 }
 
 function checkedOrderedKey(key: string): Key {

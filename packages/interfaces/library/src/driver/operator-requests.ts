@@ -73,10 +73,13 @@ export class OperatorRequests {
   }
 
   /** The state of the groups of ordered objects; for `order.recover`, their state before the recovery. */
-  async survey(type: 'order.survey' | 'order.recover'): Promise<readonly GroupView[]> {
+  async survey(
+    type: 'order.survey' | 'order.recover',
+    only?: readonly number[]
+  ): Promise<readonly GroupView[]> {
     // Wait for a background survey to end. The core would otherwise merge this survey into it, and return answers older than the operator's question.
     await this.#backgroundSurvey
-    return (await this.#send<'operator.surveyed'>({ type })).groups
+    return (await this.#send<'operator.surveyed'>({ type, ...(only && { only }) })).groups
   }
 
   /** A survey that the node makes for its own metrics. */

@@ -226,7 +226,7 @@ function createClients(
   const ask: AskLeader = (question) => requests.ask(question)
   const { api: ordered, ...scans } = orderedApi({
     clientWith,
-    survey: (type) => requests.survey(type),
+    survey: (...request) => requests.survey(...request),
     ask,
     logs,
     importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
