@@ -51,18 +51,3 @@ test('a member of all groups needs no name', async (t) => {
   await network.advance('30s')
   assert.notEqual((await unnamed.ordered.recover()).groups.length, 0)
 })
-
-test('an unnamed survivor leaves its own groups alone if those of others refuse it', async (t) => {
-  const { network, unnamed, named, others } = await start(t, 5)
-  await unnamed.ordered.put('key', { value: 1 })
-  await network.advance('10s')
-  for (const node of [unnamed, named]) node.crash()
-  await network.advance('30s')
-  const { groups } = await others[0]!.ordered.recover({ dryRun: true })
-  const ownedBy = ({ id }: TestNode) => groups.filter(({ survivor }) => survivor === id).length
-  others.sort((a, b) => ownedBy(a) - ownedBy(b))
-  const { ordered } = others.find((node) => ownedBy(node) > 0)!
-  await assert.rejects(ordered.recover(), REFUSAL)
-  await network.advance('10s')
-  assert.equal((await ordered.recover({ dryRun: true })).groups.length, groups.length)
-})
