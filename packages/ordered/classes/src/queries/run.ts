@@ -1,7 +1,6 @@
 // One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
 // its reads. ordered/aso/src/guest/queries.js is the other side, in the bundle.
 
-import { isDeepStrictEqual } from 'node:util'
 import type { IndexDefinition, IndexItem, IndexQuery } from '@halley/class-model'
 import { errorOf, HalleyError, methodError } from '@halley/local-client'
 import {
@@ -178,7 +177,8 @@ export async function runFunction(
     // An error has no mark, and one such as "no such user" may come only from a short list.
     const again = await replay()
     const isHidden =
-      !again.ok && (isTemporary(again.failure.code) || isDeepStrictEqual(again.failure, outcome.failure))
+      !again.ok &&
+      (isTemporary(again.failure.code) || JSON.stringify(again.failure) === JSON.stringify(outcome.failure))
     return { error: isHidden ? incomplete(`the result of ${name}`, cause.className) : error }
   }
   if (hasSideEffects(outcome)) {
