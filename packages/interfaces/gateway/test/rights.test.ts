@@ -119,8 +119,8 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
       ...under('POST /v1/classes/:class/', 'try-upgrade', 'rollback', 'pause', 'resume', 'hold'),
       ...under('POST /v1/releases', '', '/missing', '/pieces', '/rollback'),
       ...under('POST /v1/tracker/', 'settings', 'lists/:list', 'keys'),
-      ...under('PUT /v1/', 'classes/:class', 'tracker/lists/:list'),
-      ...under('DELETE /v1/', 'classes/:class', 'tracker/keys/:passkey')
+      ...under('PUT /v1/', 'classes/:class', 'tracker/lists/:list', 'tracker/object'),
+      ...under('DELETE /v1/', 'classes/:class', 'tracker/keys/:passkey', 'tracker/object')
     ]
   ]
 ]
