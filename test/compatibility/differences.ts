@@ -1,9 +1,9 @@
-// The tests of the last release that today's code is expected to fail. A reason is good if the test asserts a wrong result, a refusal of
+// The tests of the last release that today's code would fail, and that are left out. A reason is good if the test asserts a wrong result, a refusal of
 // what works now, a break of an earlier release's programs, or something that no release has promised, such as a private module.
 
 export interface Difference {
   readonly file: string
-  /** A part of the test's name. Without it, the whole file is left out, because it cannot be loaded. */
+  /** A part of the test's name. Without it, the whole file is left out. */
   readonly test?: string
   readonly reason: string
 }
@@ -12,9 +12,17 @@ const MERGED =
   'It expects a cluster with an acknowledged write to merge into another, which 0.4.0 kept apart.'
 const ADVICE =
   'It expects a message to advise --allow-export for queries, which would let strangers replace objects.'
+const ROUTES = 'It expects its own table to list all routes, and so refuses new ones.'
 const NO_PEERS = 'It expects a BitTorrent gateway without a quorum to fail, although it has peers to offer.'
 
 export const DIFFERENCES: readonly Difference[] = [
+  { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." },
+  { file: 'packages/interfaces/gateway/test/rights.test.ts', test: 'every route has a row', reason: ROUTES },
+  {
+    file: 'packages/interfaces/gateway/test/rights.test.ts',
+    test: 'each admits the tokens of its row',
+    reason: ROUTES
+  },
   {
     file: 'packages/tools/cli/test/open-network.test.ts',
     test: 'a deploy warns of its index',

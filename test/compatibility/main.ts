@@ -9,14 +9,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { cpuSecondsOfChildren, measureSlowness } from '../runner/cpu.ts'
 import { type Job, jobOfFiles, type Result, runJob } from '../runner/job.ts'
-import { costsOf } from '../runner/summary.ts'
+import { summarize } from '../runner/summary.ts'
 import * as tiers from '../runner/tiers.ts'
 import { graftOn, ROOT } from '../upgrade/checkout.ts'
 import { RELEASES } from '../upgrade/releases.ts'
 import { DIFFERENCES } from './differences.ts'
 import { isRetained } from './retained.ts'
-import { surprisesOf } from './verdict.ts'
 
 /** What comes from the release, as pathspecs of git. The rest is today's. */
 const RELEASED = ['README.md', 'docs', 'examples', 'test', ':(glob)**/test/**']
@@ -46,18 +46,33 @@ process.env.HALLEY_SAVES = join(folder, 'saves')
 
 // One job runs at a time, because this program is itself one of the runner's jobs.
 const results: Result[] = []
+const slowness = measureSlowness()
 for (const [at, job] of jobs.entries()) {
   if (interruption.signal.aborted) break
   console.log(`running ${job.name}`)
-  results.push(await runJob(job, join(folder, `${at}.log`), interruption.signal))
+  results.push(await runJob(withoutDifferences(job), join(folder, `${at}.log`), interruption.signal))
 }
 
-const surprises = surprisesOf(results, DIFFERENCES)
-const passed = results.reduce((sum, result) => sum + result.passed, 0)
-console.log([costsOf(results, 10), ...surprises, `${passed} passed, ${surprises.length} failed`].join('\n'))
+const { text, hasPassed } = summarize(results, {
+  notRun: jobs.length - results.length,
+  isStrict: Boolean(process.env.CI),
+  wallSeconds: process.uptime(),
+  cpuSeconds: cpuSecondsOfChildren(),
+  slowness: slowness(),
+  cpuBudget: undefined
+})
+console.log(text)
 process.chdir(ROOT)
-if (surprises.length > 0) process.exitCode = 1
-else rmSync(folder, { recursive: true, force: true })
+if (hasPassed) rmSync(folder, { recursive: true, force: true })
+else process.exitCode = 1
+
+/** Many of these tests would fail only by a timeout, or depend on a race, so they do not run. */
+function withoutDifferences(job: Job): Job {
+  const patterns = DIFFERENCES.flatMap(({ file, test }) =>
+    test !== undefined && job.files?.includes(file) ? `--test-skip-pattern=${RegExp.escape(test)}` : []
+  )
+  return { ...job, command: job.command.toSpliced(1, 0, ...patterns) }
+}
 
 /** The files share processes as they did in the release. */
 async function selectJobs(): Promise<Job[]> {
