@@ -2,7 +2,9 @@
 // Each object is read by one get at a time, however many clients wait for it, and a burst of gets waits in a queue of limited length. A get is charged to
 // the address `ip` of the client that causes it, so that one address cannot use them all.
 // A swarm begins as one object, its root. A full object names branches, which take later peers and may split in turn (swarm.ts).
-import { Shares } from '@halley/membership'
+
+import { type Holder, Shares } from '@halley/membership'
+import { getOrInsert } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
@@ -26,9 +28,9 @@ const ALL = { ...SOME, all: true }
 export class ObjectReads {
   readonly #parts: ReadsParts
   readonly #inFlight = new Shares(MAX_READS)
-  /** Starts the gets that wait, oldest first. */
-  readonly #queue: (() => void)[] = []
-  #gets = 0
+  readonly #running = new Shares(MAX_CONCURRENT_GETS)
+  /** The gets that wait, by address. Each is started with the function that frees its slot. */
+  readonly #queues = new Map<Holder | undefined, ((free: () => void) => void)[]>()
 
   constructor(parts: ReadsParts) {
     this.#parts = parts
@@ -118,20 +120,35 @@ export class ObjectReads {
 
   /** Asks an object, and caches nothing. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   async view(object: SwarmObject, payload: Value, ip?: string): Promise<View> {
-    const release = this.#inFlight.tryTake(ip === undefined ? [] : [holderOf(ip)])
+    const holders = ip === undefined ? [] : [holderOf(ip)]
+    const release = this.#inFlight.tryTake(holders)
     if (release === undefined)
       throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
         allowed: MAX_READS
       })
-    if (++this.#gets > MAX_CONCURRENT_GETS) await new Promise<void>((start) => this.#queue.push(start))
+    const free =
+      this.#running.tryTake(holders) ??
+      (await new Promise<() => void>((start) => getOrInsert(this.#queues, holders[0], () => []).push(start)))
     try {
       return viewOf(object, await whileBusy(() => this.#parts.node.get(object.key, { payload })))
     } catch (error) {
       throw this.#parts.failure(object.key, error)
     } finally {
       release()
-      this.#gets--
-      this.#queue.shift()?.()
+      free()
+      this.#startNext()
+    }
+  }
+
+  /** Addresses take turns, so that the burst of one does not delay the others. */
+  #startNext(): void {
+    for (const [holder, queue] of this.#queues) {
+      if (!this.#running.hasRoomFor([])) return
+      const free = this.#running.tryTake(holder === undefined ? [] : [holder])
+      if (free === undefined) continue
+      queue.shift()!(free)
+      this.#queues.delete(holder)
+      if (queue.length > 0) this.#queues.set(holder, queue)
     }
   }
 }
