@@ -30,7 +30,6 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     file: 'packages/tools/cli/test/open-network.test.ts',
-    test: 'a deploy warns of its index',
     reason: ADVICE
   },
   { file: 'packages/interfaces/library/test/rejoin.test.ts', reason: MERGED },

@@ -18,7 +18,13 @@ const LIMITS = 'it needs the limits of deployed code'
 const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 
 export const FEATURES: readonly Feature[] = [
-  { files: testing('{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}') },
+  {
+    files: testing('{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}'),
+    except: {
+      'for concurrent versions with other code':
+        'these are rivals, among which a pin selects (seniority.test.ts)'
+    }
+  },
   { files: testing('{methods,ordered,select,timers,update,usage,users,watching}') },
   {
     files: testing('{call-order,consistency,deploy,failing-timers,late,upgrades}'),
