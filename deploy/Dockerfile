@@ -27,7 +27,7 @@ ENV HALLEY_COMMIT=$HALLEY_COMMIT HALLEY_HTTP=0.0.0.0:7070 NODE_ENV=production
 # The user `node`, by number: so orchestrators see that it is not root.
 USER 1000:1000
 VOLUME /data
-EXPOSE 4001 7070
+EXPOSE 4001 4001/udp 7070
 # Without TLS or with it. The name in the certificate is not that of the container's loopback address.
 HEALTHCHECK --interval=30s --timeout=5s --start-period=30s \
     CMD ["node", "-e", "process.env.NODE_TLS_REJECT_UNAUTHORIZED = 0; Promise.any(['http', 'https'].map((way) => fetch(way + '://127.0.0.1:7070/healthz'))).then(({ ok }) => process.exit(ok ? 0 : 1))"]

@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
 import { addressOf, Peers } from './peers.ts'
+import { datagram } from './protocols/datagram.ts'
 import { dialBack } from './protocols/dial-back.ts'
 import { greeting } from './protocols/greeting.ts'
 import { http } from './protocols/http.ts'
@@ -27,6 +28,7 @@ export const PROTOCOLS: Readonly<Record<string, Prepare>> = {
   relay,
   'dial-back': dialBack,
   punch,
+  datagram,
   upnp,
   tracker,
   mainline

@@ -8,7 +8,9 @@
 // All routers but those of carriers give their homes the same private addresses, as consumer routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { readlinkSync } from 'node:fs'
+import { mkdtempSync, readlinkSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 
 /**
@@ -70,6 +72,8 @@ export function enterInternet(): number {
 
 export class Internet {
   readonly #programs: ChildProcess[] = []
+  /** The links of the open network: the bridge's port, and the machine and device at its other end. */
+  readonly #plugs: (readonly [string, Machine, string])[] = []
   #links = 0
 
   constructor() {
@@ -114,6 +118,34 @@ export class Internet {
     else this.run(router, `${plug} && ip link set ${port} master lan up`)
     this.run(machine, `ip addr add ${lan}.${host}/24 dev ${device} && ip link set ${device} up`)
     if (router !== undefined) this.run(machine, `ip route add default via ${lan}.1`)
+    else this.#plugs.push([port, machine, device])
+  }
+
+  /** Applies a rule of nftables to each packet that arrives from the open network, in place of the last one. */
+  filter(rule: string): void {
+    for (const [, machine, device] of this.#plugs) {
+      const chain = `chain in { type filter hook prerouting priority -300; iifname "${device}" ${rule}; }`
+      this.run(
+        machine,
+        'nft -f -',
+        `table inet faults\nflush table inet faults\ntable inet faults { ${chain}; }\n`
+      )
+    }
+  }
+
+  /** Puts this round trip between the machines of the open network. Each link is led through wirefilter, because not every kernel has netem. */
+  delay(ms: number): void {
+    const folder = mkdtempSync(join(tmpdir(), 'halley-nat-'))
+    process.once('exit', () => rmSync(folder, { recursive: true }))
+    for (const [port] of this.#plugs)
+      sh(`ip link add name ${port}x up type bridge
+        ip tuntap add ${port}a mode tap; ip link set ${port}a master ${port}x up
+        ip tuntap add ${port}b mode tap; ip link set ${port}b master internet up
+        vde_switch --daemon --hub --tap ${port}a --sock ${folder}/${port} </dev/null >/dev/null 2>&1
+        timeout 60 sh -c 'until [ -S ${folder}/${port}/ctl ]; do sleep 0.1; done'
+        setsid -f sh -c 'sleep infinity | wirefilter -v ${folder}/${port}:tap://${port}b -d ${ms / 4}' </dev/null >/dev/null 2>&1
+        timeout 60 sh -c 'until bridge link show dev ${port}b | grep -q forwarding; do sleep 0.1; done'
+        ip link set ${port} master ${port}x`)
   }
 
   /** Restarts a router, which forgets all mappings. @param host the last number of its new outer address, if that changes */

@@ -15,6 +15,7 @@ import {
 } from '../support/parts.ts'
 import { enterInternet, Internet, isInside } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
+import { runLookups } from './lookups.ts'
 import { runRendezvous } from './rendezvous.ts'
 import { runRouters } from './routers.ts'
 
@@ -26,6 +27,7 @@ const PARTS: Readonly<
   'ip-versions-xor': (internet) => formOneNetwork(internet, 'xor'),
   'ip-versions-ring': (internet) => formOneNetwork(internet, 'ring'),
   'ip-versions-no-relay': warnWithoutRelay,
+  lookups: runLookups,
   rendezvous: runRendezvous
 }
 

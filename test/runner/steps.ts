@@ -14,7 +14,7 @@ const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 const FRESH = randomInt(1_000_000, 1_000_000_000)
 
 /** Variants of the parts that run with each change. */
-const FURTHER_NAT = /ring|no-relay|rendezvous/
+const FURTHER_NAT = /ring|no-relay|lookups|rendezvous/
 
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [

@@ -14,7 +14,7 @@ export const PART_NAMES = {
     'webtorrent',
     'private-tracker'
   ],
-  nat: ['routers', 'ip-versions-xor', 'ip-versions-ring', 'ip-versions-no-relay', 'rendezvous']
+  nat: ['routers', 'lookups', 'ip-versions-xor', 'ip-versions-ring', 'ip-versions-no-relay', 'rendezvous']
 } as const
 
 export type PartName<Command extends keyof typeof PART_NAMES> = (typeof PART_NAMES)[Command][number]

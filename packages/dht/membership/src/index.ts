@@ -6,7 +6,7 @@ export { BUCKET_SIZE, compareDistance, nearestTo, sharedPrefixBits, targetOf } f
 export { LATE_AFTER, Lookup, PATHS, Wariness } from './overlay/lookup.ts'
 export { BUCKET_CONTACTS, type ClosestOptions, EXACT, Overlay } from './overlay/overlay.ts'
 export { ALWAYS_HOME, isVisitorBy, OwnRole, type RoleClaim, type RoleOptions } from './overlay/roles.ts'
-export { Roster } from './overlay/roster.ts'
+export { type KnownPeer, Roster } from './overlay/roster.ts'
 export { type Role, Standing, type StandingEffect } from './overlay/standing.ts'
 export { Coordinates } from './peers/coordinates.ts'
 export { Peers, type PeersEffect } from './peers/peers.ts'

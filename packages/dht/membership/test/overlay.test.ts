@@ -50,7 +50,7 @@ class Network {
       positionOf,
       table: (position) => this.#nearest(self, position, self),
       connected: () => [],
-      ask: (id, key, done, timeoutMs) => {
+      ask: (id, key, done, timeoutMs, mustConnect) => {
         asked.push(id)
         const ms = this.slow.get(id) ?? 10
         if (ms > timeoutMs) return this.#after(timeoutMs, () => done(undefined))
@@ -60,7 +60,7 @@ class Network {
           if (named === undefined || !this.nodes.has(id))
             return this.#after(timeoutMs - ms, () => done(undefined))
           this.#meet(self, id)
-          this.#meet(id, self)
+          if (mustConnect) this.#meet(id, self)
           done(named)
         })
       },
@@ -406,4 +406,23 @@ it('a node whose contact has not answered counts all its neighbours as unmet, un
   network.odd.clear()
   network.pass(30_000)
   assert.deepEqual([roster.size, overlay.unmet], [12, 0])
+})
+
+it('a lookup of a key connects to a neighbour that the node has missed, and to no far node', () => {
+  const network = new Network(150)
+  network.pass(100_000)
+  const self = 'node 149'
+  const { roster, overlay } = network.nodes.get(self)!
+  const knowers = () => [...network.nodes].flatMap(([id, node]) => (node.roster.has(self) ? id : []))
+  const [before, size] = [knowers(), roster.size]
+  for (const key of 'abcdefgh') overlay.closest(key, 3, { isFull: true }, () => {})
+  network.pass(1_000)
+  assert.ok(roster.size > size + K)
+  assert.deepEqual(knowers(), before)
+  const neighbour = roster.nearest(positionOf(self), 2)[1]!
+  roster.remove(neighbour)
+  network.nodes.get(neighbour)!.roster.remove(self)
+  overlay.closest(neighbour, 3, { isFull: true }, () => {})
+  network.pass(1_000)
+  assert.ok(knowers().includes(neighbour))
 })

@@ -6,15 +6,17 @@
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
 //     peers/     presence: who is connected, and redials lost peers · directory: their addresses · idle: closes unused connections
 //     overlay/   finds the nodes nearest to a key
+//     datagrams/ lookups by UDP, which need no connection
 
 import { steadyMs } from '@halley/clock'
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import { defined, type Neighbour } from '@halley/model'
-import type { Connection } from '@libp2p/interface'
+import type { Connection, PrivateKey } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
+import { Datagrams } from './datagrams/datagrams.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
@@ -27,6 +29,7 @@ import { Lanes } from './links/lanes.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
 import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
+import { NamedNodes } from './overlay/named-nodes.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
@@ -119,6 +122,7 @@ export async function createLibp2pNetwork(
   const dialBack = new DialBack()
   const inbound = new Inbound(tuning)
   const services = new ProgramServices(options.services)
+  const named = new NamedNodes()
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -141,6 +145,7 @@ export async function createLibp2pNetwork(
     mdns: options.mdns === true,
     transports: options.transports ?? [],
     services,
+    named,
     hooks: {
       mayUse: (connection): Promise<boolean> => network.admitsToProgram(connection),
       onFailure: (failure) => options.events.onHandlerFailed?.(failure)
@@ -152,7 +157,14 @@ export async function createLibp2pNetwork(
   requireDialable(announce.map(parseAddress), transports)
   const dialable = requireDialable(bootstrap, transports)
   reachability = new Reachability(host, dialBack, announce)
-  const network = new Libp2pNetwork(host, tuning, options, dialBack, reachability, inbound, services)
+  const network = new Libp2pNetwork(host, tuning, options, {
+    dialBack,
+    reachability,
+    inbound,
+    services,
+    named,
+    privateKey
+  })
   await network.acceptStreams()
   try {
     await services.during(() => startHost(host, listen))
@@ -163,15 +175,28 @@ export async function createLibp2pNetwork(
   }
   options.events.onListening?.(ports)
   await network.startNatTraversal(listen[0], ports[0], options.upnp === true)
+  for (const [at, address] of listen.entries()) await network.datagrams?.listen(address, ports[at]!)
   const others = dialable.filter((address) => !host.peerId.equals(peerOf(address))).map(String)
   await network.join(others, options.met ?? new Map(), options.mdns === true)
   return network
+}
+
+/** The parts that the host was created with. */
+interface HostParts {
+  readonly dialBack: DialBack
+  readonly reachability: Reachability
+  readonly inbound: Inbound
+  readonly services: ProgramServices
+  readonly named: NamedNodes
+  readonly privateKey: PrivateKey
 }
 
 class Libp2pNetwork implements Network {
   readonly self: NodeId
   /** Whether anybody has accepted a connection from this node. */
   hasReachedAddress = false
+  /** Undefined in a ring, which makes no lookups of keys. */
+  readonly datagrams: Datagrams | undefined
   readonly #host: Host
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
@@ -208,10 +233,7 @@ class Libp2pNetwork implements Network {
     host: Host,
     tuning: NetworkTuning,
     { events, cluster, role = ALWAYS_HOME, agent = AGENT }: Libp2pNetworkOptions,
-    dialBack: DialBack,
-    reachability: Reachability,
-    inbound: Inbound,
-    services: ProgramServices
+    { dialBack, reachability, inbound, services, named, privateKey }: HostParts
   ) {
     this.self = host.peerId.toString()
     this.#host = host
@@ -264,7 +286,13 @@ class Libp2pNetwork implements Network {
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
-      if (!connection.direct) onBytesOf(connection, () => events.onRelayed?.(peer))
+      const delayed = (): void => events.onDelayed?.(peer)
+      if (!connection.direct) onBytesOf(connection, delayed)
+      else if (this.#presence.hasParted(peer)) {
+        // A request waits for this connection, which on a long route takes more time than a peer has for an answer.
+        delayed()
+        setTimeout(onBytesOf(connection, delayed), tuning.dialTimeoutMs).unref()
+      }
       if (connection.direction === 'outbound' && isDirect(connection))
         this.#dialledAt.set(connection, connection.remoteAddr.decapsulateCode(CODE_P2P).toString())
     })
@@ -311,6 +339,8 @@ class Libp2pNetwork implements Network {
       hasParted: (peer) => this.#idle.hasParted(peer),
       onExpired: (peer) => this.#overlay.onEvicted(peer),
       onNewNode: (peer) => this.#overlay.core.onNewNode(peer),
+      onHome: (...home) => this.datagrams?.onHome(...home),
+      onAddresses: (...told) => this.#directory.sighted(...told),
       onJoined: () => {
         void this.#overlay.join().then(() => this.#firstJoin?.())
         if (this.#hasMetOthers) setTimeout(() => this.#firstJoin?.(), REJOIN_MS).unref()
@@ -328,13 +358,32 @@ class Libp2pNetwork implements Network {
       (peer) => this.#presence.expect(peer),
       () => reachability.relayConnections
     )
+    const shared = { roster: this.#roster, table: routingTableOf(dht), presence: this.#presence }
+    if (cluster?.placement === 'xor')
+      this.datagrams = new Datagrams({
+        ...shared,
+        host,
+        named,
+        cluster,
+        privateKey: privateKey.raw,
+        credentials: () => this.#gate.credentials,
+        asHome: () => {
+          const claim = this.#role.claimFor(this.self)
+          return claim.role
+            ? undefined
+            : { agent, metAs: cluster.isEmpty() ? 'empty' : claim.isLate && 'late' }
+        }
+      })
     this.#overlay = new Overlay({
-      roster: this.#roster,
+      ...shared,
+      datagrams: this.datagrams,
       stores: role.stores,
       rangeOf: (peer) =>
-        bound?.rangeOf(host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ?? ''),
-      table: routingTableOf(dht),
-      presence: this.#presence,
+        bound?.rangeOf(
+          host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ??
+            this.#roster.get(peer)?.udpAddress ??
+            ''
+        ),
       ask: (peer, ...request) => {
         this.#idle.use(peer)
         return askNearestBy(dht)(peer, ...request)
@@ -403,7 +452,7 @@ class Libp2pNetwork implements Network {
   ): Promise<void> {
     const host = ipOf(listen ?? '')
     if (host === undefined || port === undefined || /^(127\.|::1$)/.test(host)) return
-    await this.#punch.start({ host, port })
+    await this.#punch.start({ host, port }, (...packet) => this.datagrams?.answer(...packet))
     if (!upnp) return
     const isWebSocket = webSocketOf(listen ?? '') !== undefined
     this.#upnp = new Upnp(port, (outer) => this.#reachability.forwarded({ port: outer, isWebSocket }))
@@ -508,6 +557,10 @@ class Libp2pNetwork implements Network {
     return this.#bridges.cutOffFrom
   }
 
+  get closedUdpPort(): number | undefined {
+    return this.#reachability.isClosed ? undefined : this.datagrams?.closedPort
+  }
+
   reach(): ReachView {
     const optional = defined({ upnp: this.#upnp?.state, cutOffFrom: this.cutOffFrom })
     return { ...this.#reachability.view, relaying: this.#relay.view, ...optional }
@@ -542,7 +595,7 @@ class Libp2pNetwork implements Network {
     this.#presence.stop()
     this.#silence.stop()
     this.#idle.stop()
-    await this.#links.stop()
+    await Promise.all([this.#links.stop(), this.datagrams?.stop()])
     // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
     const signal = AbortSignal.timeout(CLOSE_MS)
     await Promise.allSettled(this.#host.getConnections().map((connection) => connection.close({ signal })))

@@ -78,6 +78,8 @@ export interface Network {
   reach?(): ReachView
   /** The same as in `reach`, which is too dear for every health check. */
   readonly cutOffFrom?: IpFamily | undefined
+  /** A UDP port at which the lookups of other nodes should arrive, and do not. */
+  readonly closedUdpPort?: number | undefined
 
   /** Closes everything. Frames that were sent before get a moment to be written. No callback is called any more. May be called again. */
   stop(): Promise<void>
@@ -88,7 +90,7 @@ export interface PeerView {
   /** If this node has dialled the peer, the address at which it answered comes first. */
   readonly addresses: string[]
   readonly connected: boolean
-  /** Both nodes have closed their unused connection. The peer still counts as connected, and the next message opens another. */
+  /** The two nodes need no connection at present. The peer still counts as connected, and the next message opens one. */
   readonly idle?: true
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
@@ -159,14 +161,16 @@ export interface NetworkEvents {
   onDisconnected(peer: NodeId): void
   /** Called instead of `onDisconnected` if both nodes have closed their connection as idle. The next frame opens another. */
   onParted?(peer: NodeId): void
+  /** A home without a connection has answered a lookup, and is new or has another agent string. It counts like a peer that has parted. */
+  onSighted?(peer: NodeId, agent: string): void
   /** A connected peer, or this node, has become a home or a visiting node. Also called when a visiting node connects. */
   onRole?(node: NodeId, stores: boolean): void
   /** This many frames to this peer were not sent. `reason` is that of the last one. */
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** Another part of a large frame was sent to the peer, or received from it. */
   onProgress?(peer: NodeId): void
-  /** Bytes of any stream have arrived from the peer through a relay. Its frames may wait there behind more of them. */
-  onRelayed?(peer: NodeId): void
+  /** Bytes of any stream have arrived from the peer through a relay, or in the handshake of a dial. Its frames may wait behind more of them. */
+  onDelayed?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void
   /** A bootstrap address that has never answered has failed again, and this node is still alone. Called once for each address. */

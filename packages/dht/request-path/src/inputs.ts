@@ -62,9 +62,11 @@ export type Input =
   | { readonly type: 'peer.lost'; readonly peer: NodeId; readonly isDisconnected?: boolean }
   /** Both nodes have closed their idle connection. The peer is not down, and the next message opens another. */
   | { readonly type: 'peer.parted'; readonly peer: NodeId }
+  /** A home has answered a lookup without a connection. It counts like a peer that has parted. */
+  | { readonly type: 'peer.sighted'; readonly peer: NodeId; readonly version: PeerVersion }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
-  /** Answers may be late although the peer is well: they queue at a relay. Without a peer, this node itself is too slow to read them. */
+  /** Answers may be late although the peer is well: they queue at a relay, or behind a handshake. Without a peer, this node itself is too slow to read them. */
   | { readonly type: 'peer.delayed'; readonly peer?: NodeId }
   /** For this `reason`, other nodes would not see this node's writes; undefined if that is over. `outvotedBy`: the quorum settings that most homes have. */
   | {

@@ -240,6 +240,7 @@ export class Node {
     const origin = new Origin({
       ...parts,
       levelOf: (node) => this.peers.versions.of(node)?.forms,
+      hasParted: (node) => this.peers.hasParted(node),
       isJoining: () => this.standing?.isJoining === true,
       // A node that coordinates reads with its own R, and so relies on its own W, named or not.
       demandedQuorum: () => (parts.declines() === undefined ? options.quorum : options.namedQuorum),
@@ -478,6 +479,9 @@ export class Node {
       case 'peer.parted':
         this.standing?.disconnected(input.peer)
         return this.peers.parted(input.peer, now)
+      case 'peer.sighted':
+        this.standing?.declared(input.peer, true)
+        return this.peers.parted(input.peer, now, input.version)
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
       case 'peer.delayed':

@@ -10,6 +10,7 @@ interface Case {
   readonly quorum?: Quorum
   readonly hint?: Hint
   readonly down?: string
+  readonly parted?: string
   readonly tried?: string
   readonly triedDirect?: boolean
   readonly checkable?: number
@@ -31,6 +32,7 @@ const CASES: readonly (readonly [
   ways: readonly string[]
 ])[] = [
   ['a get', GET, {}, [LOCAL, DIRECT, DIRECT]],
+  ['a get without a connection to C', GET, { parted: 'C' }, [LOCAL, DIRECT, FORWARDED]],
   ['a get after the direct way', GET, { triedDirect: true }, [LOCAL, WITH_COPY, 'checked A B']],
   ['a get of a key with handlers', GET, DECLINED, [LOCAL, WITH_COPY, 'checked A B']],
   [
@@ -92,6 +94,7 @@ for (const [what, request, given, ways] of CASES)
           quorum,
           checkable,
           hints: { has: (_, hint) => hint === given.hint },
+          hasParted: (node: string) => given.parted === node,
           isDown: (node) => node !== self && down.includes(node),
           fastest: ([first]) => first
         },

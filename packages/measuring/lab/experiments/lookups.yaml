@@ -1,7 +1,7 @@
 title: What a lookup costs as the network grows
 about: >
-  Halley's own lookups, beside those of js-libp2p's kad-dht and of the Kademlia paper. All go over TCP with encryption, so a node that was
-  never asked before costs three more round trips. Halley follows four disjoint paths, and stops when the ten nearest nodes have
+  Halley's own lookups, beside those of js-libp2p's kad-dht and of the Kademlia paper. Those go over TCP with encryption, so a node that was
+  never asked before costs three more round trips. Halley asks by datagram, follows four disjoint paths, and stops when the ten nearest nodes have
   answered. found.all is the share of lookups that find exactly the ten nearest nodes.
 
 duration: 10 min

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { freePort } from '../../../../test/support/program.ts'
 import { captured, running } from './captured.ts'
 
 test('start --bittorrent --tracker prints its addresses, serves clients, and stops cleanly', async (t) => {
@@ -17,9 +18,13 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
     }`
   )
   const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  // The node would take this port for UDP too.
+  const port = await freePort()
   const places = [
+    '--listen',
+    `/ip4/127.0.0.1/tcp/${port}`,
     '--bittorrent',
-    '127.0.0.1:0',
+    `127.0.0.1:${port}`,
     '--tracker',
     '127.0.0.1:0',
     '--tracker-proxy',

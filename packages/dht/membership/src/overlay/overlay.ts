@@ -13,10 +13,13 @@
 // farther bucket, through which it can route to any key. Nodes that join at the same moment may miss each other, so it checks its own
 // position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
 //
+// A node connects to those that have to know it: its k nearest neighbours, and whoever it asks while it joins. Any other may be asked without a
+// connection, and then does not learn who has asked.
+//
 // A stranger is a node that a peer has named, and that this one neither knows nor has asked. An outsider was asked, but has not entered the roster: it is
 // `silent`, or `other` if it answers but stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes (lookup.ts).
 import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
-import { roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
+import { compareDistance, roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
 import { type Acquaintance, LATE_AFTER, Lookup, WARY_MS, Wariness } from './lookup.ts'
 import { DROP_AFTER, type Freshness, Regions, targetInBucket } from './regions.ts'
 import type { KnownPeer, Roster } from './roster.ts'
@@ -42,7 +45,7 @@ export interface OverlayInit {
   readonly stores: boolean
   readonly options: OverlayOptions
   readonly positionOf: (id: NodeId) => Uint8Array
-  /** The address range of a connected node. Undefined if any number of nodes may share it. */
+  /** The address range of a node that has answered. Undefined if any number of nodes may share it. */
   readonly rangeOf?: ((id: NodeId) => string | undefined) | undefined
   /** The k nodes of the routing table that are nearest to a position. */
   readonly table: (position: Uint8Array) => readonly NodeId[]
@@ -56,7 +59,8 @@ export interface OverlayInit {
     id: NodeId,
     key: Uint8Array,
     done: (named: readonly NodeId[] | undefined) => void,
-    timeoutMs: Millis
+    timeoutMs: Millis,
+    mustConnect: boolean
   ) => void
   readonly after: (ms: Millis, run: () => void) => void
   readonly now: () => Millis
@@ -237,11 +241,17 @@ export class Overlay {
     return this.#init.roster.nearest(this.#own.position, this.#init.options.k).join()
   }
 
-  /** Whether the position lies among the k nearest neighbours. */
-  #isNear(position: Uint8Array): boolean {
+  /** The farthest of the k nearest neighbours, if there are so many. */
+  get #lastNeighbour(): KnownPeer | undefined {
     const { roster, options } = this.#init
     const last = roster.nearest(this.#own.position, options.k + 1)[options.k]
-    return last === undefined || sharedPrefixBits(position, this.#own.position) >= roster.get(last)!.bucket
+    return last === undefined ? undefined : roster.get(last)
+  }
+
+  /** Whether the position lies among the k nearest neighbours. */
+  #isNear(position: Uint8Array): boolean {
+    const last = this.#lastNeighbour
+    return last === undefined || sharedPrefixBits(position, this.#own.position) >= last.bucket
   }
 
   #lookUpSelf(isFull: boolean, done: () => void): void {
@@ -304,8 +314,10 @@ export class Overlay {
       acquaintanceOf: (id) => {
         if (isFull) return undefined
         // In a lookup of this node's own position, connected homes count as known. Otherwise each of a new node's k neighbours would ask it once, on a stream
-        // of its own.
-        return target === this.#own && roster.get(id)?.connected ? 'home' : this.#acquaintanceOf(id)
+        // of its own. Those that have parted may not know this node.
+        const peer = target === this.#own ? roster.get(id) : undefined
+        if (peer?.hasParted) return undefined
+        return peer?.connected ? 'home' : this.#acquaintanceOf(id)
       },
       width,
       paths: until === undefined ? options.paths : 1,
@@ -394,7 +406,15 @@ export class Overlay {
         })
       done(named)
     }
-    ask(id, target.bytes, answered, timeoutMs)
+    ask(id, target.bytes, answered, timeoutMs, this.#mustConnect(id, target))
+  }
+
+  #mustConnect(id: NodeId, target: Target): boolean {
+    const { stores, positionOf } = this.#init
+    if (target === this.#own || this.#bucketTargets.values().some((one) => one === target)) return true
+    if (!stores) return false
+    const last = this.#lastNeighbour
+    return last === undefined || compareDistance(this.#own.position, positionOf(id), last.position) <= 0
   }
 
   #charge(namer: NodeId, isAlive: boolean): void {

@@ -3,8 +3,8 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled. A visiting node
-//      (roles.ts) does not enter, and a node that becomes one is forgotten at once.
+//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled; or when it
+//      has reported that in answer to a datagram. A visiting node (roles.ts) does not enter, and a node that becomes one is forgotten at once.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
 //      this. A node that has not been seen for ten times as long is forgotten at the first failure.
@@ -36,15 +36,18 @@ export interface KnownPeer {
   readonly source: Holder
   readonly release: () => void
   addresses: readonly string[]
+  /** Where it has answered a datagram of this node, and the agent string in its last report. The roster's user sets these. */
+  udpAddress?: string | undefined
+  sightedAs?: string | undefined
   machine: string
   connected: boolean
   /** What the peer said of itself when it entered (standing.ts). The caller of `reached` sets this. */
   metAs: 'empty' | 'late' | undefined
   /** Whether the peer has ever answered a lookup of this node. */
   hasAnswered: boolean
-  /** When the node was connected last, in milliseconds. */
+  /** When the node was last connected or sighted, in milliseconds. */
   lastSeenMs: number
-  /** Whether its last connection was closed by agreement, and no dial has failed since. The roster's user sets this. */
+  /** Whether its last connection was closed by agreement, or none was needed, and no dial has failed since. The roster's user sets this. */
   hasParted: boolean
   /** When the first dial since then failed, in milliseconds. */
   failingSinceMs: number | undefined
@@ -122,6 +125,14 @@ export class Roster {
     }
     this.#peers.set(id, peer)
     return true
+  }
+
+  /** Like `reached`, for a node that has answered without a connection. */
+  sighted(id: NodeId, addresses: readonly string[], nowMs: number, source?: Holder): boolean {
+    const isNew = this.reached(id, addresses, nowMs, source)
+    const known = this.#peers.get(id)
+    if (known !== undefined) Object.assign(known, { connected: false, hasParted: true })
+    return isNew
   }
 
   /** The last connection to the node is gone. */

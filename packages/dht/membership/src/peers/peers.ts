@@ -5,6 +5,7 @@ import {
   createPrng,
   type Deadline,
   earliest,
+  LruMap,
   type Message,
   type Millis,
   type NodeId,
@@ -28,11 +29,15 @@ export type PeersEffect =
   | Exclude<LivenessEffect, { readonly type: 'probe' }>
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
 
+/** As many as the overlay's roster holds. */
+const PARTED = 4_096
+
 export class Peers {
   readonly liveness: Liveness
   readonly coordinates: RoundTrips
   readonly clocks: PeerClocks
   readonly versions: PeerVersions
+  readonly #parted = new LruMap<NodeId, true>(PARTED)
 
   constructor({ self, boot, options, wall, emit, cluster, stored }: PeersInit) {
     this.versions = new PeerVersions({ self, cluster, stored })
@@ -48,6 +53,7 @@ export class Peers {
 
   /** There is a channel to the peer, and the network has found that it is a node of the cluster. */
   connected(peer: NodeId, now: Millis, version: PeerVersion): void {
+    this.#parted.delete(peer)
     this.versions.met(peer, version)
     this.liveness.heard(peer)
     this.coordinates.connected(peer, now)
@@ -56,13 +62,21 @@ export class Peers {
 
   /** The channel broke, or could not be set up. */
   lost(peer: NodeId, now: Millis): void {
+    this.#parted.delete(peer)
     this.liveness.suspect(peer, now)
     this.coordinates.lost(peer)
     this.clocks.lost(peer)
   }
 
-  /** The idle channel was closed. Measuring the peer would only open another. */
-  parted(peer: NodeId, now: Millis): void {
+  /** Whether the peer is well, but a message to it would have to open a channel. */
+  hasParted(peer: NodeId): boolean {
+    return this.#parted.peek(peer) === true
+  }
+
+  /** The idle channel was closed, or the peer has told its `version` without one. Measuring the peer would only open another. */
+  parted(peer: NodeId, now: Millis, version?: PeerVersion): void {
+    if (version !== undefined) this.versions.met(peer, version)
+    this.#parted.set(peer, true)
     this.coordinates.lost(peer)
     this.clocks.lost(peer)
     this.versions.lost(peer, now)

@@ -224,6 +224,11 @@ export class Gate {
     return this.#options.secretOptional === true ? 'optional' : 'required'
   }
 
+  /** What all nodes of the cluster know: its id, and the keys of its secrets. */
+  get credentials(): { readonly id: string | undefined; readonly keys: readonly Uint8Array[] } {
+    return { id: this.#stored.id, keys: this.#keys }
+  }
+
   /** Resolves to whether the peer may use the protocols of the program. */
   async admitsToProgram(connection: Connection): Promise<boolean> {
     return this.#secret !== 'required' || (await this.decisionOn(connection)) === true

@@ -67,11 +67,7 @@ export const channelCrypto: typeof pureJsCrypto = {
 
   /** @param privateKey one that `generateX25519KeyPair` has returned */
   generateX25519SharedKey(privateKey: Bytes, publicKey: Bytes) {
-    const x = Buffer.from(publicKey.subarray()).toString('base64url')
-    return diffieHellman({
-      privateKey: keys.get(privateKey as Uint8Array) as KeyObject,
-      publicKey: createPublicKey({ key: { ...X25519, x }, format: 'jwk' })
-    })
+    return sharedSecret(keys.get(privateKey as Uint8Array) as KeyObject, publicKey.subarray())
   },
 
   chaCha20Poly1305Encrypt(plain: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
@@ -99,6 +95,15 @@ export const channelCrypto: typeof pureJsCrypto = {
     decipher.final()
     return withoutBuffer(text)
   }
+}
+
+export function jwkOf(publicKey: Uint8Array) {
+  return { ...X25519, x: Buffer.from(publicKey).toString('base64url') }
+}
+
+/** X25519. @throws Error if the public key is invalid */
+export function sharedSecret(privateKey: KeyObject, publicKey: Uint8Array): Buffer {
+  return diffieHellman({ privateKey, publicKey: createPublicKey({ key: jwkOf(publicKey), format: 'jwk' }) })
 }
 
 /** Noise signs the same text, its static key, in every handshake. The same key and text always give the same signature. */

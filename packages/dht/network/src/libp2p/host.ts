@@ -62,6 +62,8 @@ export interface HostSettings {
   /** The transports that the embedding program adds. */
   readonly transports?: readonly TransportFactory[]
   readonly services?: ProgramServices
+  /** Receives the nodes that lookups name. */
+  readonly named?: NamedNodes
   readonly hooks?: RegistrarHooks
   readonly tuning: NetworkTuning
 }
@@ -102,8 +104,7 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 
 /** Creates a host without starting it. */
 export async function createHost(settings: HostSettings): Promise<Host> {
-  const { tuning, hooks, services = new ProgramServices() } = settings
-  const named = new NamedNodes()
+  const { tuning, hooks, services = new ProgramServices(), named = new NamedNodes() } = settings
   const streams = tuning.maxConnections + OTHER_STREAMS
   const few = streamLimit(STREAMS_PER_CONNECTION)
   const discovery = []

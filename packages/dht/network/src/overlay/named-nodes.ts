@@ -3,7 +3,7 @@
 import { LruMap } from '@halley/model'
 import type { PeerId, PeerStore } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
-import { multiaddr } from '@multiformats/multiaddr'
+import { CODE_IP4, CODE_IP6, multiaddr } from '@multiformats/multiaddr'
 import { isUsable, PEER_ADDRESSES, withinLimit } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { NamedPeer } from './kad-messages.ts'
@@ -11,11 +11,22 @@ import type { NamedPeer } from './kad-messages.ts'
 /** Enough for the responses of several lookups in a row. A node with one address takes about 300 bytes. */
 const MAX_NODES = 2_048
 
+/** The code of /udp, as a multiaddr has it. */
+const UDP_VARINT = 0x9102
+
 /** Bytes are kept as Latin-1 text, because a view would keep its whole message alive. */
 interface Named {
   readonly id: NodeId
   /** The latest come last. A response adds to them, so that a liar does not erase what the others have said. */
   addresses: readonly string[]
+  /** Where it has answered a datagram of the last node that said so. */
+  udpAddress?: string | undefined
+}
+
+/** The bytes of /ip4/…/udp/… or /ip6/…/udp/…, with nothing after the port. */
+function isUdpAddress(bytes: Buffer): boolean {
+  const at = bytes[0] === CODE_IP4 ? 5 : bytes[0] === CODE_IP6 ? 17 : Number.NaN
+  return bytes.length === at + 4 && bytes.readUInt16BE(at) === UDP_VARINT
 }
 
 export class NamedNodes {
@@ -25,22 +36,31 @@ export class NamedNodes {
   /** Returns the id of the node, or undefined if it has no usable address. @throws Error if the id is invalid */
   add(peer: NamedPeer): NodeId | undefined {
     const key = peer.id.toString('latin1')
-    const named = this.#nodes.get(key) ?? { id: peerIdOf(peer.id).toString(), addresses: [] }
-    const added = withinLimit(peer.addresses).flatMap((bytes) => {
+    const named: Named = this.#nodes.get(key) ?? { id: peerIdOf(peer.id).toString(), addresses: [] }
+    const added = withinLimit(peer.addresses.filter((bytes) => !isUdpAddress(bytes))).flatMap((bytes) => {
       const text = bytes.toString('latin1')
       return named.addresses.includes(text) || !isUsableAddress(bytes) ? [] : text
     })
     named.addresses = [...named.addresses, ...added].slice(-2 * PEER_ADDRESSES)
     if (named.addresses.length === 0) return undefined
+    named.udpAddress = peer.addresses.findLast(isUdpAddress)?.toString('latin1') ?? named.udpAddress
     this.#nodes.set(key, named)
     return named.id
   }
 
   /** To be called before a peer is dialled. */
   async store(peer: PeerId, peerStore: PeerStore): Promise<void> {
-    const named = this.#nodes.get(Buffer.from(peer.toMultihash().bytes).toString('latin1'))
-    const multiaddrs = named?.addresses.map((text) => multiaddr(Buffer.from(text, 'latin1')))
+    const multiaddrs = this.#of(peer)?.addresses.map((text) => multiaddr(Buffer.from(text, 'latin1')))
     if (multiaddrs !== undefined) await peerStore.merge(peer, { multiaddrs })
+  }
+
+  udpAddressOf(peer: PeerId): string | undefined {
+    const text = this.#of(peer)?.udpAddress
+    return text && multiaddr(Buffer.from(text, 'latin1')).toString()
+  }
+
+  #of(peer: PeerId): Named | undefined {
+    return this.#nodes.get(Buffer.from(peer.toMultihash().bytes).toString('latin1'))
   }
 }
 

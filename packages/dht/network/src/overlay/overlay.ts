@@ -2,6 +2,7 @@
 // routing table, FIND_NODE requests, and timers.
 import { steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, PATHS, type Roster } from '@halley/membership'
+import type { Datagrams } from '../datagrams/datagrams.ts'
 import { parsedPeerId } from '../libp2p/dial.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { Presence } from '../peers/presence.ts'
@@ -14,6 +15,9 @@ import type { RoutingTable } from './routing-table.ts'
 /** The limit on concurrent lookups. Most of a lookup's time is spent waiting for other nodes. */
 const LOOKUPS_AT_ONCE = 16
 
+/** The nodes that a peer has named, or undefined if it has not answered. */
+type Named = NodeId[] | undefined
+
 interface OverlayInit {
   readonly roster: Roster
   readonly stores: boolean
@@ -21,6 +25,7 @@ interface OverlayInit {
   readonly table: RoutingTable
   readonly presence: Presence
   readonly ask: AskNearest
+  readonly datagrams: Datagrams | undefined
   readonly tuning: NetworkTuning
 }
 
@@ -49,7 +54,7 @@ export class Overlay {
       rangeOf: init.rangeOf,
       table: (position) => table.nearest(position, BUCKET_SIZE),
       connected: () => presence.connected(),
-      ask: (id, key, done, timeoutMs) => void this.#ask(id, key, timeoutMs).then(done),
+      ask: (id, key, done, ...how) => void this.#ask(id, key, ...how).then(done),
       after: (ms, run) => {
         const timer = setTimeout(() => this.#timers.delete(timer) && run(), ms).unref()
         this.#timers.add(timer)
@@ -78,12 +83,31 @@ export class Overlay {
     for (const request of this.#requests) request.abort()
   }
 
-  async #ask(id: NodeId, key: Uint8Array, timeoutMs: number): Promise<NodeId[] | undefined> {
-    const { ask, presence } = this.#init
+  /** Asks by datagram if it can, and on a stream as soon as that has failed or is overdue. The first answer counts. */
+  #ask(id: NodeId, key: Uint8Array, timeoutMs: number, mustConnect: boolean): Promise<Named> {
+    const { datagrams } = this.#init
+    const { promise, resolve } = Promise.withResolvers<Named>()
     const request = new AbortController()
     const { signal } = request
     const timer = setTimeout(() => request.abort(), timeoutMs).unref()
     this.#requests.add(request)
+    let dialled: Promise<void> | undefined
+    const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))
+    const run = async (): Promise<void> => {
+      const named = mustConnect ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
+      if (named === undefined && !signal.aborted) return dial()
+      resolve(named)
+      await dialled
+    }
+    void run().finally(() => {
+      clearTimeout(timer)
+      this.#requests.delete(request)
+    })
+    return promise
+  }
+
+  async #askOnStream(id: NodeId, key: Uint8Array, signal: AbortSignal, timeoutMs: number): Promise<Named> {
+    const { ask, presence } = this.#init
     try {
       const [named] = await Promise.all([
         ask(id, key, signal, timeoutMs),
@@ -93,9 +117,6 @@ export class Overlay {
     } catch {
       // Other nodes may still name a node that has left. The roster has its own rule for forgetting it.
       return undefined
-    } finally {
-      clearTimeout(timer)
-      this.#requests.delete(request)
     }
   }
 }

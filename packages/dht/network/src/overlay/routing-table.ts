@@ -53,8 +53,8 @@ export class RoutingTable {
   }
 
   /**
-   * Adds a connected peer, or replaces its addresses. Rejects if the table has no place for it.
-   * @param farEnd the address of its connection
+   * Adds a peer, or replaces its addresses. Rejects if the table has no place for it.
+   * @param farEnd the address at which it has answered
    */
   async add(peer: PeerId, addresses: readonly string[], farEnd: string): Promise<void> {
     const id = peer.toString()

@@ -8,6 +8,7 @@ import type { IdentifyResult, Libp2p, Logger, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { parseAddress, usable } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
+import { parsedPeerId } from '../libp2p/dial.ts'
 import type { NodeId } from '../port.ts'
 
 /** A peer takes about 1 KB. */
@@ -43,6 +44,12 @@ export class Directory {
     this.#logFailure(this.#learn(peer, addresses))
   }
 
+  /** The peer has reported its addresses without a connection. */
+  sighted(peer: NodeId, addresses: readonly string[]): void {
+    const listenAddrs = addresses.map(parseAddress)
+    this.#logFailure(this.#storeOwnAddresses({ peerId: parsedPeerId(peer), listenAddrs, protocols: [] }))
+  }
+
   async #learn(peer: NodeId, addresses: readonly string[]): Promise<void> {
     const multiaddrs = addresses.flatMap((address) => {
       try {
@@ -60,7 +67,11 @@ export class Directory {
    * record has a higher number than the last one. The number is the time of the peer's wall clock, so libp2p would keep old addresses after
    * that clock was set back.
    */
-  async #storeOwnAddresses({ peerId, listenAddrs, protocols }: IdentifyResult): Promise<void> {
+  async #storeOwnAddresses({
+    peerId,
+    listenAddrs,
+    protocols
+  }: Omit<IdentifyResult, 'connection'>): Promise<void> {
     const addresses = usable(listenAddrs).map((multiaddr) => ({ multiaddr, isCertified: true }))
     let room = PROTOCOL_CHARACTERS
     const fits = (name: string): boolean => {

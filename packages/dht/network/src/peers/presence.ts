@@ -7,13 +7,13 @@
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
-// in the roster and the routing table until a dial fails, or for `abandonAfterMs`.
+// in the roster and the routing table until a dial fails, or for `abandonAfterMs`. So does a home that was only sighted: it has answered a datagram.
 //
 // A bootstrap address is dialled until a node answers there. It is `#untried` until its first dial has ended, which the node's start waits for. It is `#unanswered`
 // until it answers or the operator is told. And it is `#awaited` while its node may merely be busy, in which case no key counts as absent yet.
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
-import type { Roster } from '@halley/membership'
+import type { KnownPeer, Roster } from '@halley/membership'
 import { getOrInsert, showDuration } from '@halley/model'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -21,7 +21,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
-import { dialPeer } from '../libp2p/dial.ts'
+import { dialPeer, parsedPeerId } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
@@ -42,11 +42,18 @@ export interface PresenceParent {
   onExpired(peer: NodeId): void
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
+  /** A home is connected, or has pushed new addresses. */
+  onHome(connection: Connection, agent: string, addresses: readonly string[]): void
+  /** A home without a connection has reported addresses that differ from the known ones. */
+  onAddresses(peer: NodeId, addresses: readonly string[]): void
   /** A peer of the same cluster is connected, whichever protocols it supports. */
   onAdmitted(connection: Connection, identified: IdentifyResult): void
   /** This node was alone and found another one, or it reached a bootstrap node: it should make itself known in the overlay. */
   onJoined(): void
 }
+
+/** What a home says of itself in answer to a datagram. */
+type Sighting = Pick<KnownPeer, 'addresses' | 'metAs'> & { readonly agent: string }
 
 /** The time allowed for reaching a peer by another route. */
 const REROUTE_MS = 2_000
@@ -126,6 +133,11 @@ export class Presence {
     return this.#roster.get(id)?.hasParted === true
   }
 
+  /** Whether the node is neither connected nor lost. A lost one has to be dialled, because a datagram does not show that it can serve. */
+  maySight(id: NodeId): boolean {
+    return !this.#identified.has(id) && !this.#redialer.has(id) && (this.#roster.get(id)?.hasParted ?? true)
+  }
+
   /** A bootstrap node stays connected, because it is the way back after a partition. */
   mayPart(id: NodeId): boolean {
     return this.#identified.get(id) !== undefined && !this.#bootstrapOf.has(id)
@@ -191,6 +203,36 @@ export class Presence {
       this.dialFailed(id)
       throw error
     }
+  }
+
+  /** A home has answered a lookup at this UDP address. Returns whether it is in the roster. What a connection has shown takes precedence. */
+  sighted(id: NodeId, udpAddress: string, { agent, addresses, metAs }: Sighting): boolean {
+    const before = this.#roster.get(id)
+    if (this.#stopped || addresses.length === 0 || this.#gate.isVisitor(parsedPeerId(id))) return false
+    if (!this.maySight(id)) return before?.connected === true
+    const hasMoved = before?.addresses.join() !== addresses.join()
+    const isNew = this.#roster.sighted(id, addresses, steadyMs(), sourceOf(udpAddress))
+    const known = this.#roster.get(id)
+    if (known === undefined) return false
+    if (isNew) {
+      known.metAs = metAs
+      this.#parent.onNewNode(id)
+    }
+    if (hasMoved) this.#parent.onAddresses(id, addresses)
+    if (known.sightedAs !== agent) this.#parent.events.onSighted?.(id, agent)
+    known.sightedAs = agent
+    this.answersAt(id, udpAddress)
+    return true
+  }
+
+  /** Records where a home answers datagrams, if anywhere. The routing table names it with that address. */
+  answersAt(id: NodeId, udpAddress: string | undefined): void {
+    const known = this.#roster.get(id)
+    const farEnd = udpAddress ?? known?.udpAddress
+    if (known === undefined || farEnd === undefined || this.#stopped) return
+    known.udpAddress = udpAddress
+    // If the table has no place for the node, its next answer offers it again.
+    this.#routingTable.add(parsedPeerId(id), known.addresses.concat(udpAddress ?? []), farEnd).catch(() => {})
   }
 
   /** A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves the routing table. */
@@ -325,9 +367,14 @@ export class Presence {
     const { remotePeer, remoteAddr } = connection
     await this.#retry(connection, async () => {
       const addresses = this.#addresses.get(connection) ?? []
-      const isRouter = this.#roster.has(remotePeer.toString()) || this.#plainRouters.has(connection)
+      const known = this.#roster.get(remotePeer.toString())
+      const isRouter = known !== undefined || this.#plainRouters.has(connection)
       if (addresses.length > 0 && isRouter)
-        await this.#routingTable.add(remotePeer, addresses, remoteAddr.toString())
+        await this.#routingTable.add(
+          remotePeer,
+          addresses.concat(known?.udpAddress ?? []),
+          remoteAddr.toString()
+        )
     })
   }
 
@@ -337,7 +384,10 @@ export class Presence {
     const addresses = this.#addresses.get(connection) ?? []
     const source = sourceOf(connection.remoteAddr)
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
-    if (!isHome || !this.#roster.reached(id, addresses, steadyMs(), source)) return false
+    if (!isHome) return false
+    const isNew = this.#roster.reached(id, addresses, steadyMs(), source)
+    this.#parent.onHome(connection, this.#identified.get(id)!, addresses)
+    if (!isNew) return false
     this.#roster.get(id)!.metAs = this.#gate.metAs(connection)
     this.#parent.onNewNode(id)
     return true

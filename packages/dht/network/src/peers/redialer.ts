@@ -66,6 +66,10 @@ export class Redialer {
     this.#schedule()
   }
 
+  has(target: string): boolean {
+    return this.#targets.has(target)
+  }
+
   /** Stops redialling a target, because it is connected (by either side) or has been abandoned. */
   found(target: string): void {
     this.#targets.get(target)?.release()

@@ -19,7 +19,7 @@ import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
 import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
-import { UdpSocket, type UdxStream } from './udp-socket.ts'
+import { type OtherPackets, UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
 /** Timeouts: for learning this node's public address, for the probes, and for the whole exchange. */
@@ -42,9 +42,10 @@ export class Punch {
   }
 
   /** Opens a UDP socket on the same port number as the TCP listener. */
-  async start(listen: Endpoint): Promise<void> {
+  async start(listen: Endpoint, onOther: OtherPackets): Promise<void> {
     this.#socket = await UdpSocket.open(listen)
     if (this.#socket === undefined) return
+    this.#socket.onOther = onOther
     const accept = async (stream: Stream, connection: Connection): Promise<void> => {
       const release = this.#shares.tryTake(holdersOf(connection))
       if (release === undefined) throw new Error('too many punches')

@@ -19,7 +19,12 @@ const KNOCK_MS = 100
 /** One punch knocks at no more addresses than this, because the peer can forge the source of its packets. */
 const MAX_ROUTES = 8
 
+/** Returns the packet to send back to the IP address, if any. */
+export type OtherPackets = (packet: Uint8Array, from: string) => Uint8Array | undefined
+
 export class UdpSocket {
+  /** Answers the packets of another protocol that shares the port. */
+  onOther: OtherPackets | undefined
   readonly #socket: UdxSocket
   readonly #createStream: (id: number) => UdxStream
   /** Handlers for expected packets, keyed by the packet's first two words. */
@@ -107,9 +112,10 @@ export class UdpSocket {
     await this.#socket.close()
   }
 
-  #send(text: string, { host, port }: Endpoint): void {
+  #send(content: string | Uint8Array, { host, port }: Endpoint): void {
+    const packet = typeof content === 'string' ? Buffer.from(content.padEnd(PACKET_BYTES)) : content
     try {
-      this.#socket.trySend(Buffer.from(text.padEnd(PACKET_BYTES)), port, host)
+      this.#socket.trySend(packet, port, host)
     } catch {
       // The library throws for a host name, and for an address that the socket cannot reach. That is a lost packet like any other.
     }
@@ -138,7 +144,11 @@ export class UdpSocket {
   }
 
   #onPacket(bytes: Uint8Array, { host, port }: Endpoint): void {
-    if (bytes.length !== PACKET_BYTES || !isEndpoint({ host, port })) return
+    if (!isEndpoint({ host, port })) return
+    if (bytes.length !== PACKET_BYTES) {
+      const answer = this.onOther?.(bytes, host)
+      return answer && this.#send(answer, { host, port })
+    }
     const [verb, token, ...rest] = Buffer.from(bytes).toString('latin1').trim().split(' ')
     if (!isToken(token)) return
     if (verb === 'see') this.#send(`seen ${token} ${host} ${port}`, { host, port })

@@ -61,6 +61,7 @@ export interface OriginInit
   readonly isJoining?: () => boolean
   /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
   readonly demandedQuorum?: () => Quorum | undefined
+  readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
   readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
   readonly answer: (id: number, response: ClientResponse) => void
@@ -197,6 +198,7 @@ export class Origin {
       knowsOnlyHomes: options.isVisitor && options.placement === 'xor',
       hints,
       isDown: replication.shared.isDown,
+      hasParted: init.hasParted,
       fastest: (homes) => this.#checks.fastest(homes),
       checkable: 0
     }
@@ -386,14 +388,15 @@ export class Origin {
   }
 
   // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
-  // write siblings.
+  // write siblings. A ping is not worth a new connection either.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route
     if (state !== 'asking' || asked === undefined || !this.#pinged.has(asked)) return
     for (const home of list.slice(0, options.quorum.n)) {
       const isNext = home !== self && !tried.has(home) && !this.#view.isDown(home)
-      if (isNext && !replication.shared.rpcs.isPrompt(home)) this.#ping(route, home)
+      if (isNext && !this.#view.hasParted?.(home) && !replication.shared.rpcs.isPrompt(home))
+        this.#ping(route, home)
     }
   }
 

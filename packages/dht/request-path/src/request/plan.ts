@@ -40,8 +40,8 @@
 //
 // `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
 // later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). In a network that is open to
-// strangers only homes may read copies, so an origin that is not a home takes neither. A visiting node of the overlay looks up only the
-// homes, which is not enough for `direct`.
+// strangers only homes may read copies, so an origin that is not a home takes neither. Nor does it if it would have to dial a home: a
+// connection costs far more than they save. A visiting node of the overlay looks up only the homes, which is not enough for `direct`.
 //
 // The other files of this folder, in the order in which a request passes them:
 //
@@ -72,6 +72,8 @@ export interface OriginView {
   readonly knowsOnlyHomes?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
+  /** Whether a message to the node would have to open a connection. Default: no. */
+  readonly hasParted?: ((node: NodeId) => boolean) | undefined
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
   /** How many gets have qualified for `checked` so far. */
   readonly checkable: number
@@ -111,23 +113,27 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
     const savesRead = (isWrite || getsAnswer(request)) && quorum.r > 1
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (view.isOpenNetwork || !homes.includes(to) || !mayBeChecked(progress, view))
+  if (!mayReadCopies(homes, view) || !homes.includes(to) || !mayBeChecked(progress, view))
     return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
 }
 
-function mayGoDirect(
-  progress: Progress,
-  { self, quorum, isOpenNetwork, knowsOnlyHomes, hints, isDown }: OriginView
-): boolean {
+/** Whether an origin that is not among the homes may ask them for their copies. */
+function mayReadCopies(homes: readonly NodeId[], { isOpenNetwork, hasParted }: OriginView): boolean {
+  return !isOpenNetwork && !(hasParted && homes.some(hasParted))
+}
+
+function mayGoDirect(progress: Progress, view: OriginView): boolean {
+  const { self, quorum, knowsOnlyHomes, hints, isDown } = view
   const { request, caller, list, triedDirect, tried } = progress
   if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
-  if ((isOpenNetwork || knowsOnlyHomes) && !list.slice(0, quorum.n).includes(self)) return false
+  const homes = list.slice(0, quorum.n)
+  if (!homes.includes(self) && (knowsOnlyHomes || !mayReadCopies(homes, view))) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!getsAnswer(request) && !isPlainPut) return false
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))

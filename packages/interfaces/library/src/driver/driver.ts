@@ -137,9 +137,11 @@ export class Driver {
     },
     onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer, isDisconnected: true }),
     onParted: (peer) => this.feed({ type: 'peer.parted', peer }),
+    onSighted: (peer, agent) =>
+      this.#peerChanged({ type: 'peer.sighted', peer, version: parsePeerVersion(agent) }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed('peer.transferring', peer),
-    onRelayed: (peer) => this.#progressed('peer.delayed', peer),
+    onDelayed: (peer) => this.#progressed('peer.delayed', peer),
     onMismatch: ({ clash, message, remedy }) =>
       this.#init.log({
         level: 'warn',

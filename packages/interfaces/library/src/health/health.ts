@@ -102,7 +102,18 @@ export class Health {
   #otherWarnings(): string[] {
     const refused = this.#monitored?.network.refusedPeers?.().slice(0, MAX_NAMED) ?? []
     const others = [this.disk, this.classes].flatMap((part) => part?.warnings ?? [])
-    return [...this.#lossWarnings(), ...refused].concat(this.provider?.problem ?? [], others)
+    return [...this.#lossWarnings(), ...this.#portWarnings(), ...refused].concat(
+      this.provider?.problem ?? [],
+      others
+    )
+  }
+
+  #portWarnings(): string[] {
+    const port = this.#monitored?.network.closedUdpPort
+    if (port === undefined) return []
+    return [
+      `no lookup arrives at UDP port ${port}, so other nodes have to connect for theirs: open that port, and let no other program use it`
+    ]
   }
 
   #lossWarnings(): string[] {

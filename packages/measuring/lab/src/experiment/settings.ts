@@ -419,7 +419,7 @@ export const FIELDS = {
     handshake: count(
       0,
       [0, 10],
-      'Extra round trips to connect to a node that is not a contact: 3 for TCP with encryption.'
+      'Extra round trips to connect to a node that is not a contact: 3 for TCP with encryption. Halley’s lookups of keys need none.'
     ),
     attempts: count(1, [1, 100], 'Unanswered requests after which a contact leaves the table.'),
     replacement: choice(

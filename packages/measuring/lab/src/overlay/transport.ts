@@ -1,5 +1,5 @@
 // Carries requests between the nodes of the overlay simulation: their delays, losses, timeouts and bytes. When a request is
-// answered, both ends learn of each other, and may add each other to their routing tables.
+// answered, both ends learn of each other, and may add each other to their routing tables. The sender of a datagram of Halley stays unknown.
 import { Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief } from './ids.ts'
@@ -18,6 +18,8 @@ export abstract class Request implements Event {
   declare isAnswered: boolean
   /** Whether the sender is leaving. The receiver then does not add it to its table. */
   declare readonly isLast: boolean
+  /** Whether it belongs to Halley's lookup of a key, which needs no connection. */
+  declare isDatagram: boolean
 
   // The fields are assigned here, because V8 defines the fields of a class with several subclasses slowly.
   constructor(world: World, from: Host, id: number) {
@@ -29,6 +31,7 @@ export abstract class Request implements Event {
     this.trip = 0
     this.isAnswered = false
     this.isLast = from.isLeaving
+    this.isDatagram = false
   }
 
   /** The request has been answered. An implementation has to call `count` and `introduce`. */
@@ -43,7 +46,13 @@ export abstract class Request implements Event {
     const { network } = world.random
     const usual = world.roundTrip(from, to)
     const trip = latency.jitter > 0 ? usual * (1 + latency.jitter * (2 * network.next() - 1)) : usual
-    const trips = overlay.handshake > 0 && !from.peer.contacts.has(to.id) ? 1 + overlay.handshake : 1
+    this.isDatagram =
+      overlay.halley === true &&
+      lookup !== undefined &&
+      lookup.purpose !== 'join' &&
+      lookup.purpose !== 'refresh'
+    const trips =
+      overlay.handshake > 0 && !this.isDatagram && !from.peer.contacts.has(to.id) ? 1 + overlay.handshake : 1
     from.sent += messages.header + this.bytes
     const isLost = loss > 0 && network.chance(loss)
     const isThere = to.isOnline && !to.isBehindNat && !isLost
@@ -83,7 +92,7 @@ export abstract class Request implements Event {
   protected introduce(): void {
     const { world, from, to } = this
     const { isFrozen } = world
-    if (!isFrozen && !this.isLast && (!from.isBehindNat || world.settings.nat.listed))
+    if (!isFrozen && !this.isLast && !this.isDatagram && (!from.isBehindNat || world.settings.nat.listed))
       to.peer.onContact(from.id)
     if (!from.isOnline) return
     world.estimates?.learn(from.node, to.node, this.trip)

@@ -13,6 +13,7 @@ import { NO_TOKENS_WARNING } from '../commands/status.ts'
 import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { remoteFolder } from './remote-folder.ts'
+import { reserving } from './udp-ports.ts'
 
 export interface NodeProcess extends CreateNodeOptions {
   readonly data: string
@@ -58,7 +59,8 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
   const warning = remoteFolder(options.data)
   if (warning !== undefined) warn('remote-folder', warning)
   for (const mistake of warnings) warn('option-mistaken', mistake)
-  const running = await createNode({ ...node, log })
+  const udp = [bittorrent?.mainline ?? [], bittorrent?.tracker ?? []].flat()
+  const running = await reserving(udp, () => createNode({ ...node, log }))
   try {
     const gateway = await startGateway(running, { ...http, onNotice: (line) => warn('http', line), onFault })
     try {
