@@ -144,6 +144,17 @@ export function isUsable(address: Multiaddr): boolean {
   }
 }
 
+/** Skips what cannot be parsed. A peer may have addresses of transports that this version of libp2p does not know. */
+export function parseKnown(addresses: readonly string[]): Multiaddr[] {
+  return addresses.flatMap((address) => {
+    try {
+      return parsedAddress(address)
+    } catch {
+      return []
+    }
+  })
+}
+
 /** The usable addresses of a peer. */
 export function usable(addresses: readonly Multiaddr[]): Multiaddr[] {
   return withinLimit(addresses.filter(isUsable))

@@ -29,7 +29,6 @@ import { Lanes } from './links/lanes.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
 import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
-import { NamedNodes } from './overlay/named-nodes.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
@@ -122,7 +121,7 @@ export async function createLibp2pNetwork(
   const dialBack = new DialBack()
   const inbound = new Inbound(tuning)
   const services = new ProgramServices(options.services)
-  const named = new NamedNodes()
+  const directory = new Directory()
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -145,7 +144,7 @@ export async function createLibp2pNetwork(
     mdns: options.mdns === true,
     transports: options.transports ?? [],
     services,
-    named,
+    directory,
     hooks: {
       mayUse: (connection): Promise<boolean> => network.admitsToProgram(connection),
       onFailure: (failure) => options.events.onHandlerFailed?.(failure)
@@ -162,7 +161,7 @@ export async function createLibp2pNetwork(
     reachability,
     inbound,
     services,
-    named,
+    directory,
     privateKey
   })
   await network.acceptStreams()
@@ -187,7 +186,7 @@ interface HostParts {
   readonly reachability: Reachability
   readonly inbound: Inbound
   readonly services: ProgramServices
-  readonly named: NamedNodes
+  readonly directory: Directory
   readonly privateKey: PrivateKey
 }
 
@@ -233,7 +232,7 @@ class Libp2pNetwork implements Network {
     host: Host,
     tuning: NetworkTuning,
     { events, cluster, role = ALWAYS_HOME, agent = AGENT }: Libp2pNetworkOptions,
-    { dialBack, reachability, inbound, services, named, privateKey }: HostParts
+    { dialBack, reachability, inbound, services, directory, privateKey }: HostParts
   ) {
     this.self = host.peerId.toString()
     this.#host = host
@@ -260,7 +259,8 @@ class Libp2pNetwork implements Network {
       () => this.#roleChanged(events)
     )
     this.#roster.hasSelf = role.stores
-    this.#directory = new Directory(host, (peer) => this.#roster.has(peer))
+    this.#directory = directory
+    directory.roster = this.#roster
     this.#dialBack = dialBack
     this.#reachability = reachability
     const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
@@ -363,7 +363,7 @@ class Libp2pNetwork implements Network {
       this.datagrams = new Datagrams({
         ...shared,
         host,
-        named,
+        named: directory.named,
         cluster,
         privateKey: privateKey.raw,
         credentials: () => this.#gate.credentials,

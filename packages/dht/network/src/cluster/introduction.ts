@@ -1,14 +1,16 @@
 // The introduction, with which two nodes begin their handshake (gate.ts). It carries what libp2p's identify protocol would, such as the node's addresses and
-// protocols. That saves two streams, two signatures and their checks, and four updates of the peer store.
+// protocols. That saves two streams, and two signatures with their checks.
 //
 //   A ── opens /halley/meeting/2.0.0 ──► B
 //   A ◄──────── introductions ─────────► B        both at once; the greetings follow on the same stream
 //
 // Identify is still used with a peer that lacks this protocol, and if either node runs protocols of an embedding program, whose services may need all
 // that identify tells.
+
+import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
-import { parsedAddress, withinLimit } from '../addresses.ts'
+import { parseKnown, withinLimit } from '../addresses.ts'
 import { isUnsupportedProtocol } from '../errors.ts'
 import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
@@ -17,6 +19,8 @@ import { Exchange } from './exchange.ts'
 
 /** How long a node waits for the dialler to open any stream, before it identifies the dialler itself. A busy one may take seconds. */
 const WAIT_MS = 5_000
+/** What identify reports for every node. */
+const PROTOCOL_VERSION = 'ipfs/0.1.0'
 
 /** The stream of an introduction, on which the handshake continues. */
 export interface Introduced {
@@ -89,8 +93,7 @@ export class Introductions {
       })
       const other = await exchange.receive(readIntroduction)
       if (hasMore || other.hasMore) return { stream, exchange, identified: undefined }
-      const identified = { ...other.told, peerId: connection.remotePeer, connection }
-      this.#host.services.events.safeDispatchEvent('peer:identify', { detail: identified })
+      const identified = await this.#report(other.told, connection)
       // The addresses have changed since the introduction was sent. A visiting node's push skipped this peer, which was not identified yet
       // (libp2p/identify.ts).
       if (this.#ownAddresses().join() !== addresses.join()) void this.#host.services.push.push()
@@ -98,6 +101,26 @@ export class Introductions {
     } finally {
       clearTimeout(late)
     }
+  }
+
+  /** Stores and announces what the peer has told, as identify would. */
+  async #report(
+    told: ReturnType<typeof readIntroduction>['told'],
+    connection: Connection
+  ): Promise<IdentifyResult> {
+    const { peerStore, services } = this.#host
+    const { remotePeer: peerId } = connection
+    const { protocols, listenAddrs: multiaddrs, agentVersion } = told
+    const metadata = {
+      AgentVersion: Buffer.from(agentVersion),
+      ProtocolVersion: Buffer.from(PROTOCOL_VERSION)
+    }
+    await peerStore.merge(peerId, { metadata })
+    await peerStore.patch(peerId, { protocols, ...(multiaddrs.length > 0 && { multiaddrs }) })
+    const key = peerId.publicKey && { publicKey: publicKeyToProtobuf(peerId.publicKey) }
+    const detail = { ...told, ...key, protocolVersion: PROTOCOL_VERSION, peerId, connection }
+    services.events.safeDispatchEvent('peer:identify', { detail })
+    return detail
   }
 
   #ownAddresses(): string[] {
@@ -112,21 +135,12 @@ export function readIntroduction(text: string) {
   const { agent, protocols, hasMore, addresses, observed } = JSON.parse(text) as Record<string, unknown>
   if (typeof agent !== 'string' || !isTexts(protocols) || !isTexts(addresses) || typeof observed !== 'string')
     throw new Error('the introduction is incomplete')
-  const [observedAddr] = parsed(observed)
-  const listenAddrs = withinLimit(addresses).flatMap(parsed)
+  const [observedAddr] = parseKnown([observed])
+  const listenAddrs = parseKnown(withinLimit(addresses))
   const told = { agentVersion: agent, protocols, listenAddrs, ...(observedAddr && { observedAddr }) }
   return { told, hasMore: hasMore === true }
 }
 
 function isTexts(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string')
-}
-
-/** A peer may have addresses of transports that this version of libp2p cannot parse. */
-function parsed(address: string) {
-  try {
-    return [parsedAddress(address)]
-  } catch {
-    return []
-  }
 }

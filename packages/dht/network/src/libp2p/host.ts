@@ -16,7 +16,7 @@ import { messageOf, NetworkError } from '../errors.ts'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
-import { NamedNodes } from '../overlay/named-nodes.ts'
+import { Directory } from '../peers/directory.ts'
 import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { signingOnce } from './ciphers.ts'
@@ -26,7 +26,7 @@ import { sendHeartbeats } from './heartbeats.ts'
 import { identifyServices } from './identify.ts'
 import { withLastPorts } from './last-ports.ts'
 import { muxer } from './muxer.ts'
-import { keepPeersInMemory } from './peer-store.ts'
+import { limitPassersBy } from './passers-by.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
 import { withBuiltIn } from './transports.ts'
@@ -62,8 +62,7 @@ export interface HostSettings {
   /** The transports that the embedding program adds. */
   readonly transports?: readonly TransportFactory[]
   readonly services?: ProgramServices
-  /** Receives the nodes that lookups name. */
-  readonly named?: NamedNodes
+  readonly directory?: Directory
   readonly hooks?: RegistrarHooks
   readonly tuning: NetworkTuning
 }
@@ -104,7 +103,7 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 
 /** Creates a host without starting it. */
 export async function createHost(settings: HostSettings): Promise<Host> {
-  const { tuning, hooks, services = new ProgramServices(), named = new NamedNodes() } = settings
+  const { tuning, hooks, services = new ProgramServices(), directory = new Directory() } = settings
   const streams = tuning.maxConnections + OTHER_STREAMS
   const few = streamLimit(STREAMS_PER_CONNECTION)
   const discovery = []
@@ -123,7 +122,13 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     connectionGater: {
       ...settings.gater,
       // libp2p asks this before it reads the addresses of a peer.
-      denyDialPeer: (peer): Promise<boolean> => named.store(peer, host.peerStore).then(() => false)
+      async denyDialPeer(peer): Promise<boolean> {
+        expectPasserBy(peer)
+        await directory.store(peer, host.peerStore)
+        return false
+      },
+      // With the address of a Unix socket, a peer could send this node to any program on its machine.
+      filterMultiaddrForPeer: (_peer, address) => !address.toString().includes('/unix/')
     },
     // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
     transports: [
@@ -152,14 +157,11 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       addressDialTimeout: tuning.dialTimeoutMs,
       dialTimeout: tuning.dialTimeoutMs * ADDRESSES,
       addressSorter: compareAddresses,
-      inboundUpgradeTimeout: tuning.handshakeTimeoutMs,
-      // The redialer reconnects (peers/redialer.ts). It also knows which peers were forgotten.
-      reconnectRetries: 0
+      inboundUpgradeTimeout: tuning.handshakeTimeoutMs
     },
     // heartbeats.ts replaces this, and the keep-alive of yamux.
     connectionMonitor: { enabled: false },
     services: services.after({
-      peerStore: keepPeersInMemory,
       registrar: (components: Components) => hooks && adaptRegistrar(components, hooks),
       ...identifyServices(
         // `Presence` sends the identify request, and repeats it until there is an answer.
@@ -173,15 +175,16 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: Components) => upgrader,
       // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
-      connectionManager: ({ connectionManager }: Components) => withLinearList(connectionManager),
+      connectionManager: ({ connectionManager }: Components) => connectionManager,
       transportManager: ({ transportManager }: Components) => transportManager,
       // An introduction is reported like the result of identify (cluster/introduction.ts).
       events: ({ events }: Components) => events,
-      dht: overlayDht(tuning, named)
+      dht: overlayDht(tuning, directory)
     }),
     // The default would tell anybody the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
+  const expectPasserBy = limitPassersBy(host)
   sendHeartbeats(host, tuning)
   pushProtocols(host)
   cancelAddressUpdate(host)
@@ -204,18 +207,6 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
     const address = listen.join(', ')
     throw new NetworkError('LISTEN_FAILED', `cannot listen on ${address}: ${refusal}`, { address }, error)
   }
-}
-
-/** libp2p copies its list of connections once for each peer while it builds it. Each new connection needs that list a dozen times. */
-function withLinearList(manager: Components['connectionManager']): Components['connectionManager'] {
-  const byPeer = manager.getConnectionsMap()
-  manager.getConnections = (peer) => {
-    if (peer != null) return byPeer.get(peer) ?? []
-    const all = []
-    for (const connections of byPeer.values()) for (const one of connections) all.push(one)
-    return all
-  }
-  return manager
 }
 
 /** Tells the peers when the program has added or removed a handler. Their topologies (listeners for a protocol's peers) would not learn of it otherwise. */

@@ -158,10 +158,6 @@ export class Links implements LinkParent {
     const { libp2p, tuning, admitted } = this.#init
     const signal = AbortSignal.timeout(tuning.dialTimeoutMs)
     const peer = peerIdFromString(link.peer)
-    // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
-    if (libp2p.getConnections().length === 0 && !(await libp2p.peerStore.has(peer))) {
-      throw new Error('no address is known, and there is nobody to ask')
-    }
     let connection = await this.#connect(peer, signal)
     // Admission comes first. A stream opened before it would be held up here, while the peer already writes to it. Frames could then overtake each other.
     await admitted(connection)

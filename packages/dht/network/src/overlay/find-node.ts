@@ -1,20 +1,14 @@
-// Both ends of Kademlia's FIND_NODE. A connection has one stream for all requests of each side, as libp2p's specification allows, because
+// Sends Kademlia's FIND_NODE. A connection has one stream for all requests of each side, as libp2p's specification allows, because
 // opening a stream costs several times as much as a request.
-import { hash } from 'node:crypto'
-import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
-import { CODE_P2P } from '@multiformats/multiaddr'
-import { forwardedError } from '../faults.ts'
 import { dialPeer, parsedPeerId } from '../libp2p/dial.ts'
 import type { Components } from '../libp2p/types.ts'
 import type { NodeId } from '../port.ts'
-import { BUCKET_SIZE, KAD_PROTOCOL } from '../protocol.ts'
-import { decodeRequest, decodeResponse, encodeMessage, encodePeer, TYPES } from './kad-messages.ts'
-import { type NamedNodes, peerIdOf } from './named-nodes.ts'
-import type { RoutingTable } from './routing-table.ts'
+import { KAD_PROTOCOL } from '../protocol.ts'
+import { decodeResponse, encodeMessage, TYPES } from './kad-messages.ts'
+import type { NamedNodes } from './named-nodes.ts'
 
-/** The limit on the size of a request, which holds only one key. */
-const REQUEST_BYTES = 16 * 1024
 const RESPONSE_BYTES = 512 * 1024
 
 export const responsesOf = (stream: Stream): ReturnType<typeof lpStream> =>
@@ -57,7 +51,7 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, usua
       const timer = setTimeout(() => late.abort(), timeoutMs).unref()
       for (const one of [signal, late.signal]) one.addEventListener('abort', giveUp)
       ask(peer, key, late.signal)
-        .then((ids) => resolve(ids.filter((id) => id !== self && id !== peer)), giveUp)
+        .then((ids) => resolve([...new Set(ids)].filter((id) => id !== self && id !== peer)), giveUp)
         .finally(() => {
           clearTimeout(timer)
           signal.removeEventListener('abort', giveUp)
@@ -91,62 +85,5 @@ class Channel {
       stream.abort(error as Error)
       throw error
     }
-  }
-}
-
-/**
- * Answers the requests of one stream. This overlay stores no records. A plain kad-dht node cannot know that, so its requests are no faults:
- * a put fails, a provider record is dropped because the protocol has no response to it, and a search gets the nearer peers.
- */
-export async function serveLookups(
-  stream: Stream,
-  asker: PeerId,
-  table: RoutingTable,
-  components: Components
-): Promise<void> {
-  const messages = lpStream(stream, { maxDataLength: REQUEST_BYTES, maxBufferSize: 2 * REQUEST_BYTES })
-  for (;;) {
-    const request = await messages.read().catch((error: Error) => {
-      // An honest peer may try to put a larger record, so that is no fault either.
-      if (error.name !== 'UnexpectedEOFError') throw forwardedError(error)
-    })
-    if (request === undefined) return stream.close()
-    const { type, key } = decodeRequest(request.subarray())
-    if (type === TYPES.addProvider) continue
-    if (type === TYPES.ping) await messages.write(encodeMessage(type))
-    else if (type === TYPES.putValue || type > TYPES.ping || key === undefined)
-      throw new Error('this overlay answers only lookups')
-    else {
-      const ids = table.nearest(hash('sha256', key, 'buffer'), BUCKET_SIZE + 1)
-      const nearest = ids.filter((id) => id !== asker.toString()).slice(0, BUCKET_SIZE)
-      const peers = nearest.map((id) => table.encoded(id) as Uint8Array)
-      const sought = await peerWithId(key, asker, table, components)
-      await messages.write(
-        encodeMessage(type, type === TYPES.findNode ? undefined : key, [...peers, ...sought])
-      )
-    }
-  }
-}
-
-/** A search for a peer has its id as the key. It also finds this node, and peers that are in no table, such as visiting nodes. */
-async function peerWithId(
-  key: Uint8Array,
-  asker: PeerId,
-  table: RoutingTable,
-  { peerId, peerStore, addressManager }: Components
-): Promise<Uint8Array[]> {
-  // A peer id's second byte is the length of the rest. Most keys fail this test, and need not be parsed.
-  if (key[1] !== key.length - 2) return []
-  try {
-    const peer = peerIdOf(key)
-    if (peer.equals(asker) || table.has(peer.toString())) return []
-    const addresses = peer.equals(peerId)
-      ? addressManager.getAddresses().map((address) => address.decapsulateCode(CODE_P2P))
-      : (await peerStore.getInfo(peer)).multiaddrs
-    const encoded = addresses.map(({ bytes }) => bytes)
-    return encoded.length === 0 ? [] : [encodePeer(key, encoded)]
-  } catch {
-    // The key is no id, or not that of a known peer.
-    return []
   }
 }

@@ -1,9 +1,9 @@
 // A cache of the addresses of the nodes that responses to Kademlia lookups have named. Most of these nodes are never dialled, and an update of libp2p's peer
 // store costs more than a whole response. So an address enters the store only when its node is dialled.
 import { LruMap } from '@halley/model'
-import type { PeerId, PeerStore } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
-import { CODE_IP4, CODE_IP6, multiaddr } from '@multiformats/multiaddr'
+import { CODE_IP4, CODE_IP6, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { isUsable, PEER_ADDRESSES, withinLimit } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { NamedPeer } from './kad-messages.ts'
@@ -48,10 +48,8 @@ export class NamedNodes {
     return named.id
   }
 
-  /** To be called before a peer is dialled. */
-  async store(peer: PeerId, peerStore: PeerStore): Promise<void> {
-    const multiaddrs = this.#of(peer)?.addresses.map((text) => multiaddr(Buffer.from(text, 'latin1')))
-    if (multiaddrs !== undefined) await peerStore.merge(peer, { multiaddrs })
+  addressesOf(peer: PeerId): Multiaddr[] {
+    return this.#of(peer)?.addresses.map((text) => multiaddr(Buffer.from(text, 'latin1'))) ?? []
   }
 
   udpAddressOf(peer: PeerId): string | undefined {
@@ -65,7 +63,7 @@ export class NamedNodes {
 }
 
 /** The multihash of a peer id has one byte for its code, and one for its size. @throws Error if it is none */
-export function peerIdOf(multihash: Uint8Array): PeerId {
+function peerIdOf(multihash: Uint8Array): PeerId {
   const bytes = new Uint8Array(multihash)
   const [code = -1, size = -1] = bytes
   if (size !== bytes.length - 2 || size > 42) throw new RangeError('not the multihash of a peer id')

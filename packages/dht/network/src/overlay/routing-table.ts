@@ -1,90 +1,94 @@
-// The routing table: the nodes with which lookups begin, and which this node names to others.
+// Halley's access to kad-dht's routing table: the nodes with which lookups begin, and which this node names to others.
 //
-// kad-dht keeps the buckets, but only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node that any
-// response names, add visiting nodes, and keep a node that is gone until 20 others compete for its place.
-//
-// Each entry is kept encoded, ready for a response to a lookup. kad-dht would read it from the peer store every time, with a lock.
-
+// Only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node that any response names, add visiting
+// nodes, and keep a node that is gone until 20 others compete for its place. Its table holds no addresses, so they are kept here.
 import { nearestTo } from '@halley/membership'
 import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { parsedAddress } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { RangeBound } from './address-ranges.ts'
 import { encodePeer } from './kad-messages.ts'
-import { nodePosition } from './nearest.ts'
 
-/** kad-dht's table. Before it adds a node it would ping it; kad-dht.ts replaces that check with `RoutingTable.wants`. */
+/** kad-dht's table. Only `size` is public. */
 export interface Buckets {
+  readonly size: number
   add(peer: PeerId): Promise<void>
   remove(peer: PeerId): Promise<void>
-  addEventListener(name: 'peer:add', listener: (event: CustomEvent<PeerId>) => void): void
-}
-
-interface Entry {
-  readonly id: NodeId
-  readonly position: Uint8Array
-  readonly encoded: Uint8Array
+  closestPeerTagger: unknown
+  readonly kb: {
+    toIterable(): Iterable<{ readonly peerId: PeerId; readonly kadId: Uint8Array }>
+    verify(contact: { peerId: PeerId }): Promise<boolean>
+  }
 }
 
 export class RoutingTable {
   /** Limits the nodes of one address range. */
   bound: Pick<RangeBound, 'admit' | 'release'> | undefined
   readonly #buckets: Buckets
-  readonly #entries = new Map<NodeId, Entry>()
-  /** The nodes that are being added. */
-  readonly #offered = new Map<NodeId, Entry>()
+  readonly #addresses = new Map<NodeId, { readonly multiaddrs: Multiaddr[]; encoded: Uint8Array }>()
+  #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(buckets: Buckets) {
     this.#buckets = buckets
-    buckets.addEventListener('peer:add', ({ detail }) => {
-      const entry = this.#offered.get(detail.toString())
-      if (entry !== undefined) this.#entries.set(entry.id, entry)
-      // The node was removed while kad-dht added it.
-      else if (!this.has(detail.toString())) void buckets.remove(detail)
-    })
+    buckets.kb.verify = async ({ peerId }) => this.has(peerId.toString())
+    buckets.closestPeerTagger = undefined
   }
 
   has(id: NodeId): boolean {
-    return this.#entries.has(id)
-  }
-
-  wants(id: NodeId): boolean {
-    return this.#entries.has(id) || this.#offered.has(id)
+    return this.#addresses.has(id)
   }
 
   /**
    * Adds a peer, or replaces its addresses. Rejects if the table has no place for it.
    * @param farEnd the address at which it has answered
    */
-  async add(peer: PeerId, addresses: readonly string[], farEnd: string): Promise<void> {
-    const id = peer.toString()
-    const bytes = addresses.map((address) => parsedAddress(address).bytes)
-    const entry = { id, position: nodePosition(id), encoded: encodePeer(peer.toMultihash().bytes, bytes) }
-    if (this.has(id)) return void this.#entries.set(id, entry)
-    if (this.bound?.admit(id, farEnd) !== false) {
-      this.#offered.set(id, entry)
-      await this.#buckets.add(peer).finally(() => this.#offered.delete(id))
-    }
-    if (this.has(id)) return
-    this.bound?.release(id)
-    throw new Error('the routing table has no place for the peer')
+  add(peer: PeerId, addresses: readonly string[], farEnd: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const id = peer.toString()
+      const isKnown = this.has(id)
+      const multiaddrs = addresses.map((address) => parsedAddress(address))
+      const bytes = multiaddrs.map((address) => address.bytes)
+      this.#addresses.set(id, { multiaddrs, encoded: encodePeer(peer.toMultihash().bytes, bytes) })
+      if (isKnown) return
+      const { size } = this.#buckets
+      if (this.bound?.admit(id, farEnd) !== false) await this.#buckets.add(peer)
+      if (this.#buckets.size > size) return
+      this.#forget(id)
+      throw new Error('the routing table has no place for the peer')
+    })
   }
 
-  async remove(peer: PeerId): Promise<void> {
-    const id = peer.toString()
-    this.#offered.delete(id)
-    if (!this.#entries.delete(id)) return
-    this.bound?.release(id)
-    await this.#buckets.remove(peer)
+  remove(peer: PeerId): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.has(peer.toString())) await this.#buckets.remove(peer)
+      this.#forget(peer.toString())
+    })
   }
 
   /** The `count` nodes nearest to a position, nearest first. */
   nearest(position: Uint8Array, count: number): NodeId[] {
-    return nearestTo(position, this.#entries.values(), (entry) => entry.position, count).map(({ id }) => id)
+    const contacts = nearestTo(position, this.#buckets.kb.toIterable(), ({ kadId }) => kadId, count)
+    return contacts.map(({ peerId }) => peerId.toString())
   }
 
-  /** A node of the table as a response names it. */
+  addressesOf(id: NodeId): Multiaddr[] | undefined {
+    return this.#addresses.get(id)?.multiaddrs
+  }
+
+  /** A node of the table as a datagram names it. */
   encoded(id: NodeId): Uint8Array | undefined {
-    return this.#entries.get(id)?.encoded
+    return this.#addresses.get(id)?.encoded
+  }
+
+  #forget(id: NodeId): void {
+    if (this.#addresses.delete(id)) this.bound?.release(id)
+  }
+
+  /** kad-dht loses the changes that are made while it splits a bucket. */
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const changed = this.#lastChange.then(change, change)
+    this.#lastChange = changed
+    return changed
   }
 }

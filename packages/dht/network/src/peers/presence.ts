@@ -44,7 +44,7 @@ export interface PresenceParent {
   onNewNode(peer: NodeId): void
   /** A home is connected, or has pushed new addresses. */
   onHome(connection: Connection, agent: string, addresses: readonly string[]): void
-  /** A home without a connection has reported addresses that differ from the known ones. */
+  /** A node has reported its addresses, in a datagram or on a connection. */
   onAddresses(peer: NodeId, addresses: readonly string[]): void
   /** A peer of the same cluster is connected, whichever protocols it supports. */
   onAdmitted(connection: Connection, identified: IdentifyResult): void
@@ -347,9 +347,11 @@ export class Presence {
   }
 
   /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
-  #onNewAddresses({ connection, peerId, listenAddrs }: IdentifyResult): void {
+  #onNewAddresses({ connection, peerId, listenAddrs, protocols }: IdentifyResult): void {
     if (listenAddrs.length > 0) this.#addresses.set(connection, usable(listenAddrs).map(String))
     const id = peerId.toString()
+    if (protocols.includes(HALLEY_PROTOCOL))
+      this.#parent.onAddresses(id, this.#addresses.get(connection) ?? [])
     if (this.#identified.get(id) !== undefined && this.#enterOverlay(connection))
       this.#parent.events.onRole?.(id, true)
     else if (this.#routingTable.has(id) || this.#plainRouters.has(connection))
