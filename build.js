@@ -59,6 +59,7 @@ const FILES = [
   'packages/tools/cli/template',
   'sandbox/src/guest',
   'packages/ordered/aso/src/guest',
+  'packages/interfaces/library/src/topics/bucket.aso.js',
   'packages/measuring/lab/experiments',
   'packages/applications/bittorrent/src/feed/feed.aso.js',
   'packages/applications/bittorrent/src/items/item.aso.js',

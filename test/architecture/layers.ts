@@ -71,7 +71,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/simulator/queue', 'packages/measuring/simulator/src/queue.ts'],
   ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
-  ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts']
+  ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
+  ['halley/topics', 'packages/interfaces/library/src/topics/topics.ts']
 ])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {

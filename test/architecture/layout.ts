@@ -5,7 +5,7 @@ const RULE = 'layout'
 const LIBRARY = 'packages/interfaces/library/src/'
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
-const LEVELS = [['auth'], ['driver', 'health'], ['backup'], ['api'], ['start']]
+const LEVELS = [['auth'], ['driver', 'health'], ['backup', 'topics'], ['api'], ['start']]
 
 /** These belong to the public API, and import nothing that is higher than their users. */
 const SHARED = ['api/keys.ts', 'start/options.ts']

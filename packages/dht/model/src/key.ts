@@ -34,6 +34,9 @@ export const RESERVED_PREFIX = 'halley:'
 /** Keys with this prefix hold the swarms, policy, keys and feed of the BitTorrent trackers. Over HTTP they are for operators. */
 export const TRACKER_PREFIX = `${RESERVED_PREFIX}tracker/`
 
+/** The always-writable objects of `node.topics`. The hash of their code follows. */
+export const TOPIC_PREFIX = `${RESERVED_PREFIX}topic/`
+
 export function orderedKey(key: string): Key {
   return ORDERED + key
 }

@@ -15,7 +15,13 @@ import {
   nextReceipt,
   type ObjectRecord
 } from '@halley/model'
-import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } from './events/conditions.ts'
+import {
+  conditionsOf,
+  pinMismatch,
+  preconditionFailure,
+  topicTakeover,
+  withImpliedContext
+} from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
@@ -105,7 +111,8 @@ function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
 }
 
 function stepOf(facts: EventFacts): Step {
-  const mismatch = preconditionFailure(facts) ?? pinMismatch(facts) ?? bypassFailure(facts)
+  const mismatch =
+    preconditionFailure(facts) ?? pinMismatch(facts) ?? topicTakeover(facts) ?? bypassFailure(facts)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
   return afterUpgrade(facts, eventStep)
 }

@@ -156,6 +156,7 @@ export type { Credential, DestinationOptions } from './driver/webhooks/destinati
 export type { LogEvent } from './health/event-monitor.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'
+export type { FindOptions, TopicPeer, Topics } from './topics/topics.ts'
 
 // ── internal ──
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,

@@ -25,6 +25,7 @@ import {
 import { type OrderedParts, orderedApi } from 'halley/ordered'
 import { awaited, type SimulatedNode, simulatedParts } from './classes.ts'
 import { testRooms } from './rooms.ts'
+import { testTopics } from './topics.ts'
 
 /** The requests that both kinds of object take. */
 export type TestObjects = Pick<
@@ -37,7 +38,7 @@ export interface TestNode
   extends TestObjects,
     Pick<
       HalleyNode,
-      'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'queries' | 'workflow' | 'room'
+      'id' | 'coordinates' | 'topics' | 'ordered' | 'classes' | 'object' | 'queries' | 'workflow' | 'room'
     > {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
@@ -200,6 +201,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }
   })
   const api = awaited(classes.api, time)
+  const topics = testTopics(init, inBackground(unmarked))
 
   const sleep = (ms: number): Promise<void> => time.wait(() => false, simulation.now + ms)
 
@@ -207,6 +209,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     id,
     ...methodsOf(clientOf(unmarked)),
     ordered: orderedWith('wait').api,
+    topics: topics.api,
     classes: api,
     object: (name, instance, options) => objectOf(api, name, instance, options),
     workflow: (name, run, options) => workflowOf(api, name, run, options, sleep),
@@ -237,6 +240,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       return role === 'home' ? undefined : role
     },
     stop: async (how) => {
+      const withdrawn = topics.end('stop')
+      if (withdrawn !== undefined) await time.during(withdrawn)
       simulation.stop(id, how)
       const machine = simulation.machine(id)
       await answered('wait', () => !machine.isUp)
@@ -246,7 +251,10 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       const message = `${id} has stopped, but no other node has taken ${left} of its copies and memberships of groups`
       throw new HalleyError('HANDOVER_INCOMPLETE', message, { left })
     },
-    crash: (how) => simulation.crash(id, how),
+    crash: (how) => {
+      void topics.end('abandon')
+      simulation.crash(id, how)
+    },
     restart: () => {
       simulation.restart(id)
       init.reconnected?.()

@@ -183,6 +183,10 @@ function inBrowser(bundler) {
   })
   bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
   bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
+  // The console announces nothing, and topics would bring libp2p's cryptography.
+  bundler.onLoad({ filter: /[\\/]testing[\\/]src[\\/]topics\.ts$/ }, () => ({
+    contents: 'export const testTopics = () => ({ end() {} })'
+  }))
   // The simulated network needs little of the library, whose other parts have sockets and disks.
   const library = join(ROOT, 'packages/interfaces/library/src')
   bundler.onLoad({ filter: /[\\/]library[\\/]src[\\/]index\.ts$/ }, () => ({

@@ -3,6 +3,7 @@
 // - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
 //   If-Match and If-None-Match. A deleted or expired object counts as absent. Fails with PRECONDITION_FAILED.
 // - `pin`: the hash of the code that the object must have. Among rivals it has selected the object already (../rivals.ts). Fails with PIN_MISMATCH.
+// - The key of a topic's bucket names its code, and takes no other. Fails with REFUSED.
 
 import {
   type Conditions,
@@ -14,7 +15,9 @@ import {
   NO_CODE_PIN,
   type ObjectRecord,
   type PutRequest,
+  sha256,
   showDot,
+  TOPIC_PREFIX,
   type VersionVector
 } from '@halley/model'
 import { isPassedOver } from '../rivals.ts'
@@ -89,6 +92,23 @@ export function pinMismatch({ request, live }: EventFacts): Failure | undefined 
   if (other === undefined) return undefined
   if (other.code === undefined) return mismatch('the object has no code', { pin })
   return mismatch(`the object has the code ${other.code.hash}`, { pin, found: other.code.hash })
+}
+
+const BUCKET_KEY = new RegExp(`^${TOPIC_PREFIX}([0-9a-f]{64})/`)
+
+/**
+ * A topic belongs to nobody. Whoever creates one of its buckets could otherwise drop the other peers: with other code, a later deploy, a short
+ * lifetime or a single copy.
+ */
+export function topicTakeover({ request }: EventFacts): Failure | undefined {
+  if (request.op !== 'put' || request.restored !== undefined) return undefined
+  const hash = BUCKET_KEY.exec(request.key)?.[1]
+  if (hash === undefined) return undefined
+  const { code, pin, over, expiresAt, quorum } = request
+  const hasOptions = (over ?? expiresAt ?? quorum) !== undefined
+  if (!hasOptions && (code === undefined ? pin : sha256(code)) === hash) return undefined
+  const message = `this key belongs to a topic: it takes only a put that has or pins the code ${hash}, without a lifetime or a quorum`
+  return { code: 'REFUSED', message }
 }
 
 function mismatch(what: string, details: { readonly pin: string; readonly found?: string }): Failure {

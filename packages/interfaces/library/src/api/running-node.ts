@@ -40,6 +40,7 @@ import { ringView } from '../driver/cluster/ring.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Health } from '../health/health.ts'
 import { programsView } from '../health/versions.ts'
+import type { Topics } from '../topics/topics.ts'
 import type { Compacted, HalleyNode, OrderedObjects, PeerView, Status, StopOptions } from './api.ts'
 import { listKeys } from './keys.ts'
 
@@ -48,6 +49,7 @@ interface Parts {
   readonly client: Client
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
+  readonly topics: Topics
   readonly classes: NodeClasses
   readonly activity: Activity
   readonly releases: Releases
@@ -85,6 +87,7 @@ export function runningNode(parts: Parts): HalleyNode {
     libp2p: network.libp2p,
     ordered: parts.ordered,
     owned: parts.owned,
+    topics: parts.topics,
     classes: classes.api,
     activity: parts.activity,
     releases: parts.releases,

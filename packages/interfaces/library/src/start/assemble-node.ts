@@ -61,6 +61,8 @@ import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
 import { handlerLog } from '../health/peer-faults.ts'
 import { OWN_VERSION } from '../health/versions.ts'
+import { contentRouter, signingAs } from '../topics/libp2p.ts'
+import { NodeTopics } from '../topics/topics.ts'
 import { classPartsOf } from './class-parts.ts'
 import { type Closers, type Opened, openNode } from './open-node.ts'
 import { type CreateNodeOptions, trustOf, withAddressLists } from './options.ts'
@@ -93,7 +95,23 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   health.classes = classes
   const stopClasses = (): void => stopping.abort()
   closers.push(stopClasses)
-  const { network, neighbours } = await connect(opened, cores, closers)
+  const router = options.contentRouting && { halleyTopics: () => contentRouter(assembled.promise) }
+  const services = { ...options.services, ...router }
+  const { network, neighbours } = await connect(
+    { ...opened, options: { ...options, services } },
+    cores,
+    closers
+  )
+  const topics = new NodeTopics({
+    ...signingAs(identity),
+    client: clients.client,
+    addresses: () => network.addresses(),
+    coordinates: () => node.peers.coordinates.own,
+    now: driver.now,
+    sleep: clients.classParts.sleep,
+    warn: (message, error) =>
+      health.log({ level: 'warn', event: 'announce-failed', message, cause: error.message })
+  })
   const copies = new Copies(requests, health.refusals)
   closers.push(health.begin({ node, network, counters, quorum: settings.quorum, copies, requests }))
   let isLeaving = false
@@ -103,6 +121,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     ...clients,
     network,
     classes,
+    topics,
     owned: ownedEntries(driver, clients.client, identity.id, counters),
     releases: releasesOf(clients.classParts, classes),
     close: (leave = options.leaveOnStop === true) => {
@@ -125,6 +144,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     if (left > 0) health.log(handoverFailed(left))
     if (left > 0 && isLeaving) throw handoverError(left)
   })
+  closers.push(() => topics.stop())
   return running
 }
 

@@ -15,6 +15,7 @@ const WITHOUT_FLAG: OptionNames<Omit<CreateNodeOptions, keyof DeclaredOptions>> 
   privateKey: true,
   transports: true,
   services: true,
+  contentRouting: true,
   secrets: true,
   limits: true,
   webhooks: true,
@@ -28,6 +29,7 @@ const KNOWN = { ...NODE_OPTIONS, ...WITHOUT_FLAG }
 
 const SWITCHES = [
   ...Object.entries(NODE_OPTIONS).flatMap(([name, { type }]) => (type === 'switch' ? name : [])),
+  'contentRouting',
   'development'
 ]
 

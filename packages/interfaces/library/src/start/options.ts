@@ -38,6 +38,8 @@ export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> ext
   readonly transports?: readonly TransportFactory[]
   /** [Services of libp2p](../build/libp2p.md#services), which appear in `node.libp2p.services`. Default: none. */
   readonly services?: ServiceFactories<Services>
+  /** Serves `provide`, `cancelReprovide` and `findProviders` of `node.libp2p.contentRouting` from [topics](../start/dht.md#announce-and-find-peers). Default: false. */
+  readonly contentRouting?: boolean
   /** Secrets of the cluster: other nodes have to know one of them. More than one is for replacing a secret. Default: none. */
   readonly secrets?: readonly string[]
   /**

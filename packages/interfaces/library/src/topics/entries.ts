@@ -1,0 +1,79 @@
+// The entries of a topic: what a peer says about itself, and its signature. The signature covers the bucket's key and the time, so an entry
+// is valid in no other bucket, and cannot replace a later one.
+import { COORDINATE_DIMENSIONS, type Coordinate } from '@halley/model'
+import type { PrivateKey } from '@halley/network'
+import { isLoopback, isPrivate } from '@libp2p/utils'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { isSigned } from '../auth/signatures.ts'
+
+export type Entry = {
+  /** The public key, in hex. */
+  readonly peer: string
+  readonly at: number
+  /** A `Contact` as JSON, or WITHDRAWN. */
+  readonly body: string
+  readonly signature: string
+}
+
+/** Where a peer is. The addresses lack its id, which follows from its key. */
+export interface Contact {
+  readonly addresses: readonly Multiaddr[]
+  readonly coordinates: Coordinate | undefined
+}
+
+export const WITHDRAWN = ''
+
+// bucket.aso.js enforces both limits.
+export const LIFETIME_MS = 15 * 60_000
+const BODY_CHARACTERS = 1024
+
+export function peerOf({ publicKey }: PrivateKey): string {
+  return Buffer.from(publicKey.raw).toString('hex')
+}
+
+export async function signEntry(key: PrivateKey, bucket: string, at: number, body: string): Promise<Entry> {
+  const signature = await key.sign(Buffer.from(signedText(bucket, at, body)))
+  return { peer: peerOf(key), at, body, signature: Buffer.from(signature).toString('hex') }
+}
+
+/** Whether its peer has signed the entry for this bucket. A dishonest home can return any value. */
+export function isAuthentic(bucket: string, entry: unknown): entry is Entry {
+  const { peer, at, body, signature } = Object(entry)
+  if (![peer, body, signature].every((text) => typeof text === 'string')) return false
+  if (!/^[0-9a-f]{64}$/.test(peer) || !Number.isSafeInteger(at) || body.length > BODY_CHARACTERS) return false
+  const base64 = (hex: string): string => Buffer.from(hex, 'hex').toString('base64url')
+  return isSigned(base64(peer), signedText(bucket, at, body), base64(signature))
+}
+
+function signedText(bucket: string, at: number, body: string): string {
+  return `${bucket} ${at} ${body}`
+}
+
+/** If the addresses do not all fit, public ones are preferred to private ones, and those to loopback. */
+export function encodeContact({ addresses, coordinates }: Contact): string {
+  const rank = (address: Multiaddr): number => Number(isPrivate(address)) + Number(isLoopback(address))
+  const kept = addresses.toSorted((a, b) => rank(a) - rank(b))
+  const toAscii = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  for (; ; kept.pop()) {
+    const body = JSON.stringify({ addresses: kept, coordinates }).replace(/[^ -~]/g, toAscii)
+    if (body.length <= BODY_CHARACTERS) return body
+  }
+}
+
+/** Undefined for a withdrawal, and for a malformed body: a peer may sign anything, and must not make a search fail. */
+export function decodeContact(body: string): Contact | undefined {
+  try {
+    const { addresses, coordinates } = JSON.parse(body)
+    return {
+      addresses: addresses.map((address: unknown) => multiaddr(String(address))),
+      coordinates: isCoordinate(Object(coordinates)) ? coordinates : undefined
+    }
+  } catch {
+    return undefined
+  }
+}
+
+function isCoordinate({ vector, height }: Coordinate): boolean {
+  if (!Array.isArray(vector) || vector.length !== COORDINATE_DIMENSIONS) return false
+  return [...vector, height].every(Number.isFinite) && height >= 0
+}

@@ -1,0 +1,48 @@
+// `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key is derived from that name.
+import { sha256 } from '@halley/model'
+import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import type { Client, Topics } from 'halley'
+import { NodeTopics } from 'halley/topics'
+import type { SimulatedNode } from './classes.ts'
+
+/** The names of nodes, by their public keys. A name has the same key in every network. */
+const names = new Map<string, string>()
+
+/** @param client makes its requests in the background, as renewals must */
+export function testTopics({ id, simulation, time }: SimulatedNode, client: Client) {
+  let started: Promise<NodeTopics> | undefined
+  const start = async (): Promise<NodeTopics> => {
+    const key = await generateKeyPairFromSeed('Ed25519', Buffer.from(sha256(id), 'hex'))
+    names.set(Buffer.from(key.publicKey.raw).toString('hex'), id)
+    return new NodeTopics({
+      client,
+      key,
+      idOf: (peer) => names.get(peer) ?? peer,
+      addresses: () => {
+        const { address } = simulation.machine(id)
+        return [`/${address.includes(':') ? 'ip6' : 'ip4'}/${address}/tcp/4001`]
+      },
+      coordinates: () => simulation.coordinates(id),
+      now: () => simulation.agreedTime(id),
+      sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms),
+      // `network.story()` shows the requests that failed.
+      warn: () => {}
+    })
+  }
+  const during = <T>(act: (topics: NodeTopics) => T | Promise<T>): Promise<T> => {
+    started ??= start()
+    return time.during(started.then(act))
+  }
+  const api: Topics = {
+    announce: (topic) => during((topics) => topics.announce(topic)),
+    withdraw: (topic) => during((topics) => topics.withdraw(topic)),
+    find: (topic, options) => during((topics) => topics.find(topic, options))
+  }
+  /** A node that restarts has announced nothing. Returns undefined if there is nothing to wait for. */
+  const end = (how: 'stop' | 'abandon'): Promise<void> | undefined => {
+    const ended = started?.then((topics) => topics[how]())
+    started = undefined
+    return ended
+  }
+  return { api, end }
+}
