@@ -115,6 +115,7 @@ export type Asked =
 
 /** Answers for the next calls; each may throw, or take its time. */
 export class FakeNode implements HalleyNode {
+  declare readonly topics: HalleyNode['topics']
   #ordered: (FakeNode & HalleyNode['ordered']) | undefined
 
   /** A second fake, in a cluster without groups. */

@@ -14,10 +14,7 @@ import type { PrivateKey } from '@halley/network'
 import { type Entry, isAuthentic, LIFETIME_MS, WITHDRAWN } from './entries.ts'
 
 // Git may convert line ends, which would change the hash.
-export const BUCKET_CODE = readFileSync(new URL('./bucket.aso.js', import.meta.url), 'utf8').replaceAll(
-  '\r',
-  ''
-)
+const BUCKET_CODE = readFileSync(new URL('./bucket.aso.js', import.meta.url), 'utf8').replaceAll('\r', '')
 const PIN = sha256(BUCKET_CODE)
 
 const DIGITS = [0, 1, 2, 3, 4, 5, 6, 7]
