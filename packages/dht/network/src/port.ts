@@ -57,7 +57,7 @@ export interface Network {
   readonly unmet?: number
 
   /**
-   * A number that changes when `unmet` or the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every ten seconds, so
+   * A number that changes when `unmet` or the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every minute, so
    * that the caller sees changes of their other fields. Absent for a network in memory.
    */
   readonly revision?: number

@@ -52,14 +52,19 @@ export function nearestTo<T>(
   count: number
 ): T[] {
   const found: T[] = []
+  const positions: Uint8Array[] = []
   if (count <= 0) return found
   for (const item of items) {
     const position = positionOf(item)
     let at = found.length
-    while (at > 0 && compareDistance(target, position, positionOf(found[at - 1]!)) < 0) at--
+    for (; at > 0 && compareDistance(target, position, positions[at - 1]!) < 0; at--) {
+      if (at === count) continue
+      found[at] = found[at - 1]!
+      positions[at] = positions[at - 1]!
+    }
     if (at === count) continue
-    found.splice(at, 0, item)
-    if (found.length > count) found.pop()
+    found[at] = item
+    positions[at] = position
   }
   return found
 }

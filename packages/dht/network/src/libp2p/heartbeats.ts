@@ -12,8 +12,12 @@ import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
 
-/** A node with more connections than this skips three of four pings on a connection that receives other bytes, such as the peer's own pings. */
+/**
+ * A node with more connections than this pings one only when it has been silent for so many intervals, or when its round trip has to be
+ * measured again. The end that has pinged last waits longer, so the two take turns.
+ */
 const FEW_CONNECTIONS = 20
+const SILENT_FOR = { usually: 1.8, afterOwnPing: 2, jitter: 0.15 }
 const MEASURED_EVERY = 4
 
 /** A connection that has received this much carries more than small messages. It is a quarter of the smallest window. */
@@ -90,17 +94,21 @@ async function beat(
   isCrowded: () => boolean,
   signal: AbortSignal
 ): Promise<never> {
-  for (let count = 1; ; count++) {
-    let isHeard = false
-    const stopListening = onBytesOf(connection, () => {
-      isHeard = true
-      stopListening()
-    })
-    await pause(heartbeatMs * (count === 1 ? Math.random() : 1), undefined, { signal, ref: false })
-    stopListening()
-    if (isHeard && count % MEASURED_EVERY !== 0 && isCrowded()) continue
-    const since = steadyMs()
-    await ping(connection, dialTimeoutMs)
-    connection.rtt = Math.round(steadyMs() - since)
+  let heardAt = steadyMs()
+  let pingedAt = heardAt - heartbeatMs * Math.random()
+  const jitter = SILENT_FOR.jitter * Math.random()
+  onBytesOf(connection, () => (heardAt = steadyMs()))
+  for (;;) {
+    const silentFor = (heardAt > pingedAt ? SILENT_FOR.usually : SILENT_FOR.afterOwnPing) - jitter
+    const dueAt = isCrowded()
+      ? Math.min(heardAt + silentFor * heartbeatMs, pingedAt + MEASURED_EVERY * heartbeatMs)
+      : pingedAt + heartbeatMs
+    const now = steadyMs()
+    if (now < dueAt) await pause(dueAt - now, undefined, { signal, ref: false })
+    else {
+      await ping(connection, dialTimeoutMs)
+      pingedAt = steadyMs()
+      connection.rtt = Math.round(pingedAt - now)
+    }
   }
 }

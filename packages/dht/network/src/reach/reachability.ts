@@ -134,6 +134,7 @@ export class Reachability {
 
   /** The connections to the relays of this node. */
   get relayConnections(): Connection[] {
+    if (this.#relays.size === 0) return []
     return [...this.#peers.keys()].filter(({ remotePeer }) => this.#relays.has(remotePeer.toString()))
   }
 

@@ -171,8 +171,8 @@ export class EventMonitor {
       back.push(id)
       awayMs = Math.max(awayMs, condition.lastedMs)
     }
-    const known = new Set(peers.map(({ id }) => id))
-    const departed = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
+    const known = isRing && new Set(peers.map(({ id }) => id))
+    const departed = known ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
     // Forget the members that have left, and the oldest peers beyond the limit.
     for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 

@@ -426,16 +426,21 @@ function keepAddressBook(
   network: Network,
   node: Node
 ): () => Promise<void> {
-  const settledAt = steadyMs() + MEETING_MS
+  let isSettled = false
   const write = async (): Promise<void> => {
     const peers = network.peers().filter(({ visitor }) => !visitor)
     // The electorate matters only until the groups are created, and only outside a ring.
     const hasVote = node.groups === undefined && node.membership === undefined
-    await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, steadyMs() > settledAt)])
+    await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, isSettled)])
   }
   const writeVersions = (): Promise<void> => versionsFile.update(node.peers.versions.stored)
   void Promise.all([write(), writeVersions()])
+  const settling = setTimeout(() => {
+    isSettled = true
+    void write()
+  }, MEETING_MS).unref()
   const ends = [
+    () => clearTimeout(settling),
     everyChange(network, ADDRESS_BOOK_MS, () => void write()),
     every(ADDRESS_BOOK_MS, () => void writeVersions())
   ]
