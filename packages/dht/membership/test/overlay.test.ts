@@ -27,6 +27,7 @@ class Network {
   readonly slow = new Map<string, number>()
   /** Nodes that answer lookups, but are no homes. */
   readonly plain = new Set<string>()
+  readonly dialled: string[] = []
   readonly #timers = new Deadlines<() => void>()
 
   /** The nodes join through the first, one after the other unless `gapMs` is short. */
@@ -64,6 +65,7 @@ class Network {
           done(named)
         })
       },
+      dial: (id) => this.dialled.push(id),
       after: (ms, run) => this.#after(ms, run),
       now: () => this.now
     })
@@ -425,4 +427,11 @@ it('a lookup of a key connects to a neighbour that the node has missed, and to n
   overlay.closest(neighbour, 3, { isFull: true }, () => {})
   network.pass(1_000)
   assert.ok(knowers().includes(neighbour))
+})
+
+it('the lookup for a request dials the nearest home before it ends, and no other', () => {
+  const network = new Network(100)
+  network.add('visitor', { stores: false })
+  network.closest('visitor', 'key')
+  assert.deepEqual(network.dialled, network.truth('key', 1))
 })

@@ -67,6 +67,8 @@ export interface Neighbour {
   readonly machine?: string
   /** When the two nodes met, this one held no copy, or said `isLate` (membership/src/overlay/standing.ts). */
   readonly metAs?: 'empty' | 'late' | undefined
+  /** The node has answered datagrams, but was never connected. So it does not know the one that has asked. */
+  readonly isOnlySighted?: boolean | undefined
 }
 
 // ── regions ──

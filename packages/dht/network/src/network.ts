@@ -61,7 +61,7 @@ import { Upnp } from './reach/upnp.ts'
 
 const AGENT = 'halley'
 /** `revision` changes at least this often (port.ts). */
-const REVISION_MS = 10_000
+const REVISION_MS = 60_000
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
 /** How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again, in milliseconds. */
@@ -568,8 +568,12 @@ class Libp2pNetwork implements Network {
 
   neighbours(): Neighbour[] {
     return [...this.#roster.homes()].map(({ id, position }) => {
-      const { machine = machineOf(this.#reachability.directAddresses()), metAs } = this.#roster.get(id) ?? {}
-      return { id, position, machine, metAs }
+      const {
+        machine = machineOf(this.#reachability.directAddresses()),
+        metAs,
+        isOnlySighted
+      } = this.#roster.get(id) ?? {}
+      return { id, position, machine, metAs, isOnlySighted }
     })
   }
 

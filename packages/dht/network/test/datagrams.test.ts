@@ -86,7 +86,7 @@ for (const [name, secrets] of [
     const first = await start(undefined, options)
     const homes = [await start(first, options, atHome), await start(first, options)]
     const visitor = await visit(first, homes, options, atVisitor)
-    assert.deepEqual(await visitor.closest('key', 20), idsOf(first, ...homes))
+    assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, ...homes))
     assert.equal(visitor.peers().filter(({ idle }) => idle).length, 2)
     assert.ok(visitor.neighbours().every(({ metAs }) => metAs === 'empty'))
     visitor.send(homes[0]!.self, Buffer.from('hello'))
@@ -104,7 +104,7 @@ test('nodes with a taken port, with WebSocket and of an older release are named 
   const usual = await start(first)
   const visitor = await visit(first, [usual])
   assert.ok(!others.some((other) => vouchesFor(first, other)))
-  assert.deepEqual(await visitor.closest('key', 20), idsOf(first, usual, ...others))
+  assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, usual, ...others))
   assert.deepEqual(
     visitor.peers().flatMap(({ id, idle }) => (idle ? id : [])),
     [usual.self]
@@ -115,7 +115,7 @@ test('the next lookup notices that a sighted home has stopped, or stores no more
   const first = await start()
   const [gone, leaving] = [await start(first), await start(first)]
   const visitor = await visit(first, [gone, leaving])
-  await visitor.closest('key', 20)
+  await visitor.closest('key', 20, { isFull: true })
   await gone.stop()
   leaving.setStoring!(false)
   assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, gone))

@@ -234,3 +234,14 @@ function disjoint(ranges: readonly Range[]): Range[] {
   }
   return kept
 }
+
+it('a count covers all keys among 64 nodes, but not if 40 of 200 nodes are known', () => {
+  const nodes = (count: number, of: number) =>
+    Array.from({ length: count }, (_, at) => ({
+      id: `${at}`,
+      position: Uint8Array.of((256 * at) / of, 0, 0, 0)
+    }))
+  assert.deepEqual(gapsBetween(new XorRanges('0', nodes(64, 64)).everywhere(3)), [])
+  const part = new XorRanges('0', nodes(40, 200))
+  assert.equal(part.everywhere(3), part.of(3))
+})

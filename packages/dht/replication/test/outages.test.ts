@@ -30,6 +30,7 @@ class Observer {
   readonly standings = { ...TRUSTED_MEMBERS }
   /** Nodes that share a machine. */
   together = ''
+  sighted = ''
   readonly #shift: number
   readonly #tenures: Tenures
   #now = 0
@@ -59,7 +60,12 @@ class Observer {
     const neighbours = [...up].map((id) => {
       const position = Buffer.alloc(32)
       position.writeUInt32BE(wordOf(id, this.#shift))
-      return { id, position, machine: this.together.includes(id) ? 'shared' : id }
+      return {
+        id,
+        position,
+        machine: this.together.includes(id) ? 'shared' : id,
+        isOnlySighted: this.sighted.includes(id)
+      }
     })
     this.#tenures.setHomes(neighbours)
     this.#tenures.setUp(neighbours)
@@ -503,4 +509,13 @@ test('a span excludes its end, and a union keeps the gaps', () => {
   const behind: Span = [at + 1, at + 2]
   assert.deepEqual([covers([only], 'key'), covers(union([before, behind]), 'key')], [true, false])
   assert.deepEqual(union([behind, before, only]), [[0, at + 2]])
+})
+
+test('nodes that were only sighted get no notice before they connect, and are not missed', () => {
+  const node = new Observer('V', 'V', undefined, 0, true)
+  node.sighted = 'ABC'
+  assert.deepEqual(node.sees('ABCV').sent, [])
+  assert.equal(node.sees('V', 0).doubts, false)
+  node.sighted = 'AB'
+  assert.equal(node.sees('ABCV').count('volatile'), 1)
 })

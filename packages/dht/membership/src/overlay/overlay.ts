@@ -62,6 +62,8 @@ export interface OverlayInit {
     timeoutMs: Millis,
     mustConnect: boolean
   ) => void
+  /** Begins to connect to a home that is about to get a request. */
+  readonly dial?: (id: NodeId) => void
   readonly after: (ms: Millis, run: () => void) => void
   readonly now: () => Millis
 }
@@ -112,6 +114,8 @@ interface Search {
   /** How many of the nearest homes are sought. */
   readonly width: number
   readonly isFull?: boolean
+  /** Whether a request waits. Its coordinator is then dialled while the lookup confirms that no home is nearer. */
+  readonly isAwaited?: boolean
   /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
   readonly isNeeded?: () => boolean
   /** If present, the search follows a single path, makes no region known, and ends as soon as this returns true. */
@@ -178,7 +182,7 @@ export class Overlay {
       return answer()
     }
     const wasHere = this.#regions.isFresh(position, now())
-    this.#search({ target, width, isNeeded: () => freshness() !== 'fresh' }, () => {
+    this.#search({ target, width, isAwaited: true, isNeeded: () => freshness() !== 'fresh' }, () => {
       answer()
       if (wasHere) renew()
     })
@@ -256,6 +260,9 @@ export class Overlay {
 
   #lookUpSelf(isFull: boolean, done: () => void): void {
     this.#search({ target: this.#own, width: this.#init.options.k, isFull }, (bits = 0) => {
+      // `unmet` is polled for as long as the node runs.
+      if (this.#joinLookup?.isOver && this.#joinLookup.respondents.length > 0 && this.unmet === 0)
+        this.#joinLookup = undefined
       for (let bucket = 0; bucket < Math.min(bits, FILLED_BUCKETS); bucket++) this.#fill(bucket)
       done()
     })
@@ -305,7 +312,7 @@ export class Overlay {
     for (const done of callers) done(bits)
   }
 
-  #run({ target, width, isFull, until }: Search, done: OnSearched): void {
+  #run({ target, width, isFull, until, isAwaited }: Search, done: OnSearched): void {
     const { roster, options, positionOf, after, now } = this.#init
     const lookup = new Lookup<NodeId>({
       seeds: this.#seedsFor(target.position),
@@ -329,6 +336,7 @@ export class Overlay {
     if (target === this.#own && (isFull || this.#joinLookup?.respondents.length === 0))
       this.#joinLookup = lookup
     let isEnded = false
+    let mayDial = isAwaited
     const end: OnSearched = (bits) => {
       if (isEnded) return
       isEnded = true
@@ -348,6 +356,10 @@ export class Overlay {
         this.#ask(id, target, timeoutMs, namers, (named) => {
           if (named === undefined) lookup.failed(id)
           else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
+          if (mayDial && named !== undefined && id === lookup.heard[0] && roster.has(id)) {
+            mayDial = false
+            this.#init.dial?.(id)
+          }
           advance()
         })
       }

@@ -49,6 +49,8 @@ export interface KnownPeer {
   lastSeenMs: number
   /** Whether its last connection was closed by agreement, or none was needed, and no dial has failed since. The roster's user sets this. */
   hasParted: boolean
+  /** Whether it has never been connected. */
+  isOnlySighted: boolean
   /** When the first dial since then failed, in milliseconds. */
   failingSinceMs: number | undefined
 }
@@ -102,6 +104,7 @@ export class Roster {
       known.addresses = addresses
       known.machine = machine
       known.connected = true
+      known.isOnlySighted = false
       known.lastSeenMs = nowMs
       known.failingSinceMs = undefined
       return false
@@ -119,6 +122,7 @@ export class Roster {
       connected: true,
       metAs: undefined,
       hasParted: false,
+      isOnlySighted: false,
       hasAnswered: false,
       lastSeenMs: nowMs,
       failingSinceMs: undefined
@@ -129,9 +133,10 @@ export class Roster {
 
   /** Like `reached`, for a node that has answered without a connection. */
   sighted(id: NodeId, addresses: readonly string[], nowMs: number, source?: Holder): boolean {
+    const isOnlySighted = this.#peers.get(id)?.isOnlySighted ?? true
     const isNew = this.reached(id, addresses, nowMs, source)
     const known = this.#peers.get(id)
-    if (known !== undefined) Object.assign(known, { connected: false, hasParted: true })
+    if (known !== undefined) Object.assign(known, { connected: false, hasParted: true, isOnlySighted })
     return isNew
   }
 

@@ -371,7 +371,7 @@ export class Standing {
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
     const others = [...this.#neighbours.keys(), ...this.#candidates, ...this.#leaving.keys()].filter(
-      (node) => node !== self && !isDown(node)
+      (node) => node !== self && !isDown(node) && !this.#neighbours.get(node)?.isOnlySighted
     )
     if (left === 0) emit({ type: 'farewell', nodes: others })
     emit({ type: 'placement.left', left: hasSuccessor || handover.isForGood ? left : 0 })

@@ -127,8 +127,9 @@ export class Datagrams {
     request: Pick<Exchange, 'signal' | 'onOverdue'>
   ): Promise<NodeId[] | undefined> {
     const { presence, named, roster } = this.#init
-    if (!presence.maySight(id)) return undefined
-    const address = roster.get(id)?.udpAddress ?? named.udpAddressOf(parsedPeerId(id))
+    const known = roster.get(id)
+    if (!known?.connected && !presence.maySight(id)) return undefined
+    const address = known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
     if (address === undefined) return undefined
     const answers = await this.#exchange(id, address, { ...request, position: targetOf(key).position })
     const report = answers && unlessThrown(() => decodeAnswers(answers))

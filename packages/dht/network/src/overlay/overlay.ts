@@ -55,6 +55,11 @@ export class Overlay {
       table: (position) => table.nearest(position, BUCKET_SIZE),
       connected: () => presence.connected(),
       ask: (id, key, done, ...how) => void this.#ask(id, key, ...how).then(done),
+      // If this fails, so does the request's own dial, which reports it.
+      dial: (id) =>
+        void presence
+          .reach(parsedPeerId(id), { signal: AbortSignal.timeout(tuning.dialTimeoutMs) })
+          .catch(() => {}),
       after: (ms, run) => {
         const timer = setTimeout(() => this.#timers.delete(timer) && run(), ms).unref()
         this.#timers.add(timer)
@@ -85,7 +90,8 @@ export class Overlay {
 
   /** Asks by datagram if it can, and on a stream as soon as that has failed or is overdue. The first answer counts. */
   #ask(id: NodeId, key: Uint8Array, timeoutMs: number, mustConnect: boolean): Promise<Named> {
-    const { datagrams } = this.#init
+    const { datagrams, roster } = this.#init
+    const mustDial = mustConnect && !roster.get(id)?.connected
     const { promise, resolve } = Promise.withResolvers<Named>()
     const request = new AbortController()
     const { signal } = request
@@ -94,7 +100,7 @@ export class Overlay {
     let dialled: Promise<void> | undefined
     const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))
     const run = async (): Promise<void> => {
-      const named = mustConnect ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
+      const named = mustDial ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
       if (named === undefined && !signal.aborted) return dial()
       resolve(named)
       await dialled

@@ -21,6 +21,7 @@ import {
   type Range,
   type Ranges,
   REGION_BITS,
+  REPLICAS,
   type Region,
   regionBits,
   regionOf,
@@ -200,7 +201,15 @@ export class XorRanges implements Ranges {
   }
 
   everywhere(n: number): readonly Range[] {
-    return this.#nodes.length > SURVEYED_NODES ? this.of(n) : this.find(n, () => true)
+    return this.#isLarge ? this.of(n) : this.find(n, () => true)
+  }
+
+  /** A node knows only a part of a large network, so it also goes by how close its neighbours are. The factor of two allows for chance. */
+  get #isLarge(): boolean {
+    const own = this.#nodes.find(({ id }) => id === this.#self)
+    const radius = (KEY_SPACE_END * REPLICAS) / (2 * SURVEYED_NODES)
+    const near = own === undefined ? [] : this.#nodes.filter(({ word }) => (word ^ own.word) >>> 0 < radius)
+    return this.#nodes.length > SURVEYED_NODES || near.length > REPLICAS
   }
 
   outsiderOf(n: number, key: Key): NodeId | undefined {

@@ -154,6 +154,8 @@ export class Outages {
   #views: View[] = []
   /** The homes that are up, the nearest first. Undefined until the first `update`. */
   #present: readonly Placed[] | undefined
+  /** Those of them that make up the next view. */
+  #near: readonly Word[] | undefined
   /** The names (words) of the nodes of recent views. They are remembered because a node is no neighbour any more when its `left` notice arrives. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
   /** The machines and the ids of the nodes in the views. */
@@ -197,18 +199,21 @@ export class Outages {
   update(neighbours: readonly Neighbour[], settledAt: Millis): void {
     const { self, now, send } = this.#init
     const before = this.#present
-    const all = neighbours.map(({ id, position, machine = id }) => ({
+    const all = neighbours.map(({ id, position, machine = id, isOnlySighted }) => ({
       id,
       machine,
+      isOnlySighted,
       word: firstWord(position)
     }))
     const own = all.find(({ id }) => id === self)?.word ?? this.#words.get(self) ?? 0
     const present = nearestTo(own, all, ({ word }) => word)
     this.#present = present
-    const near = present.slice(0, VIEW_NODES)
+    // A node that was only sighted would not say that it leaves, and a notice to it would take a connection.
+    const near = present.filter(({ isOnlySighted }) => !isOnlySighted).slice(0, VIEW_NODES)
+    const former = this.#near
+    this.#near = near.map(({ word }) => word)
     for (const { id, word } of near) this.#words.set(id, word)
     const closesAt = Math.max(settledAt, now() + VIEW_MS.every)
-    const former = before?.slice(0, VIEW_NODES).map(({ word }) => word)
     if (former === undefined) this.#restore(closesAt)
     else if (former.length !== near.length || near.some(({ word }, at) => word !== former[at]))
       this.#open(former, closesAt)
@@ -524,8 +529,7 @@ export class Outages {
   /** The homes that are up, and those that are awaited after a restart. */
   get #homes(): Word[] {
     const awaited = this.#isRestarting ? [...(this.#restart as View).missing] : []
-    const present = this.#present?.slice(0, VIEW_NODES).map(({ word }) => word) ?? []
-    return [...present, ...awaited.slice(0, VIEW_NODES)]
+    return [...(this.#near ?? []), ...awaited.slice(0, VIEW_NODES)]
   }
 
   #store(): void {

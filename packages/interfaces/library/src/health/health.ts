@@ -64,7 +64,13 @@ export class Health {
   readonly #countSchedule = new CountTimes()
   readonly #groups = new GroupsMonitor()
   /** Cache of the peers that store, valid while the network's revision is the same. With many peers, listing them was a quarter of an idle node's work. */
-  #homes: { readonly revision: number | undefined; readonly all: readonly PeerView[] } | undefined
+  #homes:
+    | {
+        readonly revision: number | undefined
+        readonly all: readonly PeerView[]
+        readonly connected: ReadonlySet<string>
+      }
+    | undefined
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -223,6 +229,8 @@ export class Health {
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
     void this.disk.tryAgain(now)
+    // For a count, a visiting node would dial every home that its lookups have asked.
+    if (snapshot.isVisitor && this.#homes?.all.some(({ idle }) => idle)) return
     if (this.#countSchedule.isDue(now, this.disk.copiesWritten, snapshot.peers.length))
       this.#count(monitored).catch(unlessStopping)
   }
@@ -242,10 +250,15 @@ export class Health {
   #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
     const { membership } = node
     const { revision } = network
-    if (revision === undefined || revision !== this.#homes?.revision)
-      this.#homes = { revision, all: network.peers().filter(({ visitor }) => !visitor) }
-    const { all } = this.#homes
-    const connected = new Set(all.flatMap((peer) => (peer.connected ? [peer.id] : [])))
+    if (revision === undefined || revision !== this.#homes?.revision) {
+      const all = network.peers().filter(({ visitor }) => !visitor)
+      this.#homes = {
+        revision,
+        all,
+        connected: new Set(all.flatMap(({ id, connected }) => (connected ? id : [])))
+      }
+    }
+    const { all, connected } = this.#homes
     const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
     return {
       peers: (members ?? all).map(({ id }) => ({
@@ -260,7 +273,8 @@ export class Health {
       disk: this.disk.refusal,
       // The core says how far the other nodes are ahead of this one, so the sign is reversed.
       clockAheadMs: -node.clockAhead(steadyNow(), wallMs()),
-      counters: { ...counters.all(), ...node.counts },
+      // Copying the node's many counters once more would take a third of the check.
+      counters: Object.assign(node.counts, counters.all()),
       copies: copies.last,
       missingHomes: node.missingHomes,
       leaderless: node.leaderless,

@@ -31,7 +31,9 @@ export function watchNeighbours(
   let reported: string | undefined
   const check = (): void => {
     const [neighbours, unmet] = [network.neighbours(), network.unmet ?? 0]
-    const names = neighbours.map(({ id, machine }) => `${id} ${machine}`).sort()
+    const names = neighbours
+      .map(({ id, machine, isOnlySighted }) => `${id} ${machine} ${isOnlySighted}`)
+      .sort()
     const found = [...names, unmet].join(' ')
     if (found === reported) return
     reported = found
