@@ -275,8 +275,7 @@ class Run {
     if (handshake === 0 || this.#dialled.get(to)?.has(from)) return 0
     const { agenda, overlay } = this.#world
     const peers = this.#dialled.get(from) ?? new Map<NodeId, number>()
-    const readyAt =
-      peers.get(to) ?? agenda.now + (overlay.contacts(from).includes(to) ? 0 : handshake * roundTrip)
+    const readyAt = peers.get(to) ?? agenda.now + (overlay.hasMet(from, to) ? 0 : handshake * roundTrip)
     this.#dialled.set(from, peers.set(to, readyAt))
     return Math.max(0, readyAt - agenda.now)
   }

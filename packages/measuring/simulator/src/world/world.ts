@@ -155,7 +155,9 @@ export class World {
       roundTrip,
       visitorsOf: (id) => this.presence.visitorsOf(id),
       greetsAs: (id) => this.hosts.get(id)?.greetsAs,
-      onMet: (a, b) => this.presence.met(a, b)
+      onMet: (a, b) => this.presence.met(a, b),
+      takesDatagrams: (id) => this.presence.takesDatagrams(id),
+      onSighted: (node, peer) => this.presence.sighted(node, peer)
     })
     const neighbours = new Neighbours(overlay, hosts)
     const votes = new Votes(overlay)
@@ -495,6 +497,7 @@ export class World {
       this.trace.add(to, { type: 'dropped', from, message, why: 'behind NAT' })
       return this.presence.undeliverable(from, to)
     }
+    this.presence.sending(from, to)
     const { forms } = this.#options.presence
     const isLegacy = Math.min(forms?.[from] ?? FORMS.fields, forms?.[to] ?? FORMS.fields) < FORMS.fields
     if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)

@@ -36,7 +36,11 @@ export class Neighbours {
     const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
     const neighbours = homes
       .sort()
-      .map((id) => ({ ...this.#neighbours.of(id), metAs: this.#overlay.metAs(host.id, id) }))
+      .map((id) => ({
+        ...this.#neighbours.of(id),
+        metAs: this.#overlay.metAs(host.id, id),
+        isOnlySighted: this.#overlay.hasOnlySighted(host.id, id)
+      }))
     if (host.isUp)
       host.take({ type: 'placement.neighbours', neighbours, unmet: this.#overlay.unmet(host.id) })
     return contacts

@@ -50,6 +50,9 @@ export interface OverlayInit {
   readonly greetsAs: (node: NodeId) => 'empty' | 'late' | undefined
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
+  readonly takesDatagrams: (node: NodeId) => boolean
+  /** A stranger has answered a datagram of the node. */
+  readonly onSighted: (node: NodeId, peer: NodeId) => void
 }
 
 interface Member {
@@ -101,7 +104,7 @@ export class Overlay {
       positionOf,
       table: (position) => this.#nearestKnownTo(node, position, node),
       connected: () => visitorsOf(node),
-      ask: (peer, key, done, ms) => this.#ask(node, peer, key, ms, done, whileUp),
+      ask: (peer, key, done, ms, mustConnect) => this.#ask(node, peer, key, ms, mustConnect, done, whileUp),
       after: whileUp,
       now: () => agenda.now
     })
@@ -135,6 +138,11 @@ export class Overlay {
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
     const member = this.#members.of(node)
+    if (this.hasOnlySighted(node, peer)) {
+      if (this.isVisitor(peer)) return this.forget(node, peer)
+      member.roster.get(peer)!.hasParted = false
+      member.listed = undefined
+    }
     if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
       return
     member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
@@ -146,6 +154,12 @@ export class Overlay {
   fail(node: NodeId, peer: NodeId): void {
     const { now } = this.#init.agenda
     const member = this.#members.of(node)
+    const known = member.roster.get(peer)
+    // Nothing else redials a node that was never connected.
+    if (known?.hasParted) {
+      known.hasParted = false
+      this.redial(node, peer, () => this.#init.roundTrip(node, peer) === undefined)
+    }
     member.roster.lost(peer, now)
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
@@ -189,6 +203,15 @@ export class Overlay {
     return this.#members.of(node).roster.has(peer)
   }
 
+  hasOnlySighted(node: NodeId, peer: NodeId): boolean {
+    return this.#members.of(node).roster.get(peer)?.isOnlySighted === true
+  }
+
+  /** Whether the peer is in the node's roster, and the two have been connected. */
+  hasMet(node: NodeId, peer: NodeId): boolean {
+    return this.#members.of(node).roster.get(peer)?.isOnlySighted === false
+  }
+
   /** All nodes in the roster of `node`. The same list is returned as long as the roster does not change. */
   contacts(node: NodeId): readonly NodeId[] {
     const member = this.#members.of(node)
@@ -201,23 +224,36 @@ export class Overlay {
     peer: NodeId,
     key: Uint8Array,
     timeoutMs: Millis,
+    mustConnect: boolean,
     done: (named: readonly NodeId[] | undefined) => void,
     after: (ms: Millis, run: () => void) => void
   ): void {
-    const { roundTrip, onMet } = this.#init
+    const { roundTrip, onMet, takesDatagrams } = this.#init
     const took = roundTrip(node, peer) ?? Number.POSITIVE_INFINITY
     if (took > timeoutMs) {
       // A node that is merely slow keeps its connection.
       if (took === Number.POSITIVE_INFINITY) this.fail(node, peer)
       return after(timeoutMs, () => done(undefined))
     }
-    const wereStrangers = !this.knows(node, peer) && !this.knows(peer, node)
+    const wereStrangers = !this.hasMet(node, peer) && !this.hasMet(peer, node)
     const named = this.#nearestKnownTo(peer, targetOf(key).position, node)
-    this.meet(node, peer)
-    this.meet(peer, node)
-    if (wereStrangers) onMet(node, peer)
+    if (wereStrangers && !mustConnect && takesDatagrams(peer) && !this.isVisitor(peer))
+      this.#sight(node, peer)
+    else {
+      this.meet(node, peer)
+      this.meet(peer, node)
+      if (wereStrangers) onMet(node, peer)
+    }
     if (this.#answers !== undefined) this.#answers.push(() => done(named))
     else after(took, () => done(named))
+  }
+
+  #sight(node: NodeId, peer: NodeId): void {
+    const member = this.#members.of(node)
+    if (!member.roster.sighted(peer, [], this.#init.agenda.now)) return
+    member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
+    member.listed = undefined
+    this.#init.onSighted(node, peer)
   }
 
   #nearestKnownTo(node: NodeId, position: Uint8Array, asker: NodeId): NodeId[] {

@@ -65,6 +65,33 @@ export class Presence {
     if (this.#init.options.reach === 'near') this.connect(a, b)
   }
 
+  /** In a world in which all nodes connect, nobody needs datagrams. */
+  takesDatagrams(id: NodeId): boolean {
+    const { options, links } = this.#init
+    return options.reach === 'near' && options.forms?.[id] === undefined && !links.nat.isBehind(id)
+  }
+
+  sighted(node: NodeId, peer: NodeId): void {
+    this.#init.agenda.after(0, () => {
+      if (!this.#isUp(node) || !this.#init.overlay.hasOnlySighted(node, peer)) return
+      const host = this.#init.hosts.get(node)!
+      host.take({ type: 'placement.changed', lost: false })
+      host.take({ type: 'peer.sighted', peer, version: OWN_VERSION })
+    })
+  }
+
+  /** The first message to a node that was only sighted connects the two, before it arrives. */
+  sending(from: NodeId, to: NodeId): void {
+    const { overlay, links, agenda } = this.#init
+    if (!overlay.hasOnlySighted(from, to)) return
+    agenda.after(0, () => {
+      if (!this.#isUp(from) || !overlay.hasOnlySighted(from, to)) return
+      if (!this.#isUp(to) || !links.isIntact(from, to)) return overlay.fail(from, to)
+      this.#tell(from, to, 'connected')
+      this.#tell(to, from, 'connected')
+    })
+  }
+
   /** The node has stopped, and its connections break. */
   ended(id: NodeId): void {
     this.#init.overlay.stop(id)
@@ -124,8 +151,11 @@ export class Presence {
   peersOf(id: NodeId): NodeId[] {
     const { options, hosts, overlay } = this.#init
     if (options.reach !== 'near') return [...hosts.keys()].filter((other) => other !== id)
-    const others = new Set([...overlay.contacts(id), ...this.#kept.of(id)])
-    for (const { id: other, isUp } of hosts.values()) if (isUp && overlay.knows(other, id)) others.add(other)
+    const others = new Set([
+      ...overlay.contacts(id).filter((other) => overlay.hasMet(id, other)),
+      ...this.#kept.of(id)
+    ])
+    for (const { id: other, isUp } of hosts.values()) if (isUp && overlay.hasMet(other, id)) others.add(other)
     return [...others]
   }
 
