@@ -11,8 +11,8 @@ import { encodeQuestion, MAX_PIECES, PACKET_BYTES, piecesOf, unlessThrown, withH
 
 /** How often a question is sent. The caller is told that the answer is overdue when it is sent for the last time. */
 const TRIES = 3
-/** The pause between two tries is twice the usual round trip, within these bounds. */
-const PAUSE_MS = { least: 50, most: 300 }
+/** The pause between two tries is twice the usual round trip, within these bounds. Nobody waits for a test. */
+const PAUSE_MS = { least: 75, most: 300, test: 1_500 }
 /** The weight of a new round trip in the usual one, as in TCP. */
 const GAIN = 1 / 8
 /** After so many overdue answers in a row, UDP does not seem to pass. Each answer is then overdue at once, until one arrives. */
@@ -30,7 +30,7 @@ export interface Exchange {
 export class Asker {
   #roundTripMs: number | undefined
   #misses = MISSES
-  /** The number of pieces of the last report. As many are asked for at once, because the nodes of a network have similar addresses. */
+  /** The number of pieces of the last report. As many are asked for at once, because the nodes of a network have similar addresses. One odd node adds only one. */
   #pieces = 1
 
   /** Resolves to the answers that make up the node's report, or to undefined if they have not arrived. Never rejects. */
@@ -56,7 +56,8 @@ export class Asker {
     }
     const attempt = (tries: number): void => {
       missing().forEach(send)
-      if (tries < TRIES) timer = setTimeout(attempt, this.#pauseMs, tries + 1)
+      if (tries < TRIES)
+        timer = setTimeout(attempt, position === undefined ? PAUSE_MS.test : this.#pauseMs, tries + 1)
       else if (position !== undefined) this.#misses++
       if (tries === TRIES || this.#misses >= MISSES) onOverdue?.()
     }
@@ -71,7 +72,7 @@ export class Asker {
         if (answers.length === 0) {
           const asked = pieces
           pieces = piecesOf(answer)
-          if (pieces > 0) this.#pieces = pieces
+          if (pieces > 0) this.#pieces = Math.min(pieces, this.#pieces + 1)
           missing().slice(asked).forEach(send)
         }
         answers[question.piece] = answer

@@ -2,7 +2,8 @@
 // answerer with the rest of the node.
 //
 //   1. A node answers at the UDP ports that have the numbers of its TCP ports.
-//   2. It tests each home that connects. Only if that answers does it name the home to others with a /udp address, so nobody waits for a closed port.
+//   2. It names a home to others with a /udp address only if that has passed a test, so nobody waits for a closed port. The node that accepts a
+//      connection always tests. The one that dials takes another's word, until a question goes unanswered.
 //   3. A home that answers a lookup enters the roster like a peer whose idle connection was closed. The first message to it dials.
 import { randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
@@ -31,17 +32,20 @@ import { Asker, type Exchange } from './asker.ts'
 import { KEY_BYTES, staticKeyOf } from './noise.ts'
 import { decodeAnswers, prologueOf, type Report, unlessThrown } from './packets.ts'
 
-/** How long a test waits, and for how long an answer to a lookup takes the place of one. */
+/** How long a test waits. */
 const TEST_MS = 5_000
-const RECENT_ANSWERS = 256
+const UNANSWERED = 256
 /** At this interval one of the peers that have failed their test is tested again, because its port may have been opened. */
 const RETEST_MS = 30_000
-/** This node's port seems closed if so many peers have connected since the last question. Each of them has tested it, or asked just before. */
-const TESTERS = 16
+/** This node's port seems closed if so many peers have connected since the last question, and that is so long ago. */
+const CLOSED_AFTER = { peers: 16, ms: 600_000 }
 const NO_SECRET = new Uint8Array(KEY_BYTES)
 
 /** An address of plain TCP: its kind of host, the host, and the port. */
 const TCP = /^\/(ip|dns)[46]?\/([^/]+)\/tcp\/(\d+)(?:\/p2p\/\w+)?$/
+
+/** A liar could otherwise aim a question at all machines of the asker's network. The system itself refuses broadcasts. */
+const MULTICAST = /^(::ffff:)?2(2[4-9]|3\d)\.|^ff\w\w:/
 
 export interface DatagramsInit {
   readonly host: Host
@@ -65,11 +69,12 @@ export class Datagrams {
   readonly #sockets: Socket[] = []
   /** The address at which the peer of each connection is tested. */
   readonly #testedAt = new WeakMap<Connection, string>()
-  /** When homes have answered a lookup. The coordinator among them is dialled next. */
-  readonly #answeredAt = new LruMap<NodeId, number>(RECENT_ANSWERS)
-  readonly #tests = new Set<AbortController>()
+  /** The homes that have not answered their last question. */
+  readonly #unanswered = new LruMap<NodeId, true>(UNANSWERED)
+  readonly #tests = new Map<Connection, AbortController>()
   readonly #stopRetests = every(RETEST_MS, () => this.#retest())
-  #testers = 0
+  #lastQuestion = { atMs: Number.NEGATIVE_INFINITY, peersSince: 0 }
+  #isStopped = false
 
   constructor(init: DatagramsInit) {
     this.#init = init
@@ -94,30 +99,34 @@ export class Datagrams {
   /** The packet to send back to the IP address `from`, if any. */
   answer(packet: Uint8Array, from: string): Uint8Array | undefined {
     const answer = this.#answerer.answer(packet, from, this.#terms, steadyMs())
-    if (answer !== undefined) this.#testers = 0
+    if (answer !== undefined) this.#lastQuestion = { atMs: steadyMs(), peersSince: 0 }
     return answer
   }
 
   /** The port that this node's operator should open. In a small network all nodes are connected anyway. */
   get closedPort(): number | undefined {
     const { roster, host } = this.#init
-    if (this.#testers < TESTERS || roster.size <= BUCKET_SIZE) return undefined
+    const { atMs, peersSince } = this.#lastQuestion
+    if (peersSince < CLOSED_AFTER.peers || steadyMs() - atMs < CLOSED_AFTER.ms || roster.size <= BUCKET_SIZE)
+      return undefined
     return listenersIn(host.getMultiaddrs().map(String))[0]?.port
   }
 
   /** A home is connected, or has new addresses. It is tested only at the IP address of its connection, so it cannot aim the test at others. */
   onHome(connection: Connection, agent: string, addresses: readonly string[]): void {
+    const { roster, named, presence } = this.#init
     const id = connection.remotePeer.toString()
     const ip = ipOf(connection.remoteAddr)?.replace(/^::ffff:(?=\d+\.)/, '')
     const listener = listenersIn(addresses).find(({ host, isName }) => isName || host === ip)
     if (ip === undefined || listener === undefined || !isDirect(connection) || !takesDatagrams(agent))
-      return this.#init.presence.answersAt(id, undefined)
+      return presence.answersAt(id, undefined)
     const address = `/ip${isIPv6(ip) ? 6 : 4}/${ip}/udp/${listener.port}`
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
     this.#testedAt.set(connection, address)
-    if (this.#init.roster.hasSelf) this.#testers++
-    const answeredAt = this.#answeredAt.peek(id) ?? Number.NEGATIVE_INFINITY
-    if (steadyMs() - answeredAt > TEST_MS) void this.#test(connection)
+    if (roster.hasSelf) this.#lastQuestion.peersSince++
+    const isVouchedFor = named.udpAddressOf(connection.remotePeer) === address && !this.#unanswered.peek(id)
+    if (connection.direction === 'outbound' && isVouchedFor) presence.answersAt(id, address)
+    else void this.#test(connection)
   }
 
   /** Resolves to the nodes that a home knows near a position, or to undefined if it has to be asked on a stream. Never rejects. */
@@ -126,12 +135,15 @@ export class Datagrams {
     key: Uint8Array,
     request: Pick<Exchange, 'signal' | 'onOverdue'>
   ): Promise<NodeId[] | undefined> {
-    const { presence, named, roster } = this.#init
+    const { host, presence, named, roster } = this.#init
     const known = roster.get(id)
     if (!known?.connected && !presence.maySight(id)) return undefined
     const address = known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
     if (address === undefined) return undefined
+    this.#unanswered.set(id, true)
     const answers = await this.#exchange(id, address, { ...request, position: targetOf(key).position })
+    if (answers !== undefined) this.#unanswered.delete(id)
+    else for (const connection of host.getConnections(parsedPeerId(id))) void this.#test(connection)
     const report = answers && unlessThrown(() => decodeAnswers(answers))
     if (report === undefined || !takesDatagrams(report.agent)) return undefined
     const nearest = unlessThrown(() =>
@@ -139,13 +151,13 @@ export class Datagrams {
     )
     const addresses = report.addresses.filter(isUsableAddress).map((bytes) => multiaddr(bytes).toString())
     if (nearest === undefined || !presence.sighted(id, address, { ...report, addresses })) return undefined
-    this.#answeredAt.set(id, steadyMs())
     return nearest.filter((other) => other !== roster.self && other !== id).slice(0, BUCKET_SIZE)
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true
     this.#stopRetests()
-    for (const test of this.#tests) test.abort()
+    for (const test of this.#tests.values()) test.abort()
     await Promise.all(this.#sockets.map((socket) => once(socket.close(), 'close')))
   }
 
@@ -159,19 +171,20 @@ export class Datagrams {
   async #exchange(id: NodeId, address: string, request: Omit<Exchange, 'to' | 'terms'>) {
     const [peer, to] = [parsedPeerId(id), endpointOf(address)]
     const staticKey = peer.type === 'Ed25519' && unlessThrown(() => staticKeyOf(peer.publicKey.raw))
-    if (!staticKey || !isEndpoint(to)) return undefined
+    if (!staticKey || !isEndpoint(to) || MULTICAST.test(to.host)) return undefined
     const { prologue, psks } = this.#terms
     return this.#asker.ask({ ...request, to, terms: { prologue, psk: psks[0]!, staticKey } })
   }
 
   async #test(connection: Connection): Promise<void> {
-    const [id, address] = [connection.remotePeer.toString(), this.#testedAt.get(connection)!]
+    const [id, address] = [connection.remotePeer.toString(), this.#testedAt.get(connection)]
+    if (address === undefined || this.#tests.has(connection) || this.#isStopped) return
     const test = new AbortController()
     const late = setTimeout(() => test.abort(), TEST_MS)
-    this.#tests.add(test)
+    this.#tests.set(connection, test)
     const answers = await this.#exchange(id, address, { signal: test.signal })
     clearTimeout(late)
-    this.#tests.delete(test)
+    this.#tests.delete(connection)
     this.#init.presence.answersAt(id, answers && address)
   }
 

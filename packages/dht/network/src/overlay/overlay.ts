@@ -90,8 +90,7 @@ export class Overlay {
 
   /** Asks by datagram if it can, and on a stream as soon as that has failed or is overdue. The first answer counts. */
   #ask(id: NodeId, key: Uint8Array, timeoutMs: number, mustConnect: boolean): Promise<Named> {
-    const { datagrams, roster } = this.#init
-    const mustDial = mustConnect && !roster.get(id)?.connected
+    const { datagrams } = this.#init
     const { promise, resolve } = Promise.withResolvers<Named>()
     const request = new AbortController()
     const { signal } = request
@@ -100,7 +99,7 @@ export class Overlay {
     let dialled: Promise<void> | undefined
     const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))
     const run = async (): Promise<void> => {
-      const named = mustDial ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
+      const named = mustConnect ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
       if (named === undefined && !signal.aborted) return dial()
       resolve(named)
       await dialled
