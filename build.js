@@ -72,6 +72,12 @@ const FILES = [
   'packages/applications/servers/src'
 ]
 
+/** The package reads its one build of QuickJS directly, because `quickjs-emscripten` would install three more. */
+const READS_ENGINE = `import { readFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+export const readInterpreter = () => readFile(createRequire(import.meta.url).resolve('@jitl/quickjs-wasmfile-release-sync/wasm'))
+`
+
 // npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
 // Only a checkout has this file.
 if (!existsSync(join(ROOT, 'tsconfig.build.json'))) process.exit()
@@ -90,9 +96,10 @@ if (isPacked()) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
   // Of the lab, only the types are needed here.
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' }))
-    if (/^packages.measuring.lab.+\.js(?:\.map)?$/.test(name)) rmSync(join(DIST, name))
+    if (/^packages.measuring.lab.+\.js$/.test(name)) rmSync(join(DIST, name))
     else if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
   await includeYamux()
+  writeFileSync(join(DIST, 'sandbox/src/wasm/engine.js'), READS_ENGINE)
   run('packages/tools/cli/bin/bundle.js', join(DIST, 'program'), DIST)
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
@@ -111,7 +118,7 @@ async function includeYamux() {
   const { build } = await import('esbuild')
   const file = join(DIST, 'packages/dht/network/src/libp2p/muxer.js')
   const external = ['@libp2p/interface', '@libp2p/utils', 'uint8arraylist']
-  const options = { bundle: true, format: 'esm', platform: 'node', sourcemap: true, sourcesContent: false }
+  const options = { bundle: true, format: 'esm', platform: 'node' }
   await build({ ...options, entryPoints: [file], outfile: file, allowOverwrite: true, external })
 }
 

@@ -91,6 +91,7 @@ try {
   checkFromTarball(oldest, home, tarball)
   const muxer = readFileSync(join(home, INSTALLED, 'dist/packages/dht/network/src/libp2p/muxer.js'), 'utf8')
   assert.doesNotMatch(muxer, /from ['"]@libp2p\/yamux/, "yamux would use the project's @libp2p/utils")
+  checkWeight(home)
   checkManual(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)
@@ -173,6 +174,13 @@ function checkFromTarball(terminal: Terminal, home: string, tarball: string): vo
   assert.ok(existsSync(join(project, origin.slice('file:'.length))))
   terminal.test(project, 'npm', 'test')
   terminal.run(project, 'node', join(home, INSTALLED, 'dist/halley.js'), 'demo', '--once')
+}
+
+/** Users get no source maps, and no second copy of what the command has bundled. */
+function checkWeight(home: string): void {
+  const needless = [`${INSTALLED}/dist/**/*.map`, 'node_modules/{fastify,prom-client,quickjs-emscripten}']
+  assert.deepEqual(globSync(needless, { cwd: home }), [])
+  assert.match(readFileSync(join(home, INSTALLED, 'dist/program/LICENSES.txt'), 'utf8'), /^── fastify$/m)
 }
 
 /** The links of the installed manual lead somewhere, and the tests that it tells readers to save pass. */

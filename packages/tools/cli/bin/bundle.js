@@ -4,7 +4,7 @@
 // Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this checkout by default.
 //
 // This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -13,6 +13,7 @@ import { buildConsole } from '../../console/bin/build.js'
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const [folder = '', sources = CHECKOUT] = process.argv.slice(2)
+const isPackage = sources !== CHECKOUT
 
 /** Modules that are not imported, but found by a URL. In the bundle they are beside the program, and have other names. */
 const BESIDE = {
@@ -31,7 +32,7 @@ export async function loadMetered() {
   return { module: new WebAssembly.Module(await readFile(new URL('./interpreter.wasm', import.meta.url))) }
 }`
 
-await build({
+const { metafile } = await build({
   entryPoints: {
     main: join(CHECKOUT, 'packages/tools/cli/src/main.ts'),
     lab: join(CHECKOUT, 'packages/measuring/lab/src/library.ts'),
@@ -54,8 +55,9 @@ await build({
   // These load a native library or a program from their own packages.
   external: ['esbuild', 'lmdb', 'udx-native'],
   minifyWhitespace: true,
-  // With the text of the sources, the maps would be three times as large.
-  sourcemap: 'linked',
+  metafile: isPackage,
+  // Only a checkout has the sources that the maps lead to.
+  sourcemap: isPackage ? false : 'linked',
   sourcesContent: false,
   legalComments: 'none',
   logLevel: 'error',
@@ -83,6 +85,20 @@ await build({
 
 await buildConsole(join(folder, 'console'))
 await saveInterpreter()
+if (metafile !== undefined) await saveLicences(Object.keys(metafile.inputs))
+
+/** A library that only the bundle uses is not installed, so its licence has to come with the bundle. @param {string[]} modules their paths */
+async function saveLicences(modules) {
+  const libraries = new Set(modules.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
+  const texts = []
+  for (const library of [...libraries].sort())
+    for (const name of await readdir(library))
+      if (/^(?:licen[cs]e|notice)/i.test(name))
+        texts.push(
+          `── ${library.split('node_modules/').at(-1)}\n\n${await readFile(join(library, name), 'utf8')}`
+        )
+  await writeFile(join(folder, 'LICENSES.txt'), texts.join('\n\n'))
+}
 
 /** Adds the metering to the interpreter now, so that a node serves calls sooner after its start. */
 async function saveInterpreter() {
