@@ -133,15 +133,31 @@ export function requestBytes(random: Prng, { method, path, headers, body }: Requ
 
 // ── routes ──
 
+const SECTIONS = readFileSync(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8').split(
+  /^## /m
+)
+const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameters')).flatMap(parametersIn)
+
 /** The routes and their parameters, from the reference that is generated from the gateway. So new ones are fuzzed, too. */
-const ROUTES = readFileSync(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8')
-  .split(/^## /m)
-  .flatMap((section) => {
-    const [, method, pattern] = /^([A-Z]+) (\/\S*)/.exec(section) ?? []
-    const rows = section.split('| answer |')[0]?.matchAll(/^\| `(.+?)` \| (query|header|body) \|/gm) ?? []
-    const parameters = [...rows].map(([, name = '', part]) => ({ name, part }))
-    return method === undefined || pattern === undefined ? [] : { method, pattern, parameters }
-  })
+const ROUTES = SECTIONS.flatMap((section) => {
+  const [, method, pattern] = /^([A-Z]+) (\/\S*)/.exec(section) ?? []
+  if (method === undefined || pattern === undefined) return []
+  const [common = ''] = /^\[Common parameters\].*/m.exec(section) ?? []
+  const parameters = [
+    ...parametersIn(section),
+    ...COMMON.filter(({ name }) => common.includes(`\`${name}\``))
+  ]
+  if (!pattern.startsWith('/v1/http/')) return { method, pattern, parameters }
+  // The reference has one section for all that a class answers.
+  return ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'].flatMap((method) =>
+    [pattern, `${pattern}/*`].map((pattern) => ({ method, pattern, parameters }))
+  )
+})
+
+function parametersIn(section: string) {
+  const rows = section.split('| answer |')[0]!.matchAll(/^\| `(.+?)` \| (query|header|body) \|/gm)
+  return [...rows].map(([, name = '', part]) => ({ name, part }))
+}
 
 const OBJECT_ROUTES = ROUTES.filter(({ pattern }) => pattern.startsWith('/v1/objects/'))
 

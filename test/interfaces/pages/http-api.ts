@@ -10,6 +10,11 @@ import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 
+const PARAMETERS = ['parameter', 'in', 'meaning']
+
+/** A header or a query parameter that so many routes share is described only once. */
+const COMMON_FROM = 8
+
 /**
  * @param lines the report's lines, which show what the routes accept and return
  * @throws Error if any of that, or an error code, is undocumented
@@ -19,6 +24,8 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
     // HEAD is a GET without the body.
     if (method === 'HEAD') return []
     if (about === undefined) throw new Error(`${method} ${path} does not describe itself in its config`)
+    // A class answers every method and subpath alike, as the description of its POST says.
+    if (about.isForClass && (method !== 'POST' || path.endsWith('*'))) return []
     return about.isOrdered ? [] : [{ method, path, about }]
   })
   const missing = [...lines.flatMap((line) => undescribed(line, routes)), ...unexplainedCodes(described)]
@@ -26,6 +33,7 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
     throw new Error(
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
     )
+  const common = commonParameters(described)
   return `# HTTP API
 
 ${MADE}
@@ -49,11 +57,17 @@ ${table(
     route.about.right +
       (route.about.isForVisitors ? ', or call' : '') +
       (route.about.isForOwnedKeys ? ', or owned' : ''),
-    route.about.does
+    firstSentence(route.about.does)
   ])
 )}
 
-${described.map(section).join('\n\n')}
+## Common parameters
+
+Each route says which of these it takes.
+
+${table(PARAMETERS, [...common.values()])}
+
+${described.map((route) => section(route, common)).join('\n\n')}
 
 ${ROOMS_ON_A_WEBSOCKET}
 
@@ -83,13 +97,29 @@ function idOf(route: Route): string {
     .replaceAll(' ', '-')
 }
 
-function section(route: Described): string {
-  const { does, query, headers, body, answerHeaders, answer, errors = [] } = route.about
+function firstSentence(text: string): string {
+  return text.split(/(?<=\.) (?=[A-Z`])/, 1)[0]!
+}
+
+function optionsOf({ about }: Described): string[][] {
+  return [...rows('query', about.query), ...rows('header', about.headers)]
+}
+
+/** The rows of the common parameters, by their text. */
+function commonParameters(routes: readonly Described[]): Map<string, string[]> {
+  const uses = [...Map.groupBy(routes.flatMap(optionsOf), String)]
+  return new Map(uses.filter(([, all]) => all.length >= COMMON_FROM).map(([text, [row]]) => [text, row!]))
+}
+
+function section(route: Described, common: ReadonlyMap<string, unknown>): string {
+  const { own = [], shared } = Object.groupBy(optionsOf(route), (row) =>
+    common.has(String(row)) ? 'shared' : 'own'
+  )
+  const { does, body, answerHeaders, answer, errors = [] } = route.about
   const { statuses = { 200: 'always' }, example = `http://127.0.0.1:7070${route.path}` } = route.about
   const parameters = [
     ...rows('path', route.path.includes(':key') ? { key: 'name of the object' } : route.about.path),
-    ...rows('query', query),
-    ...rows('header', headers),
+    ...own,
     ...rows('body', body)
   ]
   const answers = [...rows('status', statuses), ...rows('header', answerHeaders), ...rows('body', answer)]
@@ -100,7 +130,10 @@ function section(route: Described): string {
     `## ${titleOf(route)}`,
     does,
     `\`\`\`\ncurl ${example}\n\`\`\``,
-    ...(parameters.length === 0 ? [] : [table(['parameter', 'in', 'meaning'], parameters)]),
+    ...(parameters.length === 0 ? [] : [table(PARAMETERS, parameters)]),
+    ...(shared === undefined
+      ? []
+      : [`[Common parameters](#common-parameters): ${shared.map(([name]) => name).join(', ')}.`]),
     table(['answer', 'in', 'meaning'], answers),
     ...(named.length === 0 ? [] : [`Errors: ${named.join(', ')}.`])
   ].join('\n\n')

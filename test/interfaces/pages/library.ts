@@ -22,6 +22,9 @@ const MODULES: Readonly<Record<string, string>> = {
 
 const INDEX = join(import.meta.dirname, '../../../packages/interfaces/library/src/index.ts')
 
+/** Fewer inherited properties than this are repeated, because a link would save the reader nothing. */
+const LINKED_FROM = 3
+
 /** Where each export and method is described, by its declaration. Any other place that has it links there. */
 type Anchors = Map<string, { readonly id: string; readonly of: Export }>
 
@@ -40,6 +43,7 @@ export function libraryPages(all: readonly Export[]): { readonly name: string; r
       .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.name < b.name ? -1 : 1))
   )
   const anchors = anchorsOf(shown)
+  const owners = ownersOf(shown)
   const pages = Object.entries(MODULES).map(([module, purpose]) => {
     const exports = shown.filter((one) => one.module === module)
     const own = exports.filter((one) => anchors.get(one.declaration)?.of === one)
@@ -48,7 +52,7 @@ export function libraryPages(all: readonly Export[]): { readonly name: string; r
       MADE,
       `This part of the [library](library.md) has ${purpose}. It exports:`,
       exports.map((one) => linkTo(one, anchors)).join(', '),
-      ...own.flatMap((one) => exportSection(one, anchors))
+      ...own.flatMap((one) => exportSection(one, anchors, owners))
     ]
     return { name: pageOf(module), text: `${parts.filter((part) => part !== '').join('\n\n')}\n` }
   })
@@ -91,12 +95,32 @@ function anchorsOf(exports: readonly Export[]): Anchors {
   return anchors
 }
 
-function exportSection(one: Export, anchors: Anchors): string[] {
+/** The exported type that declares each property. Types that inherit the property unchanged link there. */
+function ownersOf(exports: readonly Export[]): Map<string, Export> {
+  return new Map(
+    exports.flatMap((of) =>
+      of.members.filter(({ isOwn }) => isOwn).map((member) => [identityOf(member), of] as const)
+    )
+  )
+}
+
+function identityOf({ declaration, name, type, isOptional }: Member): string {
+  return [declaration, name, type, isOptional].join()
+}
+
+function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string, Export>): string[] {
   const { name, isType, signatures, members, type } = one
   const methods = members.filter(isMethod)
   const own = methods.filter(({ declaration }) => anchors.get(declaration)?.of === one)
   const inherited = methods.filter((method) => !own.includes(method))
-  const properties = members.filter((member) => !isMethod(member))
+  const byOwner = Map.groupBy(
+    members.filter((member) => !isMethod(member)),
+    (member) => (member.isOwn ? one : (owners.get(identityOf(member)) ?? one))
+  )
+  const linked = [...byOwner].filter(([owner, shared]) => owner !== one && shared.length >= LINKED_FROM)
+  const properties = members.filter(
+    (member) => !isMethod(member) && !linked.some(([, shared]) => shared.includes(member))
+  )
   const definition = isType ? `type ${name} = ${type}` : `const ${name}: ${type}`
   return [
     heading('##', one, rankOf(one) === 0 ? `${name}()` : name, anchors),
@@ -107,11 +131,12 @@ function exportSection(one: Export, anchors: Anchors): string[] {
       : table(
           ['property', 'type', 'meaning'],
           properties.map((property) => [
-            `\`${property.name}${property.isOptional ? '?' : ''}\``,
+            nameOf(property),
             `\`${property.type.replaceAll('`', "'")}\``,
             prose(property).join(' ')
           ])
         ),
+    ...linked.map(([owner, shared]) => `As in ${linkTo(owner, anchors)}: ${shared.map(nameOf).join(', ')}.`),
     inherited.length === 0
       ? ''
       : `It also has ${inherited.map((method) => linkTo(method, anchors)).join(', ')}.`,
@@ -121,6 +146,10 @@ function exportSection(one: Export, anchors: Anchors): string[] {
       ...prose(method)
     ])
   ]
+}
+
+function nameOf({ name, isOptional }: Member): string {
+  return `\`${name}${isOptional ? '?' : ''}\``
 }
 
 function heading(level: string, { declaration }: Described, title: string, anchors: Anchors): string {
