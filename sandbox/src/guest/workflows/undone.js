@@ -6,10 +6,23 @@
 //   told     of code that has got the error RUN_CANCELLED
 //   stray    a step that was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
 //   request  a step of `fetch`. Only these have `abort`, and only they and calls have `send`
-/** @import { Outcome, Run } from './formats.js' */
-/** @import { PendingStep } from './steps.js' */
+/** @import { Outcome, Run, Step } from './formats.js' */
 import { cancelled, execution } from './execution.js'
 import { coded, isOwnCancellation, shortened, shortName, wraps } from './values.js'
+
+/**
+ * What this file reads of a pending step. steps.js explains the fields.
+ * @typedef {object} NotedStep
+ * @property {number} id
+ * @property {Step['kind']} kind
+ * @property {string} name
+ * @property {string} digest
+ * @property {unknown} [send]
+ * @property {unknown} [abort]
+ * @property {boolean} isCleanup
+ * @property {boolean} [isStray]
+ * @property {boolean} [hasOutcome]
+ */
 
 const LISTED = 8
 
@@ -19,10 +32,10 @@ const NO_RESPONSE = ['FETCH_FAILED', 'TIMEOUT']
 /** A response with such a status tells nothing about an earlier attempt. */
 const NOT_YET = [408, 409, 429, 502, 503, 504]
 
-/** The steps that were not begun, by their names. @type {Map<string, PendingStep>} */
+/** The steps that were not begun, by their names. @type {Map<string, NotedStep>} */
 const refused = new Map()
 
-/** The requests that were sent and got no response, by their digests. @type {Map<string, PendingStep>} */
+/** The requests that were sent and got no response, by their digests. @type {Map<string, NotedStep>} */
 const unanswered = new Map()
 
 /** The error of the latest step, if the code had caught the cancellation before, and that step was refused too. @type {Error | undefined} */
@@ -36,12 +49,12 @@ export const noteFailedCleanup = (thrown) => {
   failedCleanup ??= { thrown }
 }
 
-/** @param {PendingStep} step */
+/** @param {NotedStep} step */
 export const noteRefused = (step) => {
   if (step.send && refused.size < LISTED) refused.set(step.name, step)
 }
 
-/** Returns the error for a step that is refused now. A retry of an earlier step is expected, and no sign of cleanup. @param {PendingStep} step */
+/** Returns the error for a step that is refused now. A retry of an earlier step is expected, and no sign of cleanup. @param {NotedStep} step */
 export const refusalOf = (step) => {
   const isRetry = refused.has(step.name) || unanswered.has(step.digest)
   const isLate = execution.isTold && step.send !== undefined && !isRetry
@@ -55,7 +68,7 @@ export const noteAdmitted = () => {
   lateRefusal = undefined
 }
 
-/** Records a step that ends after a cancellation without an outcome: as refused if it was not sent, or as an unanswered request. @param {PendingStep} step */
+/** Records a step that ends after a cancellation without an outcome: as refused if it was not sent, or as an unanswered request. @param {NotedStep} step */
 export const noteInterrupted = (step) => {
   // Steps are numbered in order. Those after `sentBeforeCancellation`, up to `lastStepBeforeCancellation`, had begun but were unsent when it came.
   // A later step has been admitted in spite of the cancellation.
@@ -71,14 +84,14 @@ export const noteInterrupted = (step) => {
 /** Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome */
 export const isUnknown = ({ error, isInDoubt }) => isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
 
-/** A conclusive response to the same request settles the earlier attempts too. @param {PendingStep} step a request @param {Outcome} outcome its first */
+/** A conclusive response to the same request settles the earlier attempts too. @param {NotedStep} step a request @param {Outcome} outcome its first */
 export const noteAnswer = (step, outcome) => {
   if (outcome.isInDoubt) unanswered.set(step.digest, step)
   else if (isUnknown(outcome)) noteInterrupted(step)
   else if (!outcome.error && !NOT_YET.includes(Object(outcome.value).status)) unanswered.delete(step.digest)
 }
 
-/** @param {Map<string, PendingStep>} steps */
+/** @param {Map<string, NotedStep>} steps */
 const listOf = (steps) =>
   steps.size === 0
     ? undefined
@@ -87,7 +100,7 @@ const listOf = (steps) =>
 /** @returns {Pick<Run, 'refused' | 'unanswered'>} */
 export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
 
-/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @param {Map<number, PendingStep>} pending */
+/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @param {Map<number, NotedStep>} pending */
 export const requestsInFlight = ({ sent }, pending) => {
   const steps = pending.values().filter(({ id, abort, hasOutcome }) => id <= sent && abort && !hasOutcome)
   const listed = [...steps.take(LISTED)].map(({ kind, name }) => ({ kind, name: shortName(name) }))

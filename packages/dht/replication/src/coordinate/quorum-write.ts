@@ -70,8 +70,9 @@ export class QuorumWrite {
   }
 
   /**
-   * If an acknowledged write has reached no other home: the homes that other nodes stand in for. The coordinator keeps a hint for them too. After a long
-   * absence, such a hint shows that the home never got the write, rather than deleted it (repair/survey.ts).
+   * The homes whose copies went to fallbacks, if no other home has stored this acknowledged write. The coordinator keeps a hint for each of them too.
+   * Without the hint, a coordinator that returns after a long absence would find no copy at these homes, and conclude that the object was
+   * deleted (repair/survey.ts).
    */
   get bypassed(): NodeId[] {
     if (this.phase !== 'done' || this.#homes.some((home) => this.#stored.has(home))) return []

@@ -1,5 +1,7 @@
-// Tries instances against the indexes of a new version. A deploy fails neither for those that an index cannot hold, which would be missing
-// from queries, nor for those that would share a key of a unique index, which keep working.
+// Tries instances against the indexes of a new version. It finds two problems that a deploy itself accepts:
+//
+// - An index cannot hold an instance. Queries would leave that instance out.
+// - Two instances would share a key of a unique index. Both would keep working.
 import {
   declaredTypes,
   INDEX_LIMITS,

@@ -1,8 +1,8 @@
 // The watched query functions of one class at one node. Work is shared twice, so that it does not grow with the number of watchers:
 //
 // 1. Watchers with the same function and arguments share one watch. Its runs are not told who the watchers are. If the function asks for the
-//    user, the claims or the address, the watchers part, and share a watch only with those for whom that is the same. So no run ever sees
-//    what one of its watchers must not.
+//    user, the claims or the address, the watch is split into one watch for each value of these. So no watcher gets a result
+//    that was computed from the identity of another.
 // 2. Watches run in rounds, and equal queries of a round go to the groups once. All runs of a round see the same time, so that queries
 //    which depend on it stay equal.
 //
@@ -248,7 +248,7 @@ export class Watches {
     return followed.changes
   }
 
-  /** Shows the result. If the function has asked for something personal instead, the watchers part (see the header). */
+  /** Shows the result. If the function has asked for something personal instead, the watch is split (see the header). */
   #publish(watch: Watch, result: Result, round: Round): void {
     if (!('needs' in result)) {
       for (const watcher of watch.watchers) watcher.show(result)
