@@ -1,7 +1,9 @@
 // `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates the pages on performance.
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { cpus, totalmem } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
+import manifest from '../../package.json' with { type: 'json' }
 import { LAUNCHER } from '../../test/support/program.ts'
 import { percent, sum } from './figures.ts'
 import { renewPage } from './page.ts'
@@ -11,12 +13,13 @@ import { EXPERIMENTS, SUITES } from './suites.ts'
 const BUSY_SECONDS = 3
 
 /** What runs if no suite is named. */
-const USUAL = 'peers'
+const USUAL = ['dht', 'peers']
 
 const args = process.argv.slice(2).map((word) => word.trim())
 const isShort = args.includes('--short')
 const named = args.filter((word) => word !== '--short')
-const wanted = (named.length === 0 ? [USUAL] : named).map((word) => {
+const words = named.length === 0 ? USUAL : named
+const wanted = words.map((word) => {
   const [name = '', ...input] = word.split('=')
   return { name: name.toLowerCase(), input: input.length === 0 ? undefined : input.join('=') }
 })
@@ -36,7 +39,22 @@ else if (unknown.length > 0) {
   const names = unknown.map(({ name }) => name).join(', ')
   refuse(`There is no suite ${names}. The suites are ${Object.keys(SUITES).join(', ')}.`)
 } else if (needless.length > 0) refuse(`${needless.map(({ name }) => name).join(', ')} takes no input.`)
-else for (const { name, input } of wanted) await run(name, input)
+else if (wanted.length === 1) await run(wanted[0]!.name, wanted[0]!.input)
+else for (const word of words) await runApart(word)
+
+/** Runs a suite in a process of its own, so that neither its failure nor its heap affects the next suite. */
+async function runApart(word: string): Promise<void> {
+  const child = spawn(process.execPath, [import.meta.filename, word, ...(isShort ? ['--short'] : [])], {
+    stdio: 'inherit'
+  })
+  const stop = () => child.kill()
+  process.once('exit', stop)
+  const [status] = await once(child, 'exit')
+  process.off('exit', stop)
+  if (status === 0) return
+  process.stderr.write(`The suite ${word} has failed.\n`)
+  process.exitCode = status ?? 1
+}
 
 function refuse(why: string): void {
   process.stderr.write(`${why}\n`)
@@ -79,7 +97,7 @@ async function run(name: string, input: string | undefined): Promise<void> {
     memoryBytes: totalmem(),
     busyBefore
   }
-  writeResult(name, { at: new Date().toISOString(), machine, result })
+  writeResult(name, { at: new Date().toISOString(), version: manifest.version, machine, result })
   await renewPage()
 }
 
@@ -102,8 +120,8 @@ function help(): string {
   const inputs = Object.entries(SUITES).flatMap(([name, { input }]) =>
     input === undefined ? [] : [`  ${`${name}=…`.padEnd(14)}  ${input}`]
   )
-  return `npm run bench                                compares Halley with other systems: the suite ${USUAL}
-npm run bench -- SUITE[=INPUT]… [--short]    runs these suites in order
+  return `npm run bench                                compares Halley with other systems: the suites ${USUAL.join(' and ')}
+npm run bench -- SUITE[=INPUT]… [--short]    runs these suites in order, even if one fails
 npm run bench -- page                        only regenerates the pages on performance
 
 Each result is kept in benchmarks/results, and the pages on performance are regenerated from it. --short runs a suite for seconds only, to see that it

@@ -1,4 +1,4 @@
-// Regenerates the measured sections of the manual's pages on performance, their chart and the README's first table of speed, from
+// Regenerates the measured sections of the manual's pages on performance, their chart and the README's table of speed, from
 // benchmarks/results. A section whose heading belongs to no suite is hand-written, and is left unchanged.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,8 +7,10 @@ import { drawCalls } from './chart.ts'
 import { percent } from './figures.ts'
 import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
-import { type PeersResult, SUMMARISED_NODES, summaryOf } from './suites/peers.ts'
+import type { PeersResult } from './suites/peers.ts'
+import type { UnseenResult } from './suites/unseen.ts'
 import { SUITES } from './suites.ts'
+import { summaryOf } from './summary.ts'
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url))
 
@@ -39,21 +41,15 @@ export async function renewPage(docs = DOCS): Promise<void> {
   writeFileSync(join(docs, README), withSummary(readFileSync(join(DOCS, README), 'utf8')))
 }
 
-/** Replaces the table of the hash tables, and the name of the suite above it, by the latest result. */
+/** Replaces the table of speed, and the line below it that says what was measured. */
 function withSummary(readme: string): string {
-  const results = ['peers', 'dht'].flatMap((suite) => {
-    const written = readResult<PeersResult>(suite)
-    const network = written?.result.networks.find(({ nodes }) => nodes === SUMMARISED_NODES)
-    return written && network ? { suite, at: written.at, network } : []
-  })
-  const [latest] = results.sort((a, b) => b.at.localeCompare(a.at))
-  if (latest === undefined) return readme
-  const place = /(?<=npm run bench -- )(?:peers|dht)(`[^|]*)(?:\|.*\n)+/
-  if (!place.test(readme)) throw new Error('the README has no table after "npm run bench -- peers"')
-  return readme.replace(
-    place,
-    (_, between: string) => `${latest.suite}${between}${summaryOf(latest.network)}`
-  )
+  const known = readResult<PeersResult>('dht')!
+  const unseen = readResult<UnseenResult>('unseen')
+  const setups = new Set((unseen === undefined ? [known] : [known, unseen]).map(setupOf))
+  const caption = `_\`npm run bench -- dht unseen\`: ${[...setups].join('; ')}_`
+  const place = /(?:^\|.*\n)+\n_`npm run bench .*/m
+  if (!place.test(readme)) throw new Error('the README has no table with "npm run bench" below it')
+  return readme.replace(place, () => `${summaryOf(known.result.networks[0]!, unseen?.result)}\n\n${caption}`)
 }
 
 /** The text of each section of a page, by its first line. */
@@ -62,8 +58,12 @@ function sectionsOf(path: string): Map<string | undefined, string> {
   return new Map(sections.map((text) => [text.split('\n', 1)[0], text.trimEnd()]))
 }
 
-function measured(name: string, { at, machine }: Written): string {
-  const { cores, model, memoryBytes, node, busyBefore = 0 } = machine
-  const disturbed = busyBefore > BUSY ? `; other programs used ${percent(busyBefore)} of the cores` : ''
-  return `_\`npm run bench -- ${name}\`, ${at.slice(0, 10)}, ${cores} cores (${model}), ${Math.round(memoryBytes / 1e9)} GB, Node ${node}${disturbed}_`
+function measured(name: string, written: Written): string {
+  const { memoryBytes, node } = written.machine
+  return `_\`npm run bench -- ${name}\`: ${setupOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
+}
+
+function setupOf({ version, machine: { cores, model, busyBefore = 0 } }: Written): string {
+  const disturbed = busyBefore > BUSY ? `, of which other programs used ${percent(busyBefore)}` : ''
+  return `Halley ${version}, ${cores} cores (${model})${disturbed}`
 }

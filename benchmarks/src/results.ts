@@ -4,6 +4,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 export interface Written<Result = unknown> {
   /** When it was measured. */
   readonly at: string
+  /** The version in package.json at that time. */
+  readonly version: string
   readonly machine: {
     readonly node: string
     readonly cores: number

@@ -51,23 +51,18 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
-    takes: '21 min',
+    takes: '7 min',
     input:
-      'numbers of nodes, by default 20,3, and names of systems, by default all; with names the result is not kept',
+      'numbers of nodes, by default 3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
     heading: 'Beside other systems',
     load: () => import('./suites/peers.ts')
   },
   dht: {
-    what: 'only the README’s table from peers: Halley, hyperdht and kad-dht with 20 nodes each',
-    takes: '6 min',
-    load: async () => {
-      const { bench, show, SUMMARISED, SUMMARISED_NODES } = await import('./suites/peers.ts')
-      return {
-        show,
-        bench: (_, isShort) => bench([SUMMARISED_NODES, ...Object.keys(SUMMARISED)].join(), isShort)
-      }
-    }
+    what: 'the same among 20 nodes, for the hash tables only',
+    takes: '9 min',
+    heading: 'Among 20 nodes',
+    load: () => import('./suites/dht.ts')
   },
   joins: {
     what: 'what joins, visitors, lookups and connections cost as a network grows, beside hyperdht and kad-dht',

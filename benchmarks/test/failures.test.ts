@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure, SHORT, show } from '../src/suites/joins.ts'
-import { Entry, PEERS, resultOf, summaryOf, tableOf } from '../src/suites/peers.ts'
+import { Entry, PEERS, resultOf, tableOf } from '../src/suites/peers.ts'
+import { summaryOf } from '../src/summary.ts'
 
 /** Relative to the folder of the systems. */
 const FAILING = '../../test/failing-system'
@@ -36,9 +37,9 @@ test('peers names a system whose node was killed between two rounds', async (t) 
   await using entry = new Entry(PEERS.find(({ name }) => name === 'hyperdht')!)
   await entry.start(3)
   await entry.takeRound(0)
-  assert.match(summaryOf(resultOf(3, [entry])), /\| hyperdht \| [\d.,]+ ms /)
+  assert.match(summaryOf(resultOf(3, [entry])), /median +\| +– \| +[\d.,]+ ms /)
   process.kill(entry.network!.pids[1]!, 'SIGKILL')
   await entry.takeRound(1)
   assert.match(tableOf(resultOf(3, [entry])), /\| hyperdht \(failed: .+\) \| +– \|/)
-  assert.match(summaryOf(resultOf(3, [entry])), /\| hyperdht \(failed\) \| – /)
+  assert.match(summaryOf(resultOf(3, [entry])), /\| hyperdht \(failed\) \|.*median +\| +– \| +– /s)
 })

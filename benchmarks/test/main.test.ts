@@ -36,6 +36,12 @@ test('a wrong name or input ends the program before it measures anything', () =>
   assert.match(peers.stderr, /3,reddis is not a list .*\(halley, .*redis\)/)
 })
 
+test('a suite that fails does not keep the next one from running', () => {
+  const { status, stderr } = run('peers=reddis', 'counters=none', '--short')
+  assert.equal(status, 2)
+  assert.match(stderr, /peers=reddis has failed.*none is not a list of rows/s)
+})
+
 test('suites that the lab has taken over name their experiments, which are there', () => {
   assert.match(run('hops=1000').stderr, /^hops is an experiment of the lab: npx halley lab run lookups/)
   for (const name of Object.values(EXPERIMENTS))
@@ -45,7 +51,7 @@ test('suites that the lab has taken over name their experiments, which are there
     )
 })
 
-test('the pages on performance, their chart and the README’s first table agree with the results; npm run bench -- page renews them', async (t) => {
+test('the pages on performance, their chart and the README’s table agree with the results; npm run bench -- page renews them', async (t) => {
   const folder = join(temporaryFolder(t), 'docs')
   for (const path of [...PAGES, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
   await renewPage(folder)

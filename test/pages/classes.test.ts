@@ -1,4 +1,4 @@
-// Runs the classes that the README and the manual show.
+// Runs the classes that the manual shows.
 import assert from 'node:assert/strict'
 import { stripTypeScriptTypes } from 'node:module'
 import { test } from 'node:test'
@@ -8,19 +8,16 @@ import * as Y from 'yjs'
 import { classCode } from '../support/class-code.ts'
 import { pageOf, sectionWith } from './blocks.ts'
 
-const BOOKINGS = { 'README.md': [12, 'Ada'], 'docs/build/classes.md': [12] }
-
-for (const [path, args] of Object.entries(BOOKINGS))
-  test(`the class of ${path} gives a seat to one of five callers`, async () => {
-    const { text } = pageOf(path).blocks.find(({ language }) => language === 'ts')!
-    await using network = await createTestNetwork({ story: false })
-    await network.nodes[0]!.classes.deploy('seats', { code: await classCode(text) })
-    const booked = network.nodes.map(({ classes }) => classes.call('seats', 'concert-7', 'book', args))
-    const refused = (await Promise.allSettled(booked)).flatMap((one) =>
-      'reason' in one ? one.reason.code : []
-    )
-    assert.deepEqual(refused, Array(4).fill('SEAT_TAKEN'))
-  })
+test('the class of the page on classes gives a seat to one of five callers', async () => {
+  const { text } = pageOf('docs/build/classes.md').blocks.find(({ language }) => language === 'ts')!
+  await using network = await createTestNetwork({ story: false })
+  await network.nodes[0]!.classes.deploy('seats', { code: await classCode(text) })
+  const booked = network.nodes.map(({ classes }) => classes.call('seats', 'concert-7', 'book', [12]))
+  const refused = (await Promise.allSettled(booked)).flatMap((one) =>
+    'reason' in one ? one.reason.code : []
+  )
+  assert.deepEqual(refused, Array(4).fill('SEAT_TAKEN'))
+})
 
 test('the notebook of the page on caches keeps the edits that it accepts and no others, however many there are', async () => {
   const { text } = pageOf('docs/build/caching.md').blocks.find(({ language }) => language === 'ts')!

@@ -1,33 +1,46 @@
-// Follows the README and the page of the leaderboard, to which it leads. `npm ci`, `npm start`, `npm test`, the swarm and the lab are tested
-// elsewhere.
+// Follows the README, and the page of the leaderboard. `npm ci`, `npm start` and `npm test` are steps of the runner.
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { nonEmpty } from '../support/non-empty.ts'
+import { forReleaseIf } from '../support/release.ts'
 import { commandsOf, pageOf, ROOT, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const readme = pageOf('README.md')
 const leaderboard = pageOf('examples/leaderboard/README.md')
-const OWN = commandsOf(sectionWith(readme, 'halley put'))
-const DEV = 'npx halley dev '
-const DEFAULT_NODE = 'http://127.0.0.1:7070'
 const PROMPT = 'n0> '
 
-test('the README leads to a running class', { skip: NO_SHELL }, async (t) => {
-  const checkout = await openCheckout(t, { NO_COLOR: '1' })
-  const save = (url: string): void => {
-    for (const { text } of readme.blocks.filter(({ language }) => language === 'ts'))
-      writeFileSync(join(checkout.folder, /^\/\/ (\S+)/.exec(text)![1]!), text.replace(DEFAULT_NODE, url))
-  }
-  const [dev, book] = OWN.slice(-2)
-  save(DEFAULT_NODE)
-  const [, url] = await checkout.runOn(`exec ${dev} --port 0 --node-port 0`, /(http:\/\/127\.0\.0\.1:\d+)/)
-  save(url!)
-  const first = await checkout.run(book!)
-  assert.equal(first.code, 0, first.err)
-  assert.match((await checkout.run(book!)).err, /SEAT_TAKEN/)
-})
+/** The swarm takes longer than all other commands together. */
+const SLOW = 'examples/trackerless'
+
+// A session shows commands after `$`, each with its output. An ellipsis stands for any text.
+for (const session of nonEmpty(readme.blocks.filter(({ language }) => language === 'console'))) {
+  const name = `the README's commands print what it shows: ${session.section}`
+  test(forReleaseIf(session.text.includes(SLOW), name), { skip: NO_SHELL }, async (t) => {
+    const env: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
+    const checkout = await openCheckout(t, env)
+    for (const { language, text } of readme.blocks.filter(({ section }) => section === session.section)) {
+      const [, file] = /^(?:\/\/|#) (\S+)\n/.exec(text) ?? []
+      if (file !== undefined) saveOver(join(checkout.folder, file), text)
+      if (language === '') env.HALLEY_NODE = (await checkout.runOn(`exec ${text}`, /HTTP +(http:\S+)\n/))[1]!
+    }
+    for (const step of nonEmpty(session.text.split(/^\$ /m).slice(1))) {
+      const [command, ...shown] = step.trimEnd().split('\n')
+      const { code, out } = await checkout.run(`${command} 2>&1`)
+      assert.equal(code, 0, `${command}\n${out}`)
+      const pieces = shown.join('\n').split('…')
+      assert.match(out.trim(), new RegExp(`^${pieces.map(RegExp.escape).join('.*')}$`, 's'))
+    }
+  })
+}
+
+/** Whoever has followed the README has this file already, and the test's checkout has a link to it. */
+function saveOver(path: string, text: string): void {
+  rmSync(path, { force: true })
+  writeFileSync(path, text)
+}
 
 test('the README shows the file of the example', () => {
   const shown = readme.blocks.find(({ language }) => language === 'js')
@@ -38,7 +51,7 @@ test('the README shows the file of the example', () => {
 async function follow(t: TestContext, commands: readonly string[]): Promise<string> {
   const node: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
   const checkout = await openCheckout(t, node)
-  const [start, ...others] = commands.filter((line) => line.startsWith('npx') && !line.startsWith(DEV))
+  const [start, ...others] = commands.filter((line) => line.startsWith('npx'))
   const [, url] = await checkout.runOn(`exec ${start}`, /HTTP +(http:\S+)/)
   node.HALLEY_NODE = url!
   let said = ''
@@ -49,10 +62,6 @@ async function follow(t: TestContext, commands: readonly string[]): Promise<stri
   }
   return said
 }
-
-test('the commands for the object of the README work word for word', { skip: NO_SHELL }, async (t) => {
-  assert.match(await follow(t, OWN), /Burn after reading\. You are reader 1\./)
-})
 
 test('the commands of the leaderboard work word for word [release]', { skip: NO_SHELL }, async (t) => {
   assert.match(

@@ -88,13 +88,9 @@ export const HANDLERS = {
 }`
 } as const
 
-/** The systems in the README, with their names there, and the size of their networks. */
-export const SUMMARISED = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': "libp2p's kad-dht" }
-export const SUMMARISED_NODES = 20
-
-const SIZES = [SUMMARISED_NODES, 3]
+const SIZES = [3]
 const OBJECTS = { count: 50, valueBytes: 128 }
-const IN_FLIGHT = [1, 32] as const
+export const IN_FLIGHT = [1, 32] as const
 const STEPS = [
   { step: 'get', kind: 'passive', gets: 1 },
   { step: 'put', kind: 'passive', gets: 0 },
@@ -136,7 +132,7 @@ export interface PeersResult {
 }
 
 /** The networks of all systems, with one number of nodes. */
-interface OneSize {
+export interface OneSize {
   readonly nodes: number
   readonly rows: readonly Row[]
   /** Megabytes of one node's processes, by system. */
@@ -319,7 +315,7 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   const [first] = networks
   const there = PEERS.filter(({ name }) => first?.rows.some(({ peer }) => peer === name))
   return [
-    `These tables compare Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
+    `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
       tableOf(network)
@@ -357,28 +353,8 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
   return table(['', 'get, ms', 'put, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node'], lines)
 }
 
-function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {
+export function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {
   return rows.find((row) => row.peer === peer && row.step === `${step}, ${inFlight} in flight`)
-}
-
-/** The table that begins the README's section on speed. */
-export function summaryOf({ rows, failures }: OneSize): string {
-  const lines = Object.entries(SUMMARISED).map(([name, label]) => {
-    const row = (step: string, inFlight: number) => rowOf(rows, name, step, inFlight)
-    const ms = (...steps: string[]): string => {
-      const times = steps.flatMap((step) => row(step, IN_FLIGHT[0])?.p50Ms ?? []).sort((a, b) => a - b)
-      const texts = times.map((time) => count(time < 10 ? Number(time.toPrecision(2)) : Math.round(time)))
-      return texts.length === 0 ? '–' : `${texts.join(' to ')} ms`
-    }
-    const rates = ['get', 'put'].map((step) =>
-      count(Math.round(row(step, IN_FLIGHT[1])?.perSecond ?? Number.NaN))
-    )
-    const handlers = ms(...Object.keys(HANDLERS).map((kind) => `get ${kind}`))
-    const { acknowledged } = PEERS.find((peer) => peer.name === name)!
-    const title = failures?.[name] === undefined ? label : `${label} (failed)`
-    return `| ${[title, ms('get'), handlers, ms('put'), ...rates, acknowledged].join(' | ')} |\n`
-  })
-  return `| | get | get with a handler | put | gets a second | puts a second | a put is |\n| --- | ---: | ---: | ---: | ---: | ---: | --- |\n${lines.join('')}`
 }
 
 function versionOf(name: string): string {

@@ -1,0 +1,16 @@
+// The comparison of peers.ts in larger networks. Starting them takes long, so only the hash tables take part.
+import { bench as benchPeers, type PeersResult, tableOf } from './peers.ts'
+
+const NODES = 20
+const SYSTEMS = ['halley', 'kad-dht', 'hyperdht', 'bittorrent-dht', 'opendht']
+
+export function bench(_input?: string, isShort = false): Promise<PeersResult> {
+  return benchPeers([NODES, ...SYSTEMS].join(), isShort)
+}
+
+export function show({ networks, rounds }: PeersResult): string {
+  return [
+    `This is [the same comparison](#beside-other-systems), in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would for an [unseen key](performance-clusters.md#unseen-keys).`,
+    ...networks.map(tableOf)
+  ].join('\n\n')
+}
