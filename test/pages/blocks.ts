@@ -48,3 +48,11 @@ export function commandsOf(blocks: readonly Block[]): string[] {
   assert.ok(commands.length > 0, 'these blocks have no commands')
   return commands
 }
+
+/** Gives the nodes of a program long timeouts. On a busy machine, requests would time out while the sandbox loads. */
+export function withLongTimeouts(program: string): string {
+  return `${program.replace('{ createNode }', '{ createNode as create }')}
+function createNode(options) {
+  return create({ ...options, tuning: { replicaTimeoutMs: 30_000, coordinatorTimeoutMs: 60_000, requestTimeoutMs: 120_000 } })
+}`
+}

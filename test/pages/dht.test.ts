@@ -4,13 +4,8 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { nonEmpty } from '../support/non-empty.ts'
-import { pageOf } from './blocks.ts'
+import { pageOf, withLongTimeouts } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
-
-/** On a busy machine, requests would time out while the sandbox loads. */
-const PATIENT = `function createNode(options) {
-  return create({ ...options, tuning: { replicaTimeoutMs: 30_000, coordinatorTimeoutMs: 60_000, requestTimeoutMs: 120_000 } })
-}`
 
 test('the program prints what its comments say, and the test passes', { skip: NO_SHELL }, async (t) => {
   const blocks = pageOf('docs/start/dht.md').blocks.flatMap(({ language, text }) =>
@@ -18,10 +13,7 @@ test('the program prints what its comments say, and the test passes', { skip: NO
   )
   const program = blocks.slice(0, -1).join('\n')
   const checkout = await openCheckout(t, {})
-  await writeFile(
-    join(checkout.folder, 'examples/dht.mjs'),
-    program.replace('{ createNode }', '{ createNode as create }') + PATIENT
-  )
+  await writeFile(join(checkout.folder, 'examples/dht.mjs'), withLongTimeouts(program))
   await writeFile(join(checkout.folder, 'examples/dht.test.mjs'), blocks.at(-1)!)
 
   const ran = await checkout.run('npx node examples/dht.mjs 2>&1')

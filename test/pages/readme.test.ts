@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { nonEmpty } from '../support/non-empty.ts'
 import { forReleaseIf } from '../support/release.ts'
-import { commandsOf, pageOf, ROOT, sectionWith } from './blocks.ts'
+import { commandsOf, pageOf, ROOT, sectionWith, withLongTimeouts } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const readme = pageOf('README.md')
@@ -23,7 +23,8 @@ for (const session of nonEmpty(readme.blocks.filter(({ language }) => language =
     const checkout = await openCheckout(t, env)
     for (const { language, text } of readme.blocks.filter(({ section }) => section === session.section)) {
       const [, file] = /^(?:\/\/|#) (\S+)\n/.exec(text) ?? []
-      if (file !== undefined) saveOver(join(checkout.folder, file), text)
+      if (file !== undefined)
+        saveOver(join(checkout.folder, file), text.includes('createNode') ? withLongTimeouts(text) : text)
       if (language === '') env.HALLEY_NODE = (await checkout.runOn(`exec ${text}`, /HTTP +(http:\S+)\n/))[1]!
     }
     for (const step of nonEmpty(session.text.split(/^\$ /m).slice(1))) {
