@@ -5,8 +5,9 @@ import { createPrng, type Prng } from '@halley/model'
 import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
-import { type Churn, createChurn, createDraw, type Draw, readTrace, type Session } from './overlay/churn.ts'
+import { type Churn, createChurn, createDraw, type Draw } from './overlay/churn.ts'
 import { createLatency, type Latency } from './overlay/latency.ts'
+import { readTrace, type Session } from './overlay/trace.ts'
 
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (

@@ -66,7 +66,7 @@ test('a file that can be read in two ways, or in none, is refused with the cause
     ['0;1,200\n1,200;0\n', /:1: '1,200' may have a decimal comma or a thousands separator/],
     ['0;40,5\n40.5;0\n', /:1: '40,5' has a decimal comma, and line 2: '40.5' a decimal point/],
     [',,,,\n1,,,,\n2,3,,,\n4,5,6,,\n7,8,9,10,\n', /half a matrix/],
-    [`${PAIRS}total,,1335.5\n`, /:4: 'total {2}1335.5' is not two hosts/],
+    [`${PAIRS}d,,1335.5\n`, /:4: 'd {2}1335.5' is not two hosts/],
     [`${PAIRS}c,d,slow\n`, /:4: 'slow' is not a time/],
     ['from,to,rtt min,rtt max\na,b,1,2\n', /which of the columns/],
     ['host,a,b,c\na,0,1,2\nb,1,0,2\nd,1,2,0\n', /the same hosts in its rows and columns/],

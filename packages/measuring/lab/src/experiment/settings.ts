@@ -498,7 +498,7 @@ export const FIELDS = {
       'Share of the leaving nodes that tell their contacts, and hand their objects over where the protocol does that. `failures` never do.'
     ),
     trace: file(
-      'Sessions from a file, in place of the distributions: lines with a node, and the seconds at which it comes and leaves.'
+      'Sessions from a file, in place of the distributions: [a table](../more/lab-live.md#traces) of nodes, and when they come and leave.'
     )
   },
   workload: {

@@ -1,6 +1,7 @@
 // Parses the data files of an experiment, such as latency matrices and churn traces, as people, spreadsheets and pandas save them: in
 // UTF-8, UTF-16 or Windows-1252, separated by tabs, semicolons, commas, bars or spaces, with quotes, decimal commas, a title and empty rows.
 import { readFileSync } from 'node:fs'
+import { isIPv4 } from 'node:net'
 import { decodeText } from '@halley/model'
 
 export interface Line {
@@ -10,13 +11,23 @@ export interface Line {
   readonly cells: readonly string[]
 }
 
+export interface Table {
+  /** Without comments (#), empty rows, empty margins and totals. */
+  readonly lines: readonly Line[]
+  /** The titles and comments above the lines. */
+  readonly titles: readonly string[]
+  /** The cells of the last of these, which may be a header. */
+  readonly comment: readonly string[]
+}
+
+const TOTAL = /^(?:(?:grand )?totals?|sum|summe|gesamt|average|mean|median):?$/i
 /** The separator is chosen from this many lines at the end of the file, where there is no title. */
 const SAMPLED_LINES = 20
 /** A comma comes last, because it may be a decimal comma. */
 const SEPARATORS = ['\t', ';', '|', ',']
 
-/** The lines of a file's table, without comments (#), empty rows and empty margins; and the titles and comments above it. @throws RangeError */
-export function readTable(path: string): { readonly lines: Line[]; readonly titles: string[] } {
+/** @throws RangeError */
+export function readTable(path: string): Table {
   const bytes = readFileSync(path)
   const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'
   if (text.includes('\0')) throw new RangeError(`${path} is not a text file: save it as CSV in UTF-8`)
@@ -34,7 +45,19 @@ export function readTable(path: string): { readonly lines: Line[]; readonly titl
   const table = lines.slice(lines.findIndex((line) => !isTitle(line)))
   if (table.length === 0) throw new RangeError(`${path} is empty`)
   const titles = all.slice(0, (table[0] as Line).number - 1)
-  return { lines: withPlainNumbers(withoutMargins(table), path), titles }
+  const comment = split(titles.at(-1)?.replace(/^\s*#+ */, '') ?? '', separator)
+  return { lines: withPlainNumbers(withoutMargins(withoutTotals(table)), path), titles, comment }
+}
+
+/** Drops the rows of totals at the end. A pivot table also has a last column of the same name. */
+function withoutTotals(lines: readonly Line[]): Line[] {
+  // The label may follow the number of its row.
+  const labelOf = ({ cells }: Line) =>
+    cells.slice(0, cells.findIndex(Boolean) + 2).find((cell) => /\D/.test(cell)) ?? ''
+  const end = 1 + lines.findLastIndex((line, at) => at === 0 || !TOTAL.test(labelOf(line)))
+  const header = (lines[0] as Line).cells
+  const isPivot = header.length === end + 1 && lines[end]?.cells[0] === header.at(-1)
+  return lines.slice(0, end).map((line) => (isPivot ? { ...line, cells: line.cells.slice(0, end) } : line))
 }
 
 function separatorOf(lines: readonly string[]): string {
@@ -47,9 +70,10 @@ function separatorOf(lines: readonly string[]): string {
 }
 
 function split(line: string, separator: string): string[] {
+  // Between spaces, `start (ms)` is one cell.
   const cell =
     separator === ' '
-      ? /"[^"]*"|\S+/g
+      ? /"[^"]*"|\p{L}\S* [([]\p{L}+[)\]]|\S+/gu
       : new RegExp(`(?<=^|[${separator}]) *(?:"[^"]*")*[^${separator}]*`, 'g')
   // A spreadsheet puts an apostrophe before a number that it keeps as text.
   return (line.match(cell) ?? []).map((one) =>
@@ -82,6 +106,8 @@ function withPlainNumbers(lines: readonly Line[], path: string): Line[] {
   let [point, comma, either]: (string | undefined)[] = []
   for (const { number, cells } of lines)
     for (const cell of cells) {
+      // 192.168.100.200 has no thousands separators.
+      if (isIPv4(cell)) continue
       const digits = NUMBER.exec(cell)?.[1] ?? ''
       const [hasPoint, hasComma] = [WITH_POINT.test(digits), WITH_COMMA.test(digits)]
       if (hasPoint && !hasComma) point ??= `${number}: '${cell}'`

@@ -1,8 +1,7 @@
 // Churn models for experiments: how long a node stays online (a session) and offline (an absence). The lengths are drawn from a
-// distribution or read from a trace.
-import { getOrInsert, type Prng } from '@halley/model'
+// distribution here, or read from a trace (trace.ts).
+import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
-import { readTable } from './cells.ts'
 import { exponential, normal } from './latency.ts'
 
 /** A distribution of times. Workloads use the same ones for the sizes of values. */
@@ -121,33 +120,4 @@ function meanOf(draw: Draw, prng: Prng): number {
   let sum = 0
   for (let at = 0; at < 10_000; at++) sum += draw(prng)
   return sum / 10_000
-}
-
-/** A session of a trace, in milliseconds. */
-export interface Session {
-  readonly from: number
-  readonly to: number
-}
-
-/**
- * Parses a trace. Each line has a node's name, and the times in seconds at which it joins and leaves. A node that stays leaves at
- * `Infinity`, which pandas and R write as `inf`. Returns each node's sessions, earliest first.
- */
-export function readTrace(path: string): Session[][] {
-  const nodes = new Map<string, Session[]>()
-  for (const [at, { number, cells }] of readTable(path).lines.entries()) {
-    const [name = '', ...times] = cells
-    const [from = Number.NaN, to = Number.NaN] = times.map((cell) =>
-      cell === '' ? Number.NaN : Number(cell.replace(/^inf(inity)?$/i, 'Infinity'))
-    )
-    // The first line may name the columns.
-    if (at === 0 && Number.isNaN(from) && Number.isNaN(to)) continue
-    if (name === '' || !(to > from && from >= 0))
-      throw new RangeError(
-        `${path}:${number}: '${cells.join(' ')}' is not a session; allowed: a node, and the seconds at which it comes and leaves`
-      )
-    getOrInsert(nodes, name, () => []).push({ from: 1_000 * from, to: 1_000 * to })
-  }
-  if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
-  return [...nodes.values()].map((sessions) => sessions.sort((a, b) => a.from - b.from))
 }

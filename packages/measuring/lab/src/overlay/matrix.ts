@@ -6,6 +6,7 @@
 //                                                          c,90,70,0                                          b,c,70
 import { readTime } from '../experiment/quantities.ts'
 import { type Line, readTable } from './cells.ts'
+import { MISSING, namedColumns, SHORT_UNITS, unitOf } from './header.ts'
 
 export interface Matrix {
   readonly size: number
@@ -16,19 +17,9 @@ export interface Matrix {
 /** A matrix of this many hosts takes 400 MB. */
 const MAX_HOSTS = 10_000
 const MAX_MS = 600_000
-/** Cell values that mean "not measured", besides 0. */
-const UNMEASURED = /^(?:|[-–—?]|-1(?:\.0*)?|nan|#?n\/?a|null|none|inf|infinity)$/i
 /** Headers of a list of pairs. */
 const TIME = /rtt|round.?trip|latenc|ping|delay|^(?:avg|mean|median|value|ms)(?![a-z])/i
 const HOST = /from|^to(?![a-z])|source|src|dest|dst|target|host|node|site/i
-const UNIT = '(ms|[uμ]s|s|m?secs?|(?:milli|micro)?seconds)'
-/** The end of a column's name: `rtt (s)`, `rtt_s`. */
-const UNIT_OF_COLUMN = new RegExp(`(?:^|[\\s_([/.-])${UNIT}[)\\]]?$`, 'i')
-/** `Times (s)`, `in seconds`, `rtt_s`; but not `host(s)`, `every 5 seconds` or `in 1990s`. */
-const UNIT_IN_TITLE = new RegExp(
-  `(?:(?<!\\p{L})(?:[([]|in +|units?\\W+)|(?:rtts?|trips?|latenc(?:y|ies)|delays?|times?)[\\s_([/,:]+)${UNIT}(?![\\p{L}\\d])`,
-  'giu'
-)
 
 /** The two directions of a pair are averaged. Missing values are replaced by the row's median. @throws RangeError */
 export function readMatrix(path: string): Matrix {
@@ -91,7 +82,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
       `${path}:${first.number}: this is neither a matrix with the same hosts in its rows and columns, nor pairs below a header such as from,to,rtt`
     )
   const label = hasHeader && hasIndex && first.cells.length === width ? (corner ?? '') : ''
-  const unit = unitOf([...titles, label], '', path)
+  const unit = unitOf('', [...titles, label], SHORT_UNITS, path) ?? 1
   const rtt = new Float32Array(isSquare ? size * size : 0)
   for (const [at, { number, cells }] of table.entries()) {
     if (cells.length !== size)
@@ -125,7 +116,7 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   const hasHeader = first.cells.slice(1).every((cell) => !isTime(cell)) || first.cells.join() === '0,1,2'
   const header = hasHeader ? first.cells : []
   const [from, to, time] = columnsOf(header, `${path}:${first.number}`)
-  const unit = unitOf(titles, header[time] ?? '', path)
+  const unit = unitOf(header[time] ?? '', titles, SHORT_UNITS, path) ?? 1
   const hosts = new Map<string, number>()
   const numberOf = (name: string): number => hosts.get(name) ?? hosts.set(name, hosts.size).size - 1
   const pairs = lines.slice(hasHeader ? 1 : 0).map(({ number, cells }) => {
@@ -143,26 +134,10 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   return { size, rtt }
 }
 
-/** The unit of bare numbers: the one that the column of round trips names, or else the titles. */
-function unitOf(titles: readonly string[], column: string, path: string): string {
-  const words = (text: string) => text.replace(/(?<=[a-z])(?=[A-Z])/g, ' ')
-  const own = UNIT_OF_COLUMN.exec(words(column))?.[1]
-  if (own !== undefined) return own.toLowerCase()
-  const named = titles
-    .flatMap((title) => [...words(title).matchAll(UNIT_IN_TITLE)].map(([, unit]) => unit as string))
-    // `US` is the country, not microseconds.
-    .filter((unit) => unit !== 'US')
-    .map((unit) => unit.toLowerCase())
-  if (new Set(named.map((unit) => msOf('1', unit, path))).size > 1)
-    throw new RangeError(`${path} names several units above its round trips (${named.join(', ')}): leave one`)
-  return named[0] ?? 'ms'
-}
-
 /** The columns of the two hosts, and of their round trip. */
 function columnsOf(header: readonly string[], where: string): readonly [number, number, number] {
   if (header.length === 0) return [0, 1, 2]
-  // pandas writes its index into a column without a name.
-  const named = [...header.keys()].filter((at) => !/^(?:|Unnamed: \d+)$/.test(header[at] as string))
+  const named = namedColumns(header)
   const times = named.filter((at) => TIME.test(header[at] as string))
   const time = times.length === 1 ? times[0] : named.length === 3 ? named[2] : undefined
   const others = named.filter((at) => at !== time)
@@ -181,15 +156,14 @@ function hostOf(cell = ''): string {
 }
 
 function isTime(cell = ''): boolean {
-  return UNMEASURED.test(cell) || !Number.isNaN(Number(cell)) || 'value' in readTime(cell)
+  return MISSING.test(cell) || !Number.isNaN(Number(cell)) || 'value' in readTime(cell)
 }
 
-/** The cell in milliseconds, or 0 if it was not measured. @param unit the unit of a number that has none */
-function msOf(cell: string, unit: string, where: string): number {
-  if (UNMEASURED.test(cell)) return 0
+/** The cell in milliseconds, or 0 if it was not measured. @param unit the milliseconds of a bare 1 */
+function msOf(cell: string, unit: number, where: string): number {
+  if (MISSING.test(cell)) return 0
   const bare = Number(cell)
-  if (unit === 'ms' && bare >= 0 && bare <= MAX_MS) return bare
-  const outcome = readTime(Number.isNaN(bare) ? cell : `${cell} ${unit}`)
+  const outcome = Number.isNaN(bare) ? readTime(cell) : { value: bare * unit }
   if ('value' in outcome && outcome.value >= 0 && outcome.value <= MAX_MS) return outcome.value
   throw new RangeError(`${where}: '${cell}' is not a time in milliseconds, such as 40.5, of up to 10 min`)
 }

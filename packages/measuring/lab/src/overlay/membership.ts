@@ -5,11 +5,12 @@
 // nodes responsible for keys, only after `admit`. In a frozen world (`overlay.static`) no table changes, so the protocol's `join` and `leave` are skipped.
 import type { Phase } from '../experiment/settings.ts'
 import { JOIN_AGAIN_MS, type Network, type Peer } from '../protocols/peer.ts'
-import { type Churn, createChurn, readTrace, type Session } from './churn.ts'
+import { type Churn, createChurn } from './churn.ts'
 import type { Host } from './host.ts'
 import { checked, readOnly, SortedIds } from './ids.ts'
 import type { Report } from './report.ts'
 import { SPACE } from './space.ts'
+import { readTrace, type Session } from './trace.ts'
 import type { World } from './world.ts'
 
 /** The interval between the joins of the initial nodes. */

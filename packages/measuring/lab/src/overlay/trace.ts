@@ -1,0 +1,190 @@
+// Reads a churn trace: a table with a row for each session. Its header says which columns have the node, the start, and the end or the
+// duration, and in which unit. Without a header, they are the first three columns, in seconds.
+import { getOrInsert } from '@halley/model'
+import { readTime } from '../experiment/quantities.ts'
+import { type Line, readTable, type Table } from './cells.ts'
+import { type DateOrder, isDate, orderOf, readClock, readDate } from './dates.ts'
+import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf } from './header.ts'
+
+/** A session of a trace, in milliseconds. */
+export interface Session {
+  readonly from: number
+  readonly to: number
+}
+
+/** The words by which a column is recognized. The first pattern that fits a column wins. */
+const NAMES = {
+  node: [
+    /^(?:node|peer|host) ?(?:id|name)?$/,
+    /\b(?:node|peer|host)\b/,
+    /^(?:name|client|ip|address)\b/,
+    /^id$/
+  ],
+  start: [
+    /\b(?:start|begin|join|arriv|first ?s(?:een|uccess))/,
+    /^(?:from|since|first|connected|online (?:at|since|from))\b/
+  ],
+  end: [
+    /\b(?:end(?:s|ed|time)?\b|stop|leave|left|depart|last ?s(?:een|uccess))/,
+    /^(?:to|until|last|disconnected|offline)\b/
+  ],
+  duration: [/\b(?:dur|duration|length|len|lifetime|uptime|elapsed)\b/]
+}
+const OPEN = /^(?:open|ongoing|pending)$/i
+/** Ten years. No experiment lasts as long, so a trace that begins later has dates or Unix times. */
+const ABSOLUTE_MS = 3.15e11
+
+/** Column numbers. */
+interface Columns {
+  /** Without it, each session has a node of its own. */
+  readonly node: number | undefined
+  readonly start: number
+  readonly end: number
+  /** Whether `end` counts from the start of its session. */
+  readonly isDuration: boolean
+}
+
+/** Returns each node's sessions, earliest first. @throws RangeError */
+export function readTrace(path: string): Session[][] {
+  const table = readTable(path)
+  const { header, rows, titles } = splitHeader(table)
+  if (rows.length === 0) throw new RangeError(`${path} has no sessions`)
+  const { node, start, end, isDuration } = columnsOf(header, rows, path)
+  const order = orderOf(rows.flatMap(({ cells }) => [cells[start] ?? '', cells[end] ?? '']).filter(isDate))
+  if (order === undefined)
+    throw new RangeError(
+      `${path} has dates that may begin with the day or the month: write them as 2024-12-31`
+    )
+  const unitAt = (column: number) => unitOf(header[column] ?? '', titles, ALL_UNITS, path)
+  const first = rows[0]?.cells[start] ?? ''
+  const startUnit = unitAt(start) ?? (isDuration ? undefined : unitAt(end)) ?? unnamedUnit(Number(first))
+  const endUnit = unitAt(end) ?? (isDuration ? (unitAt(start) ?? 1_000) : startUnit)
+  // Crawlers mark a session as open, and give their last visit as its end.
+  const state = header.findIndex((name) => /^(?:state|status)$/i.test(name))
+  const hasDates = isDate(first)
+  const nodes = new Map<string, Session[]>()
+  let earliest = Number.POSITIVE_INFINITY
+  for (const { number, cells } of rows) {
+    const name = node === undefined ? String(number) : cells[node]
+    const [came = '', left = ''] = [cells[start], cells[end]]
+    const isOpen = isOpenEnd(left) || OPEN.test(cells[state] ?? '')
+    const from = msOf(came, startUnit, order)
+    const to = isOpen ? Number.POSITIVE_INFINITY : msOf(left, endUnit, order) + (isDuration ? from : 0)
+    const refuse = (why: string) =>
+      new RangeError(`${path}:${number}: '${cells.join(' ')}' is not a session: ${why}`)
+    if (!name) throw refuse('it names no node')
+    if (!(from >= 0) || !Number.isFinite(from)) throw refuse(noTime(came))
+    if (Number.isNaN(to)) throw refuse(noTime(left))
+    if (isDate(came) !== hasDates || (!isOpen && isDate(left) !== (hasDates && !isDuration)))
+      throw refuse('the file mixes dates with other times')
+    if (to < from) throw refuse('it ends before it starts')
+    // A crawler that has seen a node only once records a session of no length.
+    if (to === from) continue
+    getOrInsert(nodes, name, () => []).push({ from, to })
+    earliest = Math.min(earliest, from)
+  }
+  if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
+  const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
+  return [...nodes.values()].map((sessions) =>
+    merged(sessions).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
+  )
+}
+
+function noTime(cell: string): string {
+  return `'${cell}' is not a time such as 90, 1.5 min, 0:01:30 or 2024-12-31 23:59:00`
+}
+
+function splitHeader({ lines, titles, comment }: Table) {
+  const [{ cells }, ...rest] = lines as [Line, ...Line[]]
+  const isCommented = comment.length === cells.length && comment.some(isStart) && comment.some(isEnd)
+  // NumPy writes the header as a comment.
+  if (isCommented && cells.some(isTime)) return { header: comment, rows: lines, titles: titles.slice(0, -1) }
+  // pandas numbers the columns that have no names.
+  if (!cells.slice(1, 3).some(isTime) || cells.join() === ',0,1,2') {
+    // R writes no cell above the numbers of its rows.
+    const lacksCorner = rest.every(
+      (row, at) =>
+        row.cells.length === cells.length + 1 && row.cells[0] === `${at + 1}` && !isTime(row.cells[1])
+    )
+    return { header: lacksCorner ? ['', ...cells] : cells, rows: rest, titles }
+  }
+  return { header: [], rows: lines, titles }
+}
+
+const fits = (patterns: readonly RegExp[]) => (name: string) =>
+  patterns.some((one) => one.test(wordsOf(name)))
+const isStart = fits(NAMES.start)
+const isEnd = fits([...NAMES.end, ...NAMES.duration])
+
+/** A column whose name is unknown is taken from its usual place: node, start, end. */
+function columnsOf(header: readonly string[], rows: readonly Line[], path: string): Columns {
+  const width = rows.reduce((most, { cells }) => Math.max(most, cells.length), header.length)
+  const unclear = () =>
+    new RangeError(
+      `${path}: which of the columns ${(header.length > 0 ? header : rows[0]?.cells)?.join(', ')} are a session? Name them node, start, and end or duration, and leave out similar ones`
+    )
+  // `(ms since the start)` explains a column, and does not name it.
+  const words = header.map((name) => wordsOf(name.replace(/[([].*/, '')))
+  const sample = (rows[0] as Line).cells
+  const find = (patterns: readonly RegExp[], among: readonly number[]): number[] =>
+    patterns.map((one) => among.filter((at) => one.test(words[at] ?? ''))).find(({ length }) => length > 0) ??
+    []
+  const all = [...Array(width).keys()]
+  const findTime = (patterns: readonly RegExp[], start?: number): number | undefined => {
+    const found = find(
+      patterns,
+      all.filter((at) => at !== start && (isTime(sample[at]) || isOpenEnd(sample[at])))
+    )
+    // A day and its time may be in two columns.
+    if (new Set(found.map((at) => readClock(sample[at] ?? '') === undefined)).size > 1) throw unclear()
+    return found[0]
+  }
+  const named = namedColumns(header)
+  const namedStart = findTime(NAMES.start)
+  const start = namedStart ?? (named.length === 3 ? (named[1] as number) : 1)
+  const until = findTime(NAMES.end, start)
+  const duration = findTime(NAMES.duration, start)
+  const end = until ?? duration ?? start + 1
+  if (end >= width || (namedStart === undefined && isEnd(words[start] ?? ''))) throw unclear()
+  // In `name,start,end,host`, the host only describes the node.
+  const before = all.filter((at) => at < start && at !== end)
+  const after = all.filter((at) => at > start && at !== end)
+  const node =
+    find(NAMES.node, before)[0] ??
+    find(NAMES.node.slice(0, 1), after)[0] ??
+    before.at(-1) ??
+    find(NAMES.node, after)[0]
+  return { node, start, end, isDuration: until === undefined && duration !== undefined }
+}
+
+function isTime(cell = ''): boolean {
+  return isDate(cell) || !Number.isNaN(msOf(cell, 1, 'day first'))
+}
+
+function isOpenEnd(cell = ''): boolean {
+  return MISSING.test(cell) || OPEN.test(cell)
+}
+
+/** Seconds, unless the number is so large that it can only be a Unix time in milliseconds, microseconds or nanoseconds. */
+function unnamedUnit(start: number): number {
+  return [1e-6, 0.001, 1].find((unit) => start * unit > ABSOLUTE_MS) ?? 1_000
+}
+
+/** NaN if the cell is no time. @param unit the milliseconds of a bare 1 */
+function msOf(cell: string, unit: number, order: DateOrder): number {
+  if (cell !== '' && !Number.isNaN(Number(cell))) return Number(cell) * unit
+  if (isDate(cell)) return readDate(cell, order)
+  const time = readTime(cell)
+  return 'value' in time ? time.value : (readClock(cell) ?? Number.NaN)
+}
+
+/** Sessions that overlap become one, because several observers may have seen the node. */
+function merged(sessions: readonly Session[]): Session[] {
+  const all: Session[] = []
+  for (const session of sessions.toSorted((a, b) => a.from - b.from)) {
+    const last = all.at(-1)
+    if (last === undefined || session.from >= last.to) all.push(session)
+    else all[all.length - 1] = { from: last.from, to: Math.max(last.to, session.to) }
+  }
+  return all
+}

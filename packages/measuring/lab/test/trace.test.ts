@@ -1,0 +1,114 @@
+// Churn traces, as crawlers, pandas, R and spreadsheets save them.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { it, type TestContext } from 'node:test'
+import fc from 'fast-check'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { readDate } from '../src/overlay/dates.ts'
+import { readMatrix } from '../src/overlay/matrix.ts'
+import { readTrace } from '../src/overlay/trace.ts'
+
+function reader<T>(t: TestContext, read: (path: string) => T): (text: string) => T {
+  const path = join(temporaryFolder(t), 'data.csv')
+  return (text) => {
+    writeFileSync(path, text)
+    return read(path)
+  }
+}
+
+const SESSIONS = [[{ from: 0, to: Infinity }], [{ from: 1_800_000, to: 5_400_000 }]]
+const FORMS = [
+  'a 0 Infinity\nb 1800 5400',
+  'a 0\nb 1800 5400',
+  'who,x,y\na,0,\nb,1800,5400',
+  'node,start_ms,end_ms\na,0,NaN\nb,1800000,5400000',
+  'node start (min) end (min)\na 0 inf\nb 30 90',
+  'node,from (min since start),to (min since start)\na,0,\nb,30,90',
+  'Sessions in hours\nnode;start;end\na;0;\nb;0,5;1,5\nTotal;0,5;1,5',
+  '# node start_min duration_h\n1 0 inf\n2 30 1',
+  'node,start,duration\na,0,\nb,1800,3600',
+  'node,start,end,duration\na,0,,99\nb,1800,5400,3600',
+  'leftAt,agent,peerId,joinedAt\n,x,a,0\n5400,x,b,1800',
+  'name,t0,t1,host,first_ip\na,0,,x,::1\nb,1800,5400,x,::1',
+  'start,end\n0,\n1800,5400',
+  ',node,start,end\n0,a,0.0,\n1,b,1800.0,5400.0\n2,Total,1800.0,5400.0',
+  ',start,end\na,0,\nb,1800,3000\nb,2000,5400\nc,7,7',
+  ',0,1,2\n0,a,0,\n1,b,1800,5400',
+  '"node" "start" "end"\n"1" "a" 0 NA\n"2" "b" 1800 5400',
+  'ip,start_h,end_h\n192.168.100.200,0,\n192.168.100.201,0.500,1.500',
+  'node,start,end\na,0:00:00,\nb,30 min,1:30:00',
+  'node,start,end\na,1700000000,\nb,1700001800,1700005400',
+  'node,start,end\na,1700000000000,\nb,1700001800000,1700005400000',
+  'a,2024-03-31T00:00:00Z,\nb,2024-03-31T01:30:00+01:00,2024-03-31T03:30:00.000+02:00',
+  'node,first_seen,uptime\na,2024-03-01,NaT\nb,2024-03-01 00:30:00,0 days 01:00:00',
+  '\uFEFFNode;Start;End\r\na;01.02.2024 23:00;\r\nb;01.02.2024 23:30;02.02.2024 00:30\r\n',
+  'node,start,end\na,1/12/24 11:00 PM,\nb,1/12/24 11:30 PM,1/13/24 12:30 AM',
+  'node,start,end\na,12/01/2024 23:00,\nb,12/01/2024 23:30,13/01/2024 00:30',
+  `id,peer_id,first_successful_visit,last_successful_visit,first_failed_visit,state,uptime
+1,7,2024-03-01 00:00:00.25+00,2024-03-01 02:00:00+00,,open,"[""2024-03-01"",)"
+2,8,2024-03-01 00:30:00.25+00,2024-03-01 01:30:00.25+00,2024-03-01 01:40:00+00,closed,`
+]
+
+it('reads the same sessions from every form', (t) => {
+  const read = reader(t, readTrace)
+  for (const text of FORMS) assert.deepEqual(read(text), SESSIONS, text)
+})
+
+it('refuses what it would have to guess, and names the cause', (t) => {
+  const read = reader(t, readTrace)
+  for (const [text, cause] of [
+    ['a,1/2/2024,1/3/2024', /the day or the month/],
+    ['a,2024-02-30,2024-03-05', /:1: .*'2024-02-30' is not a time/],
+    ['a 2024-03-01 10:00:00 2024-03-01 11:00:00', /mixes dates/],
+    [
+      'node,start date,start time,end date,end time\na,2024-03-01,10:00:00,2024-03-02,11:00:00',
+      /which of the columns/
+    ],
+    ['node,duration\na,5', /which of the columns/],
+    ['node,duration,end\na,5,20', /which of the columns/],
+    ['node,time,event\na,5,join', /'join' is not a time/],
+    ['a,0,9\n,5,20', /names no node/],
+    ['node,start,end', /has no sessions/]
+  ] as const)
+    assert.throws(() => read(text), cause, text)
+})
+
+it('reads units and totals of round trips in the same way', (t) => {
+  const read = reader(t, readMatrix)
+  for (const text of [
+    'from,to,rtt_ns\na,b,40000000\nTotal,,40000000',
+    'from,to,rtt_min\na,b,40',
+    ',a,b,Total\na,0,40,40\nb,40,0,40\nTotal,40,40,80'
+  ])
+    assert.deepEqual(read(text), read('a,b,40'), text)
+})
+
+it('reads any date that JavaScript writes', () => {
+  const isRead = (ms: number) => Math.round(readDate(new Date(ms).toISOString(), 'month first')) === ms
+  fc.assert(fc.property(fc.integer({ min: 0, max: 4e12 }), isRead), { seed: 1 })
+})
+
+it('gives valid sessions for a damaged file, or an error with its name', (t) => {
+  const read = reader(t, readTrace)
+  const noise = fc.string({ unit: fc.constantFrom(...'019,;:-./ \n"#e('), maxLength: 4 })
+  const property = fc.property(
+    fc.constantFrom(...FORMS),
+    fc.nat(),
+    fc.nat(9),
+    noise,
+    (form, place, cut, added) => {
+      const at = place % form.length
+      let nodes: ReturnType<typeof read>
+      try {
+        nodes = read(form.slice(0, at) + added + form.slice(at + cut))
+      } catch (error) {
+        return error instanceof RangeError && error.message.includes('data.csv')
+      }
+      return nodes.every((all) =>
+        all.every(({ from, to }, index) => to > from && from >= (all[index - 1]?.to ?? 0))
+      )
+    }
+  )
+  fc.assert(property, { seed: 1, numRuns: 500 })
+})
