@@ -39,8 +39,9 @@ export interface LookupRow {
   readonly named?: readonly number[]
   /** The metrics of a user's protocol, by name. */
   readonly own?: Readonly<Record<string, number>>
-  /** For a crawl: the addresses that were dialled. */
+  /** For a crawl: the node's addresses, and what came of the visits to them. */
   readonly addresses?: readonly string[]
+  readonly outcome?: string
 }
 
 /** One node's traffic and routing table, at the end of the run or when it left. */
@@ -58,6 +59,10 @@ export interface NodeRow {
   /** The entries of its routing table by bucket, and how many of them are stale. */
   readonly entries: readonly number[]
   readonly stale: readonly number[]
+  /** For a crawl: the entries by bucket that may be stale or not. */
+  readonly unchecked?: readonly number[]
+  /** Set if its routing table was not measured. `entries` and `stale` are then empty, and count in no metric. */
+  readonly isTableUnknown?: true
   /** How many of the nodes that are truly nearest to it are in its routing table: of k, or of its leaf set. */
   readonly near?: number
   /** How many nodes have it in their routing tables at the end of the run. Absent if it has left before. */
@@ -131,6 +136,8 @@ export type Runner = (
   recorder: Recorder,
   signal: AbortSignal
 ) => Promise<void>
+
+export const UNKNOWN_TABLE = { entries: [], stale: [], isTableUnknown: true } as const
 
 /** The columns of a NodeRow that describe a routing table. */
 export function countByBucket<Contact>(

@@ -183,3 +183,13 @@ test('plots name metrics and fields in words, with their units', () => {
   assert.equal(metricLabel('stale.bucket9', '%'), 'Stale entries in bucket 9 (%)')
   assert.equal(fieldLabel('overlay.returnedToPuts', ''), 'Returned to puts')
 })
+
+test('nodes that do not report their requests have no traffic, rather than none a second', () => {
+  const row = nodeRow({ ms: 1_000, served: Number.NaN })
+  for (const one of [row, JSON.parse(JSON.stringify(row))]) {
+    const tally = new Tally()
+    tally.node(one)
+    const { metrics } = tally.digest(['traffic.mean', 'traffic.max'])
+    assert.deepEqual([metrics['traffic.mean'], metrics['traffic.max']], [undefined, undefined])
+  }
+})

@@ -553,3 +553,12 @@ cache.at:`
   assert.ok(load(path) < load(none))
   assert.ok([none, nearest, path].every(({ lookups }) => lookups.every(({ ok }) => ok)))
 })
+
+it('tables that Halley’s lookup has not filled are unknown, and so are in-degrees', async () => {
+  const { nodes } = await run(
+    'nodes: 300\nduration: 1 min\nworkload.lookups: 1\noverlay: { halley: true, k: 8, refresh: 0 }'
+  )
+  assert.ok(nonEmpty(nodes.filter((row) => row.isTableUnknown)).every(({ near }) => near === undefined))
+  assert.ok(nonEmpty(nodes.filter((row) => !row.isTableUnknown)).every(({ entries }) => entries[0] === 8))
+  assert.ok(nodes.every(({ known }) => known === undefined))
+})

@@ -1,8 +1,9 @@
 // The row of a node in the results of the overlay simulation: its traffic and its routing table, when it leaves or the run ends.
+import { Halley } from '../protocols/halley.ts'
 import { Kademlia } from '../protocols/kademlia.ts'
 import { Pastry } from '../protocols/pastry.ts'
 import { Ring } from '../protocols/ring.ts'
-import { countByBucket, type NodeRow, rounded } from '../rows.ts'
+import { countByBucket, type NodeRow, rounded, UNKNOWN_TABLE } from '../rows.ts'
 import type { Host } from './host.ts'
 import { brief } from './ids.ts'
 import { measure } from './measure.ts'
@@ -12,6 +13,11 @@ import { hex } from './space.ts'
 import type { World } from './world.ts'
 
 const MAX_BUCKETS = 1_000
+
+/** With `overlay.halley`, a node has no table until it needs one. */
+function hasTable({ peer }: Host): boolean {
+  return !(peer instanceof Halley) || peer.isFilled
+}
 
 export class Report {
   /** Whether nodes that leave are reported. */
@@ -60,13 +66,15 @@ export class Report {
       }
       yield
     }
+    // An in-degree depends on every table.
+    const hasAllTables = online.every(hasTable)
     const living = members.list.subarray(0, members.size)
     const { replicas } = world.settings.overlay
     const shares = sharesIn(protocol.space, living, replicas)
     const mean = Math.min(1, replicas / members.size)
     for (const host of online.toSorted((a, b) => a.node - b.node))
       yield this.#node(host, world.endsAt, {
-        ...(!(host.peer instanceof Ring) && { known: known[host.node] as number }),
+        ...(hasAllTables && !(host.peer instanceof Ring) && { known: known[host.node] as number }),
         ...(host.answersForKeys &&
           shares && { keys: rounded((shares[members.rankOf(host.id)] as number) / mean) })
       })
@@ -89,14 +97,14 @@ export class Report {
       ...(observe.from !== 'nobody' && {
         seen: observedSessions({ from, to }, measured, host.isBehindNat, observe, world.random.observer)
       }),
-      ...(peer instanceof Kademlia && { near: this.#countNear(peer) }),
+      ...(peer instanceof Kademlia && hasTable(host) && { near: this.#countNear(peer) }),
       ...more,
       ...(world.objects.all.length > 0 && { stored: world.objects.heldBy(host).length }),
       served: host.served,
       sentBytes: host.sent + broadcast,
       receivedBytes: host.received + broadcast,
       ...(misjudged !== undefined && { misjudged: rounded(misjudged) }),
-      ...this.#buckets(host),
+      ...(hasTable(host) ? this.#buckets(host) : UNKNOWN_TABLE),
       ...(own !== undefined && { own })
     })
   }

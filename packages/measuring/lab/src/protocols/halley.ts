@@ -14,6 +14,10 @@ export class Halley extends Kademlia {
   /** Whether the node began with a table, and has yet to make the lookup of its join. */
   #lacksJoin = false
 
+  get isFilled(): boolean {
+    return this.#all === undefined
+  }
+
   override fill(all: Ids): void {
     this.#all = all
     this.#lacksJoin = true

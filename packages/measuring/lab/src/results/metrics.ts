@@ -71,7 +71,7 @@ const OF_NODES: Quantities<NodeRow> = {
   traffic: {
     unit: '/s',
     text: 'Requests that a node answered per second.',
-    of: ({ ms, served }) => (ms ? (served * 1_000) / ms : undefined)
+    of: ({ ms, served }) => (ms && Number.isFinite(served) ? (served * 1_000) / ms : undefined)
   },
   known: { unit: '', text: 'A node’s in-degree in the routing tables, at the end.' },
   near: {
@@ -90,7 +90,11 @@ const OF_NODES: Quantities<NodeRow> = {
     text: 'Median relative error of a node’s round-trip predictions from coordinates.',
     of: ({ misjudged }) => misjudged
   },
-  entries: { unit: '', text: 'Entries in a node’s routing table.', of: ({ entries }) => sum(entries) },
+  entries: {
+    unit: '',
+    text: 'Entries in a node’s routing table.',
+    of: ({ entries, isTableUnknown }) => (isTableUnknown ? undefined : sum(entries))
+  },
   instructions: {
     unit: '',
     text: 'Instructions that programs used on a node.',
@@ -310,6 +314,7 @@ export class Tally {
   readonly #nodes: Columns = {}
   /** The online time of each node whose rates are known. */
   readonly #onlineTimes: number[] = []
+  /** By bucket: the entries that are known to be stale or not, and the stale ones. */
   readonly #entries: number[] = []
   readonly #stale: number[] = []
   readonly #timeline: Timeline
@@ -328,7 +333,7 @@ export class Tally {
     addRow(this.#nodes, OF_NODES, row)
     if (row.ms) this.#onlineTimes.push(row.ms)
     for (const [bucket, count] of row.entries.entries()) {
-      this.#entries[bucket] = (this.#entries[bucket] ?? 0) + count
+      this.#entries[bucket] = (this.#entries[bucket] ?? 0) + count - (row.unchecked?.[bucket] ?? 0)
       this.#stale[bucket] = (this.#stale[bucket] ?? 0) + (row.stale[bucket] ?? 0)
     }
   }
@@ -369,6 +374,8 @@ export class Tally {
     }
     if (RATES.includes(quantity) && statistic === 'mean') {
       const rates = this.#nodes[quantity] ?? []
+      // Real nodes may not report what they have served.
+      if (rates.length < this.#onlineTimes.length) return undefined
       return sum(rates.map((rate, at) => rate * (this.#onlineTimes[at] as number))) / sum(this.#onlineTimes)
     }
     const key = kind === undefined ? quantity : `${kind}.${quantity}`
