@@ -1,6 +1,7 @@
 // The lab: runs experiments on simulated and real networks from one file, and writes the tables and plots that a paper needs.
-export type { Walker } from './crawl/crawl.ts'
-export { crawlNetwork, walkKadDht } from './crawl/study.ts'
+
+export { type Crawled, crawlNetwork, walkKadDht } from './crawl/study.ts'
+export type { Walker } from './crawl/walker.ts'
 export { LabError } from './errors.ts'
 export { type Experiment, ExperimentError, readExperiment } from './experiment/read.ts'
 export { type Listed, listExperiments } from './results/catalogue.ts'

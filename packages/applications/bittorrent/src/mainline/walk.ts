@@ -1,8 +1,9 @@
-// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). Used by the crawler in packages/measuring/lab.
+// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). This is the crawler's `Walker` for
+// Mainline: packages/measuring/lab/src/crawl/walker.ts describes its members.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
+import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { Mutable } from '@halley/model'
 import { canonicalIp, isLocal, isUnicast, parseEndpoint, showEndpoint } from '../addresses.ts'
 import { type Bencoded, encode } from '../bencode.ts'
 import { invalidAddress } from '../errors.ts'
@@ -10,35 +11,39 @@ import { listenUdp } from '../udp.ts'
 import { dictionaryOf, isBytes, type Response, readResponse } from './krpc.ts'
 import { ID_BYTES } from './node-id.ts'
 import { nodesIn } from './search.ts'
-import { hexOf, withPrefix } from './table.ts'
+import { hexOf } from './table.ts'
 
-export interface WalkedNode {
-  /** In hexadecimal. */
-  readonly id: string
-  readonly addresses: readonly string[]
+interface Failure {
+  readonly outcome: 'TIMEOUT' | 'BAD_ANSWER' | 'OTHER_ID'
 }
 
-export interface WalkedVisit {
-  /** Milliseconds until the node's first reply. Undefined if it never replied. */
-  readonly ms?: number
-  /** The client name and version that the node reports. */
-  readonly agent?: string
-  readonly contacts: readonly WalkedNode[]
-  readonly requests: number
-  readonly timeouts: number
+interface Traffic {
+  requests: number
+  timeouts: number
+}
+
+interface Link {
+  /** In hexadecimal. */
+  readonly id: string
+  readonly ms: number
+  readonly agent: string | undefined
+  nearest(
+    target: Uint8Array
+  ): Promise<{ target: Uint8Array; contacts: { id: string; addresses: string[] }[] } | Failure>
 }
 
 export interface MainlineWalker extends AsyncDisposable {
-  readonly start: readonly WalkedNode[]
+  readonly start: readonly { readonly address: string }[]
   positionOf(id: string): Uint8Array
-  visit(node: WalkedNode, signal: AbortSignal): Promise<WalkedVisit>
+  obstacleTo(address: string): 'OUT_OF_RANGE' | undefined
+  open(address: string, traffic: Traffic, signal: AbortSignal): Promise<Link | Failure>
 }
 
 const TIMEOUT_MS = 2_000
-/** The number of a node's buckets to query. An answer has 8 nodes. */
-const BUCKETS = 24
-/** After this many consecutive answers without a new node, the remaining buckets are assumed to be empty. */
-const EMPTY = 2
+/** How often a query is sent. A node that has answered gets more tries, because its table needs dozens of answers. */
+const TRIES = { first: 3, later: 5 }
+/** libtorrent bans an address that sends 50 packets in ten seconds. So after a burst, the crawler pauses before each query. */
+const PACE = { burst: 20, pauseMs: 400 }
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
 
@@ -73,55 +78,65 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
     },
     (error) => process.emitWarning(error as Error)
   )
-  const ask = (node: string, target: Uint8Array, signal: AbortSignal): Promise<Answer | undefined> =>
-    new Promise((resolve) => {
-      const transaction = randomBytes(4)
-      const name = `${transaction.toString('hex')} ${node}`
-      const end = (answer?: Answer): void => {
-        clearTimeout(timer)
-        signal.removeEventListener('abort', stopped)
-        waiting.delete(name)
-        resolve(answer)
-      }
-      const stopped = (): void => end()
-      const timer = setTimeout(stopped, TIMEOUT_MS)
-      signal.addEventListener('abort', stopped)
-      waiting.set(name, end)
-      const query = { a: { id: own, target }, q: 'find_node', ro: 1, t: transaction, v: VERSION, y: 'q' }
+  const ask = (node: string, target: Uint8Array, tries: number, traffic: Traffic, signal: AbortSignal) =>
+    new Promise<(Answer & { ms: number }) | Failure>((resolve) => {
       const { host: ip, port } = parseEndpoint(node)
-      socket.send(encode(query), { ip, port })
-    })
-  // The first node's id is learned from its answer. If it is silent, any id will do.
-  const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(TIMEOUT_MS))
-  const id = hexOf(hello?.id ?? own)
-  return {
-    start: [{ id, addresses: [showEndpoint(first)] }],
-    positionOf: (id) => Buffer.from(id, 'hex'),
-    visit: async ({ id, addresses: [node = ''] }, signal) => {
-      const contacts = new Map<string, WalkedNode>()
-      const visit: Mutable<WalkedVisit> = { contacts: [], requests: 0, timeouts: 0 }
-      const position = Buffer.from(id, 'hex')
-      for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY && !signal.aborted; bucket++) {
-        visit.requests++
-        const began = steadyMs()
-        const answer = await ask(node, withPrefix(position, bucket), signal)
-        if (answer === undefined) {
-          visit.timeouts++
-          break
-        }
-        visit.ms ??= steadyMs() - began
-        if (isBytes(answer.version) && answer.version.length > 0) visit.agent = nameOf(answer.version)
-        const before = contacts.size
-        for (const contact of nodesIn(answer, 4)) {
-          const named = { id: hexOf(contact.id), addresses: [showEndpoint(contact)] }
-          if (isUnicast(contact.ip) && scopeOf(contact.ip) === scope) contacts.set(named.id, named)
-        }
-        empty = contacts.size === before ? empty + 1 : 0
+      // Each try has its own transaction, so a late answer still counts, with its true round trip.
+      const names: string[] = []
+      const end: typeof resolve = (result) => {
+        clearInterval(timer)
+        signal.removeEventListener('abort', giveUp)
+        for (const name of names) waiting.delete(name)
+        resolve(result)
       }
-      contacts.delete(id)
-      // Some clients ignore the read-only flag, and list the crawler as a node.
-      contacts.delete(own.toString('hex'))
-      return { ...visit, contacts: [...contacts.values()] }
+      const giveUp = (): void => end({ outcome: 'TIMEOUT' })
+      const send = (): void => {
+        if (signal.aborted || names.length === tries) return giveUp()
+        const [transaction, began] = [randomBytes(4), steadyMs()]
+        const name = `${hexOf(transaction)} ${node}`
+        names.push(name)
+        waiting.set(name, (answer) =>
+          end(answer ? { ...answer, ms: steadyMs() - began } : { outcome: 'BAD_ANSWER' })
+        )
+        traffic.requests++
+        const query = { a: { id: own, target }, q: 'find_node', ro: 1, t: transaction, v: VERSION, y: 'q' }
+        socket.send(encode(query), { ip, port })
+      }
+      const timer = setInterval(() => {
+        traffic.timeouts++
+        send()
+      }, TIMEOUT_MS)
+      signal.addEventListener('abort', giveUp)
+      send()
+    })
+  return {
+    start: [{ address: showEndpoint(first) }],
+    positionOf: (id) => Buffer.from(id, 'hex'),
+    obstacleTo: (node) => {
+      const [ip = '', port] = node.split(':')
+      const isInRange = ip === first.ip || (isUnicast(ip) && scopeOf(ip) === scope)
+      return isInRange && port !== '0' ? undefined : 'OUT_OF_RANGE'
+    },
+    open: async (node, traffic, signal) => {
+      const hello = await ask(node, own, TRIES.first, traffic, signal)
+      if ('outcome' in hello) return hello
+      const { id, ms, version } = hello
+      return {
+        id: hexOf(id),
+        ms,
+        agent: isBytes(version) && version.length > 0 ? nameOf(version) : undefined,
+        nearest: async (target) => {
+          if (traffic.requests >= PACE.burst) await pause(PACE.pauseMs)
+          const answer = await ask(node, target, TRIES.later, traffic, signal)
+          if ('outcome' in answer) return answer
+          // Some clients ignore the read-only flag, and list the crawler as a node.
+          const contacts = nodesIn(answer, 4)
+            .filter((contact) => !own.equals(contact.id))
+            .map((contact) => ({ id: hexOf(contact.id), addresses: [showEndpoint(contact)] }))
+          // A bootstrap server may answer under a new id each time. Its contacts still lead into the network.
+          return hexOf(answer.id) === hexOf(id) ? { target, contacts } : { outcome: 'OTHER_ID', contacts }
+        }
+      }
     },
     [Symbol.asyncDispose]: () => socket.close()
   }

@@ -1,43 +1,14 @@
-// The crawler of `halley lab crawl`, which maps a live DHT. It asks a node for its routing table, continues with the nodes in it, and
-// reports each one. A `Walker` supplies the protocol. The crawler is polite: it sends a node one request at a time, limits its rate, and
-// identifies itself.
+// The crawler of `halley lab crawl`, which maps a live DHT. It visits an address, reads the routing table of the node that answers there,
+// and continues with the addresses in that table. It only records what it observes: census.ts draws the conclusions.
+import { setMaxListeners } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { sharedPrefixBits } from '@halley/membership'
-import { defined } from '@halley/model'
-import { countByBucket, type Runner } from '../rows.ts'
-
-/** A node that the crawler has heard of. */
-export interface Contact {
-  readonly id: string
-  readonly addresses: readonly string[]
-}
-
-export interface Visit {
-  /** Milliseconds until the node's first reply. Undefined if it never replied. */
-  readonly ms?: number
-  /** The agent string that the node reports. */
-  readonly agent?: string
-  /** The nodes in its routing table, as far as it reveals them. */
-  readonly contacts: readonly Contact[]
-  readonly requests: number
-  readonly timeouts: number
-}
-
-/** The protocol-specific part of a crawler. */
-export interface Walker extends AsyncDisposable {
-  /** Where the crawl begins. */
-  readonly start: readonly Contact[]
-  /** The name of the protocol, if it is negotiated with the first node that answers. */
-  protocol?(): string | undefined
-  /** A node's position in the key space. */
-  positionOf(id: string): Uint8Array
-  /** Never rejects. */
-  visit(contact: Contact, signal: AbortSignal): Promise<Visit>
-}
+import { rounded } from '../rows.ts'
+import { readRoutingTable } from './table.ts'
+import type { Contact, Failure, Link, Traffic, Walker } from './walker.ts'
 
 export interface CrawlOptions {
-  /** The maximum number of nodes visited per second. */
+  /** The maximum number of visits per second. */
   readonly rate: number
   /** The maximum number of nodes visited in total. */
   readonly limit: number
@@ -45,89 +16,172 @@ export interface CrawlOptions {
   readonly stopEarly: AbortSignal
 }
 
-/** Concurrent visits, so that a slow node does not delay the others. */
-const CONCURRENCY = 64
-const POLL_MS = 50
-
-interface CrawledNode {
-  readonly number: number
-  readonly contact: Contact
-  /** The node's distance from the start of the crawl, in hops. */
-  readonly depth: number
-  visit?: Visit
+/** A line of visits.jsonl. */
+export interface Visit extends Readonly<Traffic> {
+  /** Milliseconds since the start of the crawl. */
+  readonly at: number
+  readonly address: string
+  /** The id under which the address was listed, and the id that answered there. */
+  readonly expected?: string | undefined
+  readonly id?: string
+  /** `READ`: the whole table was read. `ANSWERED`: the table was left to another visit, or is beyond the limit. */
+  readonly outcome: 'READ' | 'ANSWERED' | Failure['outcome']
+  readonly detail?: string
+  /** Milliseconds until the first reply, or else until the failure. */
+  readonly ms: number
+  readonly agent?: string | undefined
+  /** The ids in its routing table, as far as that was read. */
+  readonly neighbors?: readonly string[]
 }
 
-/** Returns a runner that visits the nodes breadth first, with a row for each visit. At the end it adds a row for each routing table. */
-export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions): Runner {
-  return async (_settings, _seed, recorder, signal) => {
-    const found = new Map<string, CrawledNode>()
-    const order: CrawledNode[] = []
-    let isLimited = false
-    const discover = (contact: Contact, depth: number): void => {
-      if (found.has(contact.id)) return
-      if (found.size >= limit) isLimited = true
-      else {
-        const one = { number: order.length, contact, depth }
-        found.set(contact.id, one)
-        order.push(one)
+/** A node that the crawler has heard of. */
+export interface FoundNode {
+  readonly id: string
+  /** Its distance from the start of the crawl. */
+  readonly hops: number
+  readonly addresses: string[]
+}
+
+export interface Observations {
+  readonly nodes: ReadonlyMap<string, FoundNode>
+  readonly visits: readonly Visit[]
+  /** Whether nodes were left out because of the limit. */
+  readonly isLimited: boolean
+}
+
+interface Lead {
+  readonly address: string
+  readonly id?: string | undefined
+  readonly hops: number
+}
+
+/** Concurrent visits, so that a slow node does not delay the others. */
+const CONCURRENCY = 128
+const POLL_MS = 50
+/** More addresses of one node are ignored, so that a false entry cannot occupy the crawler. */
+const MAX_ADDRESSES = 64
+/** Outcomes that a second visit would not change. */
+const FINAL: readonly Visit['outcome'][] = ['READ', 'ANSWERED', 'NO_ROUTE', 'NO_PROTOCOL', 'TABLE_TOO_LARGE']
+
+/** Visits the addresses breadth first, and then once more each one whose visit has failed. */
+export class Crawl implements Observations {
+  readonly nodes = new Map<string, FoundNode>()
+  readonly visits: Visit[] = []
+  isLimited = false
+  readonly #walker: Walker
+  readonly #options: CrawlOptions
+  readonly #began = steadyMs()
+  readonly #leads: Lead[] = []
+  readonly #failed: Lead[] = []
+  /** The addresses that have had a first visit, or will get none. */
+  readonly #tried = new Set<string>()
+  /** The nodes whose table has been read, or is being read. */
+  readonly #read = new Set<string>()
+
+  constructor(walker: Walker, options: CrawlOptions) {
+    this.#walker = walker
+    this.#options = options
+    setMaxListeners(0, options.stopEarly)
+    for (const { address, id } of walker.start)
+      if (id === undefined) this.#follow({ address, hops: 0 })
+      else this.#discover({ id, addresses: [address] }, 0)
+  }
+
+  async run(progress: (share: number) => void): Promise<void> {
+    const { rate, stopEarly } = this.#options
+    const running = new Set<Promise<unknown>>()
+    const errors: unknown[] = []
+    let [first, second, dueAt] = [0, 0, steadyMs()]
+    while (!stopEarly.aborted && errors.length === 0) {
+      const isFirst = first < this.#leads.length
+      const lead = isFirst ? this.#leads[first] : this.#failed[second]
+      if (lead === undefined && running.size === 0) break
+      if (lead === undefined || steadyMs() < dueAt || running.size >= CONCURRENCY) {
+        progress((first - running.size + second) / (this.#leads.length + this.#failed.length))
+        await setTimeout(POLL_MS)
+        continue
       }
-    }
-    for (const contact of walker.start) discover(contact, 0)
-    const stopped = AbortSignal.any([signal, stopEarly])
-    const running = new Set<Promise<void>>()
-    const began = steadyMs()
-    let visited = 0
-    const visit = async (one: CrawledNode): Promise<void> => {
-      const at = steadyMs() - began
-      const result = await walker.visit(one.contact, stopped)
-      // An aborted visit is not a timeout: the node might still have replied.
-      if (stopped.aborted && result.ms === undefined) return
-      one.visit = result
-      for (const contact of result.contacts) discover(contact, one.depth + 1)
-      const { ms, requests, timeouts } = result
-      const { id, addresses } = one.contact
-      const ok = ms !== undefined
-      recorder.lookup({
-        ...{ lookup: one.number, at, kind: 'lookup', from: 0, key: id, ok },
-        ms: ms ?? steadyMs() - began - at,
-        ...{ hops: one.depth, requests, timeouts, found: 0, wanted: 0, addresses },
-        ...(!ok && { error: 'UNREACHABLE' })
-      })
-      recorder.progress(++visited / (order.length + 1))
-    }
-    for (let next = 0; !stopped.aborted; ) {
-      const one = order[next]
-      if (one === undefined && running.size === 0) break
-      const isDue = steadyMs() - began >= (1_000 * next) / rate
-      if (one === undefined || !isDue || running.size >= CONCURRENCY)
-        await setTimeout(POLL_MS, undefined, { signal: stopped }).catch(() => {})
-      else {
-        const work = visit(one).finally(() => running.delete(work))
-        running.add(work)
-        next++
-      }
+      if (isFirst) first++
+      else second++
+      if (isFirst && (this.#tried.has(lead.address) || this.#read.has(lead.id ?? ''))) continue
+      this.#tried.add(lead.address)
+      // Idle time earns no burst of visits.
+      dueAt = Math.max(dueAt, steadyMs() - POLL_MS) + 1_000 / rate
+      const work = this.#visit(lead)
+        .then((visit) => {
+          this.visits.push(visit)
+          if (isFirst && !FINAL.includes(visit.outcome)) this.#failed.push(lead)
+        })
+        .catch((error) => errors.push(error))
+        .finally(() => running.delete(work))
+      running.add(work)
     }
     await Promise.all(running)
-    signal.throwIfAborted()
-    if (isLimited) recorder.warn?.(`the crawl ended at its limit of ${limit} nodes; the network has more`)
-    if (visited < order.length)
-      recorder.warn?.(`the crawl was stopped after ${visited} of the ${order.length} nodes known by then`)
-    const isUnreachable = ({ id }: Contact): boolean => {
-      const visit = found.get(id)?.visit
-      return visit !== undefined && visit.ms === undefined
+    if (errors.length > 0) throw errors[0]
+  }
+
+  get #now(): number {
+    return rounded(steadyMs() - this.#began)
+  }
+
+  /** Undefined if the node is beyond the limit. */
+  #discover({ id, addresses }: Contact, hops: number): FoundNode | undefined {
+    if (!this.nodes.has(id) && this.nodes.size >= this.#options.limit) {
+      this.isLimited = true
+      return undefined
     }
-    for (const { number, contact, visit } of order) {
-      if (visit?.ms === undefined) continue
-      const own = walker.positionOf(contact.id)
-      const table = countByBucket(
-        visit.contacts,
-        ({ id }) => sharedPrefixBits(own, walker.positionOf(id)),
-        isUnreachable
-      )
-      // Only the node itself knows its traffic.
-      const unknown = { served: Number.NaN, sentBytes: Number.NaN, receivedBytes: Number.NaN }
-      const { id, addresses } = contact
-      recorder.node({ node: number, id, ...unknown, ...table, addresses, ...defined({ agent: visit.agent }) })
+    const node = this.nodes.get(id) ?? { id, hops, addresses: [] }
+    this.nodes.set(id, node)
+    for (const address of addresses) {
+      if (node.addresses.includes(address) || node.addresses.length >= MAX_ADDRESSES) continue
+      node.addresses.push(address)
+      this.#follow({ address, id, hops })
     }
+    return node
+  }
+
+  #follow(lead: Lead): void {
+    const { address, id: expected } = lead
+    if (this.#tried.has(address)) return
+    const outcome = this.#walker.obstacleTo(address)
+    if (outcome === undefined) this.#leads.push(lead)
+    else {
+      this.#tried.add(address)
+      this.visits.push({ at: this.#now, address, expected, outcome, ms: 0, requests: 0, timeouts: 0 })
+    }
+  }
+
+  async #visit(lead: Lead): Promise<Visit> {
+    const { stopEarly } = this.#options
+    const at = this.#now
+    const traffic = { requests: 0, timeouts: 0 }
+    const link = await this.#walker.open(lead.address, traffic, stopEarly)
+    const seen =
+      'outcome' in link
+        ? { ...link, ms: rounded(this.#now - at) }
+        : {
+            id: link.id,
+            agent: link.agent,
+            ms: rounded(link.ms),
+            ...(await this.#readTable(link, lead).finally(link.close))
+          }
+    // An aborted visit is not a timeout: the node might still have replied.
+    const outcome = stopEarly.aborted && !FINAL.includes(seen.outcome) ? 'STOPPED' : seen.outcome
+    return { at, address: lead.address, expected: lead.id, ...traffic, ...seen, outcome }
+  }
+
+  async #readTable(
+    link: Link,
+    { address, hops }: Lead
+  ): Promise<Pick<Visit, 'outcome' | 'detail' | 'neighbors'>> {
+    const { id } = link
+    if (this.#discover({ id, addresses: [address] }, hops) === undefined || this.#read.has(id))
+      return { outcome: 'ANSWERED' }
+    this.#read.add(id)
+    const { contacts, failure } = await readRoutingTable(link, this.#walker.positionOf)
+    if (failure !== undefined) this.#read.delete(id)
+    // All tables share the string of a node's id, which saves most of their memory.
+    const neighbors = contacts.map((contact) => (this.#discover(contact, hops + 1) ?? contact).id)
+    return { outcome: 'READ', ...failure, neighbors }
   }
 }

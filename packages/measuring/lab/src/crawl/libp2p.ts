@@ -1,9 +1,7 @@
-// The crawler's protocol (crawl.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the
+// The crawler's protocol (walker.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the
 // crawler to its routing table. The library's own kad-dht is not used here, because it dials every peer that it learns of.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
-import { sharedPrefixBits } from '@halley/membership'
-import type { Mutable } from '@halley/model'
 import { identify } from '@libp2p/identify'
 import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -14,7 +12,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { HalleyError } from 'halley'
 import { createLibp2p } from 'libp2p'
 import { keyOf, positionOf } from '../local/identities.ts'
-import type { Contact, Visit, Walker } from './crawl.ts'
+import type { Contact, Failure, Link, Traffic, Walker } from './walker.ts'
 
 export interface KadDhtOptions {
   /** Multiaddrs with `/p2p/…` at the end. */
@@ -28,14 +26,25 @@ export interface KadDhtOptions {
 const TIMEOUT_MS = 10_000
 /** An answer names 20 nodes, each with a few addresses. */
 const ANSWER_BYTES = 262_144
-/** The most buckets of a node that are queried. Deeper ones have contacts only in a network of a million nodes. */
-const BUCKETS = 16
-/** After this many consecutive replies without a new node, the remaining buckets are assumed to be empty. */
-const EMPTY = 2
+/** The leading bits of a target that the crawler can choose, by trying keys. They suffice for networks of a million nodes. */
+const TARGET_BITS = 20
+/** Plain TCP, or a name that may stand for it. */
+const DIALABLE = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/\d+|dnsaddr\/[^/]+)(?:\/p2p\/\w+)?$/
+/** By the code or name of an error. */
+const OUTCOMES: Readonly<Record<string, Failure['outcome']>> = {
+  ECONNREFUSED: 'REFUSED',
+  ETIMEDOUT: 'TIMEOUT',
+  EHOSTUNREACH: 'TIMEOUT',
+  TimeoutError: 'TIMEOUT',
+  ENETUNREACH: 'NO_ROUTE',
+  EAFNOSUPPORT: 'NO_ROUTE',
+  NoValidAddressesError: 'UNSUPPORTED_TRANSPORT',
+  UnsupportedProtocolError: 'NO_PROTOCOL'
+}
 
 /** @throws HalleyError BAD_MULTIADDR */
 export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promise<Walker> {
-  const start = bootstrap.map((address) => ({ id: idIn(address), addresses: [address] }))
+  const start = bootstrap.map((address) => ({ id: idIn(address), address }))
   // Nodes also advertise their private addresses. The crawler must not dial those in its own local network.
   const scopes = new Set(bootstrap.map((address) => scopeOf(multiaddr(address))))
   if (scopes.has('name')) scopes.add('public')
@@ -44,11 +53,18 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    connectionManager: { reconnectRetries: 0, dialTimeout: TIMEOUT_MS },
+    // The crawler has its own timeouts and concurrency. The library's would make a slow node look dead.
+    connectionManager: {
+      reconnectRetries: 0,
+      addressDialTimeout: 2 * TIMEOUT_MS,
+      maxParallelDials: Number.POSITIVE_INFINITY
+    },
+    connectionMonitor: { enabled: false },
     services: { identify: identify({ runOnConnectionOpen: false }) },
     nodeInfo: { userAgent: agent }
   })
   let spoken = protocol
+  const keyNear = createKeyFinder()
 
   const ask = async (connection: Connection, key: Uint8Array, signal: AbortSignal): Promise<Contact[]> => {
     const stream = await connection.newStream(spoken as string, { signal })
@@ -61,43 +77,72 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     }
   }
 
+  const open = async (address: string, traffic: Traffic, stop: AbortSignal): Promise<Link | Failure> => {
+    const attempt = async <T>(
+      work: (signal: AbortSignal) => Promise<T>,
+      otherwise: Failure['outcome']
+    ): Promise<T | Failure> => {
+      const timeout = AbortSignal.timeout(TIMEOUT_MS)
+      try {
+        return await work(AbortSignal.any([stop, timeout]))
+      } catch (error) {
+        const { name, code = name, message } = error as NodeJS.ErrnoException
+        const outcome = timeout.aborted ? 'TIMEOUT' : (OUTCOMES[code] ?? OUTCOMES[name] ?? otherwise)
+        if (outcome === 'TIMEOUT') traffic.timeouts++
+        return { outcome, detail: message }
+      }
+    }
+    let acceptedAt: number | undefined
+    const onProgress = ({ type }: { type: string }): void => {
+      if (type === 'upgrader:encrypt-outbound-connection') acceptedAt = steadyMs()
+    }
+    const connection = await attempt(
+      (signal) => libp2p.dial(multiaddr(address), { signal, onProgress, force: true }),
+      'DIAL_FAILED'
+    )
+    // An overloaded node accepts the connection, and gets no further.
+    if ('outcome' in connection)
+      return acceptedAt === undefined ? connection : { ...connection, outcome: 'HANDSHAKE_FAILED' }
+    const id = connection.remotePeer.toString()
+    const began = steadyMs()
+    const identified = await attempt(
+      (signal) => libp2p.services.identify.identify(connection, { signal }),
+      'BAD_ANSWER'
+    )
+    // A node that does not identify itself has still answered the handshake, and may serve its table.
+    const about = 'outcome' in identified ? undefined : identified
+    spoken ??= about?.protocols.find((name) => /\/kad\//.test(name))
+    return {
+      id,
+      ms: about === undefined ? began - (acceptedAt as number) : steadyMs() - began,
+      agent: about?.agentVersion,
+      nearest: async (position, bits) => {
+        if (spoken === undefined) return 'outcome' in identified ? identified : { outcome: 'NO_PROTOCOL' }
+        const key = positionOf(keyOf(id)).equals(position) ? keyOf(id) : keyNear(position, bits)
+        if (key === undefined) return { outcome: 'TABLE_TOO_LARGE' }
+        traffic.requests++
+        const named = await attempt((signal) => ask(connection, key, signal), 'BAD_ANSWER')
+        if ('outcome' in named) return named
+        return {
+          target: positionOf(key),
+          contacts: named.filter((one) => one.id !== libp2p.peerId.toString())
+        }
+      },
+      close: () => connection.close().catch((error) => connection.abort(error))
+    }
+  }
+
   return {
     start,
     protocol: () => spoken,
     positionOf: (id) => positionOf(keyOf(id)),
-    visit: async ({ id, addresses }, stop) => {
-      const near = addresses.map((address) => multiaddr(address)).filter((one) => scopes.has(scopeOf(one)))
-      const contacts = new Map<string, Contact>()
-      const visit: Mutable<Visit> = { contacts: [], requests: 0, timeouts: 0 }
-      if (near.length === 0) return visit
-      const timeout = () => AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)])
-      let connection: Connection | undefined
-      try {
-        const dialled = near.map((one) => multiaddr(`${one.toString().replace(/\/p2p\/\w+$/, '')}/p2p/${id}`))
-        connection = await libp2p.dial(dialled, { signal: timeout() })
-        const began = steadyMs()
-        const { agentVersion, protocols } = await libp2p.services.identify.identify(connection, {
-          signal: timeout()
-        })
-        visit.ms = steadyMs() - began
-        if (agentVersion !== undefined) visit.agent = agentVersion
-        spoken ??= protocols.find((name) => /\/kad\//.test(name))
-        if (spoken === undefined || !protocols.includes(spoken)) return visit
-        for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY; bucket++) {
-          visit.requests++
-          const before = contacts.size
-          for (const contact of await ask(connection, keyIn(positionOf(keyOf(id)), bucket), timeout()))
-            if (contact.id !== id && contact.id !== libp2p.peerId.toString())
-              contacts.set(contact.id, contact)
-          empty = contacts.size === before ? empty + 1 : 0
-        }
-      } catch {
-        // Keep the contacts received so far.
-        visit.timeouts++
-      }
-      connection?.close().catch(() => {})
-      return { ...visit, contacts: [...contacts.values()] }
+    obstacleTo: (address) => {
+      if (!address.startsWith('/')) return 'UNSUPPORTED_TRANSPORT'
+      const parsed = multiaddr(address)
+      if (!scopes.has(scopeOf(parsed))) return 'OUT_OF_RANGE'
+      return DIALABLE.test(parsed.toString()) ? undefined : 'UNSUPPORTED_TRANSPORT'
     },
+    open,
     [Symbol.asyncDispose]: async () => libp2p.stop()
   }
 }
@@ -123,14 +168,25 @@ function scopeOf(address: Multiaddr): string {
 }
 
 /**
- * Finds a key in the given bucket of a node: one whose position shares exactly `bucket` leading bits with the node's. Takes about 2^bucket
- * tries.
+ * Returns a function that finds a key whose position shares `bits` leading bits with a given one. A position is a hash, so that takes about
+ * 2^bits tries, which are kept for later calls.
  */
-function keyIn(position: Uint8Array, bucket: number): Uint8Array {
-  const key = Buffer.alloc(4)
-  for (let tries = 0; ; tries++) {
-    key.writeUInt32BE(tries)
-    if (sharedPrefixBits(positionOf(key), position) === bucket) return key
+function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array | undefined {
+  const prefixOf = (position: Uint8Array) => Buffer.from(position).readUInt32BE() >>> (32 - TARGET_BITS)
+  const keyFor = (number: number) => Buffer.from(String(number))
+  const byPrefix = new Uint32Array(2 ** TARGET_BITS)
+  let tries = 0
+  return (position, bits) => {
+    if (bits > TARGET_BITS) return undefined
+    const free = TARGET_BITS - bits
+    const wanted = prefixOf(position) >>> free
+    let number = byPrefix.subarray(wanted << free, (wanted + 1) << free).find(Boolean)
+    while (number === undefined) {
+      const prefix = prefixOf(positionOf(keyFor(++tries)))
+      byPrefix[prefix] = tries
+      if (prefix >>> free === wanted) number = tries
+    }
+    return keyFor(number)
   }
 }
 
@@ -154,22 +210,25 @@ function contactsIn(message: Uint8Array): Contact[] {
     const id = multiaddr(Uint8Array.from([0xa5, 0x03, hash.length, ...hash]))
       .toString()
       .slice('/p2p/'.length)
-    const addresses = fields.flatMap(([inner, bytes]) => (inner === 2 ? readAddress(bytes) : []))
+    const addresses = fields.flatMap(([inner, bytes]) => (inner === 2 ? readAddress(bytes, id) : []))
     // Throws for an invalid id. That ends the visit to this node, not the crawl.
     peerIdFromString(id)
     return [{ id, addresses }]
   })
 }
 
-/** Nodes also have addresses of transports that this version of the library does not know. */
-function readAddress(bytes: Uint8Array): string[] {
+/** An address without its id, so that a dial shows who is there now. One that the library cannot parse is given in hexadecimal. */
+function readAddress(bytes: Uint8Array, id: string): string {
   try {
-    const text = multiaddr(bytes).toString()
+    const text = multiaddr(bytes)
+      .toString()
+      .replace(/\/p2p\/\w+$/, '')
     // An address whose host name contains a slash cannot be parsed back.
     multiaddr(text)
-    return [text]
+    // Several nodes can share a dnsaddr.
+    return text.startsWith('/dnsaddr/') ? `${text}/p2p/${id}` : text
   } catch {
-    return []
+    return Buffer.from(bytes).toString('hex')
   }
 }
 

@@ -46,6 +46,8 @@ export interface RunOptions {
   readonly on: Study['on']
   /** Overrides the runner that the settings select. Used for crawls. */
   readonly runner?: Runner
+  /** Further files of such a runner, by name, each in pieces. Called after the runs. */
+  readonly files?: () => Readonly<Record<string, Iterable<string>>>
   /** Whether another experiment's results in the folder may be overwritten. */
   readonly replace: boolean
   /** Threads for simulated runs. */
@@ -163,7 +165,7 @@ async function removePartial(runs: string): Promise<void> {
 
 async function write(
   study: Study,
-  { folder, text: given }: RunOptions,
+  { folder, text: given, files }: RunOptions,
   tasks: readonly Task[],
   finished: readonly Finished[],
   data: Data
@@ -181,6 +183,12 @@ async function write(
   const add = async (name: string, content: string) => {
     await writeFile(join(folder, name), content)
     results[name] = sha256(content)
+  }
+  for (const [name, pieces] of Object.entries(files?.() ?? {})) {
+    const hash = createHash('sha256')
+    await pipeline(pieces, createWriteStream(join(folder, name)))
+    for await (const chunk of createReadStream(join(folder, name))) hash.update(chunk)
+    results[name] = hash.digest('hex')
   }
   const figures = figuresOf(study)
   await add('summary.csv', csvOf(variants))

@@ -78,20 +78,31 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
       terminal.status?.(`${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`)
     }
     const about = { bootstrap, protocol: options.mainline === undefined ? protocol : 'mainline', rate, limit }
-    const { study, agents } = await lab
+    const crawled = await lab
       .crawlNetwork(walker, about, { rate, limit, stopEarly: stopEarly.signal, folder, progress })
       .finally(() => terminal.status?.(''))
+    const { study, agents, outcomes, first } = crawled
     const metrics = study.variants[0]?.results[0]?.metrics ?? {}
     const answered = agents.reduce((sum, [, nodes]) => sum + nodes, 0)
     const settings = study.variants[0]?.settings
     const warnings = lab.warningsOf(study).filter(({ kind }) => kind === 'run')
     if (json)
       terminal.out(
-        JSON.stringify({ folder, settings, warnings, metrics, answered, agents: Object.fromEntries(agents) })
+        JSON.stringify({
+          folder,
+          settings,
+          warnings,
+          metrics,
+          answered,
+          outcomes,
+          agents: Object.fromEntries(agents)
+        })
       )
-    else terminal.out(show(lab, metrics, agents, answered, warnings, folder))
+    else terminal.out(show(lab, metrics, crawled, answered, warnings, folder))
     if (answered === 0)
-      throw new CliError('NETWORK_SILENT', `nobody answers at ${printableLine(bootstrap)}`, { bootstrap })
+      throw new CliError('NETWORK_SILENT', printableLine(`nobody answers at ${bootstrap}: ${first}`), {
+        bootstrap
+      })
   } finally {
     await walker?.[Symbol.asyncDispose]()
     stop.dispose()
@@ -110,19 +121,25 @@ async function walkerFor(
 function show(
   lab: typeof Lab,
   metrics: Readonly<Record<string, number>>,
-  agents: readonly (readonly [string, number])[],
+  { agents, outcomes }: Lab.Crawled,
   answered: number,
   warnings: readonly Lab.Warning[],
   folder: string
 ): string {
   const names = ['latency.p50', 'latency.p99', 'entries.mean', 'stale'].filter((name) => name in metrics)
   const programs = agents.slice(0, AGENTS).map(([agent, nodes]) => [printableLine(agent), String(nodes)])
+  const states = Object.entries(outcomes).flatMap(([state, counts]) =>
+    Object.entries(counts).map(([outcome, nodes]) => [state, outcome, String(nodes)])
+  )
   return [
     `${plural(metrics.lookups ?? 0, 'node')} found, ${answered} of them answered`,
+    columns(states),
+    '',
     columns(names.map((name) => [name, lab.shown(name, metrics[name] as number)])),
     ...(programs.length > 0 ? ['', columns(programs)] : []),
     ...(warnings.length > 0 ? ['', 'Warnings', ...warnings.map(({ text }) => `  ${text}`)] : []),
     '',
-    `Open ${join(folder, 'report.html')}`
+    `Open ${join(folder, 'report.html')}`,
+    `Who knows whom: ${join(folder, 'graph.graphml')}`
   ].join('\n')
 }

@@ -1,0 +1,124 @@
+// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if it has answered under its id. It is `unreachable` if all of
+// its addresses in the crawler's range were silent, closed or another node's. Any other node is `unknown`.
+import { sharedPrefixBits } from '@halley/membership'
+import { defined } from '@halley/model'
+import { shown } from '../results/metrics.ts'
+import { sum } from '../results/statistics.ts'
+import { countByBucket, type Recorder, UNKNOWN_TABLE } from '../rows.ts'
+import type { FoundNode, Observations, Visit } from './crawl.ts'
+import type { Walker } from './walker.ts'
+
+export interface CountedNode extends FoundNode {
+  readonly state: 'up' | 'unreachable' | 'unknown'
+  readonly outcome: Visit['outcome'] | 'NO_ADDRESS'
+  /** The visit that has shown most of a node that is up. */
+  readonly answer?: Visit
+  /** The visits to its addresses. */
+  readonly visits: readonly Visit[]
+}
+
+export type Census = ReadonlyMap<string, CountedNode>
+
+const ABSENT: readonly string[] = ['OTHER_ID', 'REFUSED', 'TIMEOUT']
+/** Most nodes also list addresses of their own local network, or of an IP version that the crawler's machine may lack. */
+const ELSEWHERE: readonly string[] = ['OUT_OF_RANGE', 'NO_ROUTE']
+
+export function takeCensus({ nodes, visits }: Observations): Census {
+  const byAddress = Map.groupBy(visits, ({ address }) => address)
+  // A node that restarts between the two visits to its address counts once, under its later id.
+  const isCurrent = ({ id, address }: Visit) => id === byAddress.get(address)?.findLast((one) => one.id)?.id
+  const byId = Map.groupBy(visits.filter(isCurrent), ({ id }) => id)
+  const judge = ({ id, addresses }: FoundNode): Pick<CountedNode, 'state' | 'outcome' | 'answer'> => {
+    const answer = byId.get(id)?.reduce((best, one) => (worthOf(one) > worthOf(best) ? one : best))
+    if (answer !== undefined) return { state: 'up', outcome: answer.outcome, answer }
+    const outcomes = addresses.flatMap<Visit['outcome']>((address) => {
+      const there = byAddress.get(address)
+      return there?.some((one) => one.id) ? 'OTHER_ID' : (there?.map(({ outcome }) => outcome) ?? 'STOPPED')
+    })
+    const inRange = outcomes.filter((one) => !ELSEWHERE.includes(one))
+    const outcome = inRange.find((one) => !ABSENT.includes(one)) ?? inRange[0] ?? outcomes[0] ?? 'NO_ADDRESS'
+    return { state: ABSENT.includes(outcome) ? 'unreachable' : 'unknown', outcome }
+  }
+  return new Map(
+    [...nodes].map(([id, node]) => [
+      id,
+      { ...node, ...judge(node), visits: node.addresses.flatMap((address) => byAddress.get(address) ?? []) }
+    ])
+  )
+}
+
+function worthOf({ outcome, neighbors }: Visit): number {
+  return outcome === 'READ' ? Number.POSITIVE_INFINITY : (neighbors?.length ?? -1)
+}
+
+/** Reports a lookup for each node that the crawl has come to, and a node's row for each one that is up. */
+export function recordRows(census: Census, positionOf: Walker['positionOf'], recorder: Recorder): void {
+  for (const [number, node] of [...census.values()].entries()) {
+    const { id, hops, addresses, state, outcome, answer, visits } = node
+    if (isUnvisited(node)) continue
+    const { at, ms } = answer ?? visits.at(-1) ?? { at: 0, ms: 0 }
+    recorder.lookup({
+      ...{ lookup: number, at, kind: 'lookup', from: 0, key: id, ok: state === 'up', ms, hops },
+      requests: sum(visits.map(({ requests }) => requests)),
+      timeouts: sum(visits.map(({ timeouts }) => timeouts)),
+      ...{ found: 0, wanted: 0, addresses, outcome },
+      ...(state !== 'up' && { error: state === 'unreachable' ? 'UNREACHABLE' : outcome })
+    })
+    if (answer === undefined) continue
+    const own = positionOf(id)
+    const buckets = new Map(
+      answer.neighbors?.map((other) => [other, sharedPrefixBits(own, positionOf(other))])
+    )
+    const count = (wanted: CountedNode['state']) =>
+      countByBucket(
+        buckets,
+        ([, bucket]) => bucket,
+        ([other]) => stateOf(census, other) === wanted
+      )
+    const table =
+      outcome === 'READ' ? { ...count('unreachable'), unchecked: count('unknown').stale } : UNKNOWN_TABLE
+    // Only the node itself knows its traffic.
+    const traffic = { served: Number.NaN, sentBytes: Number.NaN, receivedBytes: Number.NaN }
+    recorder.node({ node: number, id, ...traffic, ...table, addresses, ...defined({ agent: answer.agent }) })
+  }
+}
+
+/** Says what the figures leave out. */
+export function* gapsIn(census: Census): Generator<string> {
+  const nodes = [...census.values()]
+  const visited = nodes.filter((node) => !isUnvisited(node))
+  if (visited.length < nodes.length)
+    yield `the crawl was stopped after ${visited.length} of the ${nodes.length} nodes known by then`
+  const unknown = visited.filter(({ state }) => state === 'unknown')
+  if (unknown.length > 0) yield `${unknown.length} of the nodes may be up or not: ${reasonsOf(unknown)}`
+  const unread = visited.filter(({ state, outcome }) => state === 'up' && outcome !== 'READ')
+  if (unread.length > 0)
+    yield `entries and stale leave out ${unread.length} of the routing tables, which could not be read in full: ${reasonsOf(unread)}`
+  const entries = { up: 0, unreachable: 0, unknown: 0 }
+  for (const { outcome, answer } of visited)
+    if (outcome === 'READ') for (const id of answer?.neighbors ?? []) entries[stateOf(census, id)]++
+  const share = (count: number) => shown('stale', count / sum(Object.values(entries)))
+  if (entries.unknown > 0)
+    yield `stale leaves out the entries of unknown nodes; with them it is between ${share(entries.unreachable)} and ${share(entries.unreachable + entries.unknown)}`
+}
+
+function isUnvisited({ state, outcome }: CountedNode): boolean {
+  return state === 'unknown' && outcome === 'STOPPED'
+}
+
+function stateOf(census: Census, id: string): CountedNode['state'] {
+  return census.get(id)?.state ?? 'unknown'
+}
+
+function reasonsOf(nodes: readonly CountedNode[]): string {
+  return frequencies(nodes.map(({ outcome }) => outcome))
+    .map(([outcome, count]) => `${count} ${outcome}`)
+    .join(', ')
+}
+
+/** How often each text occurs, most frequent first. */
+export function frequencies(texts: readonly string[]): (readonly [text: string, count: number])[] {
+  return [...Map.groupBy(texts, (text) => text)]
+    .map(([text, { length }]) => [text, length] as const)
+    .sort((a, b) => b[1] - a[1])
+}

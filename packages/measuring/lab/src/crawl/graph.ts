@@ -1,0 +1,39 @@
+// Writes who knows whom as GraphML, which NetworkX, Gephi and igraph read. An edge leads from a node to an entry of its routing table.
+import { escaped } from '@halley/drawing'
+import type { Census, CountedNode } from './census.ts'
+
+type Attribute = readonly [name: string, type: string, of: (node: CountedNode) => string | number | undefined]
+
+const ATTRIBUTES: readonly Attribute[] = [
+  ['state', 'string', ({ state }) => state],
+  ['outcome', 'string', ({ outcome }) => outcome],
+  ['addresses', 'string', ({ addresses }) => addresses.join(' ')],
+  ['agent', 'string', ({ answer }) => answer?.agent],
+  ['ms', 'double', ({ answer }) => answer?.ms],
+  ['entries', 'int', ({ outcome, answer }) => (outcome === 'READ' ? answer?.neighbors?.length : undefined)]
+]
+
+/** The file in pieces, because that of a large network exceeds the longest string. */
+export function* graphOf(census: Census): Generator<string> {
+  yield '<?xml version="1.0" encoding="UTF-8"?>\n<graphml xmlns="http://graphml.graphdrawing.org/xmlns">\n'
+  for (const [name, type] of ATTRIBUTES)
+    yield `<key id="${name}" for="node" attr.name="${name}" attr.type="${type}"/>\n`
+  yield '<graph edgedefault="directed">\n'
+  for (const node of census.values()) {
+    const data = ATTRIBUTES.map(([name, , of]) => {
+      const value = of(node)
+      return value === undefined ? '' : `<data key="${name}">${textOf(String(value))}</data>`
+    })
+    yield `<node id="${node.id}">${data.join('')}</node>\n`
+  }
+  for (const { id, answer } of census.values()) {
+    const known = answer?.neighbors?.filter((other) => census.has(other)) ?? []
+    yield known.map((other) => `<edge source="${id}" target="${other}"/>\n`).join('')
+  }
+  yield '</graph>\n</graphml>\n'
+}
+
+/** Strangers choose their agent and addresses, and XML allows control characters in no form. */
+function textOf(text: string): string {
+  return escaped(text.replace(/[\p{Cc}\p{Noncharacter_Code_Point}]/gu, '\uFFFD'))
+}

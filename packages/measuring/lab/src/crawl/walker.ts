@@ -1,0 +1,62 @@
+// What the crawler (crawl.ts) needs of a DHT's protocol. libp2p.ts implements it for kad-dht, and the BitTorrent package for Mainline.
+
+/** An entry of a routing table. */
+export interface Contact {
+  readonly id: string
+  readonly addresses: readonly string[]
+}
+
+/** Why a visit has not read a whole routing table. */
+export interface Failure {
+  readonly outcome:
+    | 'TIMEOUT'
+    | 'REFUSED'
+    | 'NO_ROUTE'
+    | 'OUT_OF_RANGE'
+    | 'UNSUPPORTED_TRANSPORT'
+    | 'DIAL_FAILED'
+    | 'HANDSHAKE_FAILED'
+    | 'NO_PROTOCOL'
+    | 'BAD_ANSWER'
+    | 'OTHER_ID'
+    | 'TABLE_TOO_LARGE'
+    | 'STOPPED'
+  /** The message of the error behind it. */
+  readonly detail?: string
+}
+
+/** The packets or messages of one visit, which the walker counts. */
+export interface Traffic {
+  requests: number
+  timeouts: number
+}
+
+export interface Nearest {
+  /** The position that was asked for. */
+  readonly target: Uint8Array
+  readonly contacts: readonly Contact[]
+}
+
+/** A conversation with the node that has answered at an address. */
+export interface Link {
+  /** The id that the node itself has given. */
+  readonly id: string
+  /** Milliseconds until its first reply. */
+  readonly ms: number
+  readonly agent?: string | undefined
+  /** Asks for the contacts that are nearest to some target that shares at least `bits` leading bits with `position`. */
+  nearest(position: Uint8Array, bits: number): Promise<Nearest | (Failure & Partial<Nearest>)>
+  close?(): Promise<void>
+}
+
+export interface Walker extends AsyncDisposable {
+  /** Where the crawl begins. */
+  readonly start: readonly { readonly address: string; readonly id?: string }[]
+  /** The name of the protocol, if it is negotiated with the first node that answers. */
+  protocol?(): string | undefined
+  /** A node's position in the key space. */
+  positionOf(id: string): Uint8Array
+  /** Why the crawler must not or cannot dial an address. */
+  obstacleTo(address: string): Failure['outcome'] | undefined
+  open(address: string, traffic: Traffic, signal: AbortSignal): Promise<Link | Failure>
+}
