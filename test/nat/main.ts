@@ -13,6 +13,7 @@ import {
   runAllParts,
   shareCompiledCode
 } from '../support/parts.ts'
+import { runCrawl } from './crawl/trial.ts'
 import { enterInternet, Internet, isInside } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runLookups } from './lookups.ts'
@@ -24,6 +25,8 @@ const PARTS: Readonly<
   Record<PartName<'nat'>, (internet: Internet, words: readonly string[]) => Promise<void>>
 > = {
   routers: runRouters,
+  'crawl-libtorrent': (internet) => runCrawl(internet, 'libtorrent'),
+  'crawl-kad-dht': (internet) => runCrawl(internet, 'kad-dht'),
   'ip-versions-xor': (internet) => formOneNetwork(internet, 'xor'),
   'ip-versions-ring': (internet) => formOneNetwork(internet, 'ring'),
   'ip-versions-no-relay': warnWithoutRelay,

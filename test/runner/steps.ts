@@ -13,8 +13,8 @@ const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 /** A release simulates worlds that nobody has run before. */
 const FRESH = randomInt(1_000_000, 1_000_000_000)
 
-/** Variants of the parts that run with each change. */
-const FURTHER_NAT = /ring|no-relay|lookups|rendezvous/
+/** Variants of the parts that run with each change, and the large networks. */
+const FURTHER_NAT = /ring|no-relay|lookups|rendezvous|crawl/
 
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [

@@ -14,7 +14,16 @@ export const PART_NAMES = {
     'webtorrent',
     'private-tracker'
   ],
-  nat: ['routers', 'lookups', 'ip-versions-xor', 'ip-versions-ring', 'ip-versions-no-relay', 'rendezvous']
+  nat: [
+    'routers',
+    'lookups',
+    'ip-versions-xor',
+    'ip-versions-ring',
+    'ip-versions-no-relay',
+    'rendezvous',
+    'crawl-libtorrent',
+    'crawl-kad-dht'
+  ]
 } as const
 
 export type PartName<Command extends keyof typeof PART_NAMES> = (typeof PART_NAMES)[Command][number]

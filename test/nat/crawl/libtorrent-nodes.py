@@ -1,0 +1,50 @@
+# Runs DHT nodes of libtorrent for trial.ts, which describes the commands. Their rate limits are libtorrent's defaults.
+import json, sys, time
+import libtorrent as lt
+
+sessions, states = {}, {}
+
+
+def id_of(session):
+    while not (ids := session.save_state().get(b'dht state', {}).get(b'node-id')):
+        time.sleep(0.01)
+    return ids[0][:20]
+
+
+def start(name, ip, port):
+    session = sessions[name] = lt.session({
+        'listen_interfaces': f'{ip}:{port}', 'dht_bootstrap_nodes': '', 'enable_dht': False,
+        'enable_lsd': False, 'enable_upnp': False, 'enable_natpmp': False,
+        # All nodes are in one /24.
+        'dht_restrict_routing_ips': False, 'dht_restrict_search_ips': False})
+    if name in states:
+        session.load_state({b'dht state': states[name]})
+    session.apply_settings({'enable_dht': True})
+    id_of(session)
+    return f'{ip}:{port}'
+
+
+def stop(name):
+    states[name] = sessions.pop(name).save_state()[b'dht state']
+
+
+def meet(name, addresses):
+    for address in addresses:
+        ip, port = address.split(':')
+        sessions[name].add_dht_node((ip, int(port)))
+
+
+def tell(name):
+    session = sessions[name]
+    own = id_of(session)
+    session.dht_live_nodes(lt.sha1_hash(own))
+    while True:
+        for alert in session.pop_alerts():
+            if isinstance(alert, lt.dht_live_nodes_alert):
+                return [own.hex(), [str(node['nid']) for node in alert.nodes]]
+        time.sleep(0.002)
+
+
+for line in sys.stdin:
+    command, *args = json.loads(line)
+    print(json.dumps(globals()[command](*args)), flush=True)
