@@ -181,7 +181,7 @@ export function sortByDistance(entries: readonly Contact[], target: Uint8Array):
 }
 
 /** An id that shares exactly the first `bits` bits with `self`. The bits after the first different one are those of `rest`. */
-export function withPrefix(self: Uint8Array, bits: number, rest = self): Buffer {
+function withPrefix(self: Uint8Array, bits: number, rest: Uint8Array): Buffer {
   const id = Buffer.from(rest)
   for (let bit = 0; bit <= bits && bit < ID_BYTES * 8; bit++) {
     const mask = 0x80 >> (bit & 7)
