@@ -1,5 +1,5 @@
 // Libraries whose private parts or undocumented behaviour Halley relies on. An installation ignores the lock file, so every package.json
-// names the exact version that the tests have run with.
+// names the exact version that the tests have run with. packages/dht/network/README.md lists those parts of libp2p.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { exists, read, readAllManifests } from './repository.ts'
@@ -9,7 +9,14 @@ const STORAGE = 'packages/dht/storage/test'
 
 /** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
 const PINNED: Readonly<Record<string, readonly string[]>> = {
-  libp2p: [`${NETWORK}/libraries.test.ts`, `${NETWORK}/clock.test.ts`, 'test/libp2p/programs.test.ts'],
+  libp2p: [
+    `${NETWORK}/libraries.test.ts`,
+    `${NETWORK}/clock.test.ts`,
+    'test/libp2p/programs.test.ts',
+    'test/libp2p/stock.test.ts'
+  ],
+  '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`],
+  '@libp2p/identify': [`${NETWORK}/identify.test.ts`, 'test/libp2p/stock.test.ts'],
   '@libp2p/kad-dht': [
     `${NETWORK}/kad-dht.test.ts`,
     `${NETWORK}/libraries.test.ts`,
@@ -34,3 +41,11 @@ for (const [name, tests] of Object.entries(PINNED))
     }
     for (const test of tests) assert.ok(exists(test), test)
   })
+
+it('each library whose private members the network lists is pinned', () => {
+  const listed = [...read('packages/dht/network/README.md').matchAll(/^\| `(.+?)`/gm)].map(
+    ([, name]) => name!
+  )
+  assert.ok(listed.length > 0)
+  for (const name of listed) assert.ok(name in PINNED, name)
+})

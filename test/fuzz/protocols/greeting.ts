@@ -1,8 +1,11 @@
 // The introduction and the greeting, by which two nodes decide whether they belong to one cluster, and the proofs of its secret.
 import type { Connection } from '@libp2p/interface'
-import { PING_PROTOCOL } from '@libp2p/ping'
 import { keyOf, prove } from '../../../packages/dht/network/src/cluster/secret.ts'
-import { HANDSHAKE_PROTOCOL, INTRODUCTION_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import {
+  HANDSHAKE_PROTOCOL,
+  INTRODUCTION_PROTOCOL,
+  KAD_PROTOCOL
+} from '../../../packages/dht/network/src/protocol.ts'
 import { json, odd, rarelyDamaged } from '../odd.ts'
 import type { Host } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'
@@ -26,10 +29,10 @@ export const greeting: Prepare = ({ setup }, peers) => ({
       if (protocol === INTRODUCTION_PROTOCOL) await introduce(turn, wire)
       await meet(turn, wire, { host, connection, side: 0, isOdd: random.chance(0.7) })
     }
-    // The node answers this ping only if it has admitted the peer.
-    const ping = Wire.over(turn, await streamOn(turn, connection, PING_PROTOCOL))
-    ping.write(Buffer.alloc(32))
-    await ping.read(32)
+    // The node answers Kademlia's ping only if it has admitted the peer.
+    const ping = Wire.over(turn, await streamOn(turn, connection, KAD_PROTOCOL))
+    ping.write(Buffer.of(2, 8, 5))
+    await ping.read(3)
     turn.reached('admitted')
   }
 })

@@ -1,11 +1,11 @@
 // Closes the connection of a peer that violates a protocol, and reports the fault.
 //
 // Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
-// watches how every stream ends, so this covers libp2p's own protocols too. Timeouts, resets and lost connections are not faults.
-// Nor is anything that happens in the protocols that the embedding program (the one that runs this node) has added.
+// watches how every stream ends. Timeouts, resets and lost connections are not faults.
+// Nor is anything that happens in identify, in ping, or in the protocols of the embedding program (the one that runs this node).
 import type { Connection, Libp2p, MessageStream, StreamMessageEvent } from '@libp2p/interface'
 import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
-import { isOwnProtocol } from './protocol.ts'
+import { HALLEY_PROTOCOLS } from './protocol.ts'
 
 const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
   'FRAME_TOO_LARGE',
@@ -27,7 +27,7 @@ export function violation(reason: string, cause?: unknown): NetworkError {
 export function watchStreams(libp2p: Libp2p, onFault: (fault: NetworkError) => void): void {
   const ended = new WeakSet<Connection>()
   libp2p.use((stream, connection, next) => {
-    if (!isOwnProtocol(stream.protocol)) return next(stream, connection)
+    if (!HALLEY_PROTOCOLS.has(stream.protocol)) return next(stream, connection)
     stream.addEventListener('close', ({ error }) => {
       if (error === undefined || !isFault(error) || ended.has(connection)) return
       ended.add(connection)
@@ -47,21 +47,17 @@ function isFault(error: Error): boolean {
 }
 
 /**
- * Aborts a stream once more than this many bytes have arrived, by default as a fault. Returns a function that lifts the limit.
+ * Aborts a stream once more than this many bytes have arrived while `counts` was true. Returns a function that lifts the limit.
  *
  * The stream's reader must already be attached, or be attached without an intervening `await`: a stream that has any listener buffers
  * nothing.
  */
-export function limitBytes(
-  stream: MessageStream,
-  max: number,
-  errorOf: (reason: string) => Error = violation
-): () => void {
+export function limitBytes(stream: MessageStream, max: number, counts = (): boolean => true): () => void {
   let bytes = 0
   const count = ({ data }: StreamMessageEvent): void => {
-    bytes += data.byteLength
+    if (counts()) bytes += data.byteLength
     // The reader gets these bytes first, and must not find the stream aborted in the middle of them.
-    if (bytes > max) queueMicrotask(() => stream.abort(errorOf(`more than ${max} bytes`)))
+    if (bytes > max) queueMicrotask(() => stream.abort(violation(`more than ${max} bytes`)))
   }
   stream.addEventListener('message', count)
   return () => stream.removeEventListener('message', count)

@@ -57,6 +57,7 @@ import { ipOf } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
 import { isDirect, Reachability } from './reach/reachability.ts'
 import { Relay } from './reach/relay.ts'
+import { isRelayed } from './reach/relayed-transport.ts'
 import { Upnp } from './reach/upnp.ts'
 
 const AGENT = 'halley'
@@ -173,7 +174,8 @@ export async function createLibp2pNetwork(
     throw error
   }
   options.events.onListening?.(ports)
-  await network.startNatTraversal(listen[0], ports[0], options.upnp === true)
+  const direct = listen.findIndex((address) => !isRelayed(address))
+  await network.startNatTraversal(listen[direct], ports[direct], options.upnp === true)
   for (const [at, address] of listen.entries()) await network.datagrams?.listen(address, ports[at]!)
   const others = dialable.filter((address) => !host.peerId.equals(peerOf(address))).map(String)
   await network.join(others, options.met ?? new Map(), options.mdns === true)
@@ -280,7 +282,7 @@ class Libp2pNetwork implements Network {
       onRole: (connection) => this.#presence.roleChanged(connection)
     }
     this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
-    inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
+    inbound.watch(host, this.#gate)
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     // Closes the connections to a peer that is sent frames, and answers nothing.
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
@@ -333,7 +335,7 @@ class Libp2pNetwork implements Network {
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
-        upgradeToDirect(connection, identified)
+        if (identified.protocols.includes(HALLEY_PROTOCOL)) upgradeToDirect(connection, identified)
         this.#moves.onAdmitted(connection)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),

@@ -76,11 +76,13 @@ export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
   INTRODUCTION_PROTOCOL
 ])
 
-const GUARDED_PROTOCOLS: ReadonlySet<string> = new Set([
+/** Halley's limits apply only to these. */
+export const HALLEY_PROTOCOLS: ReadonlySet<string> = new Set([
+  HANDSHAKE_PROTOCOL,
+  INTRODUCTION_PROTOCOL,
   HALLEY_PROTOCOL,
   LARGE_PROTOCOL,
   KAD_PROTOCOL,
-  PING_PROTOCOL,
   DIAL_BACK_PROTOCOL,
   MOVED_PROTOCOL,
   PARTING_PROTOCOL,
@@ -91,5 +93,5 @@ const GUARDED_PROTOCOLS: ReadonlySet<string> = new Set([
 
 /** Whether every node speaks the protocol. Any other belongs to the program that runs the node. */
 export function isOwnProtocol(protocol: string): boolean {
-  return OPEN_PROTOCOLS.has(protocol) || GUARDED_PROTOCOLS.has(protocol)
+  return HALLEY_PROTOCOLS.has(protocol) || OPEN_PROTOCOLS.has(protocol) || protocol === PING_PROTOCOL
 }

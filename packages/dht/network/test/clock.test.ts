@@ -1,4 +1,4 @@
-// The wall clock is set back by hours while the network runs.
+// The wall clock jumps by hours while the network runs.
 import assert from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import { createIdentity } from '../src/identity.ts'
@@ -35,5 +35,15 @@ test('a peer that gets a new address after that is found there', async (t) => {
   const newcomer = await startNode(atNewcomer, { bootstrap })
   assert.ok((await newcomer.closest('key', 3)).includes(peer.self))
   newcomer.send(peer.self, bytes('hello'))
+  await atPeer.until('hello', () => atPeer.texts().includes('hello'))
+})
+
+test('a learned address outlasts those in the peer store', async (t) => {
+  const atPeer = new Recorder()
+  const [node, peer] = [await startNode(new Recorder()), await startNode(atPeer)]
+  node.learn(peer.self, peer.addresses())
+  const real = Date.now
+  t.mock.method(Date, 'now', () => real() + 86_400_000)
+  node.send(peer.self, bytes('hello'))
   await atPeer.until('hello', () => atPeer.texts().includes('hello'))
 })

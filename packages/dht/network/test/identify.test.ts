@@ -45,3 +45,21 @@ it('a visitor tells its addresses to nodes, visitors and plain peers, and to a n
   await host.services.push.push()
   await until(() => old.told.includes(1), 'the address of the home')
 })
+
+it('a peer that is identified late is then told of a new handler, and nobody is told twice', async (t) => {
+  const [{ host }, early, late] = [await start(t, {}), await start(t, {}), await start(t, {})]
+  await meet(early.host, host)
+  const connection = await host.dial(late.host.getMultiaddrs())
+  await host.handle('/new/1.0.0', () => {})
+  const knows = async ({ peerStore }: Host) =>
+    (await peerStore.get(host.peerId)).protocols.includes('/new/1.0.0')
+  await until(() => knows(early.host), 'the push')
+  const pushed: string[] = []
+  host.use('/ipfs/id/push/1.0.0', (stream, to, next) => {
+    if (stream.direction === 'outbound') pushed.push(to.id)
+    next(stream, to)
+  })
+  await host.services.identify.identify(connection)
+  await until(() => knows(late.host), 'the late push')
+  assert.deepEqual(pushed, [connection.id])
+})

@@ -4,12 +4,14 @@ import { after, it } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'
 import type { ClusterOptions } from '../src/cluster/greeting.ts'
 import type { NodeLibp2p } from '../src/libp2p/types.ts'
+import { tuned } from '../src/options.ts'
 import { nodePosition } from '../src/overlay/nearest.ts'
-import { neighboursOf } from '../src/peers/idle.ts'
+import { IdleConnections, neighboursOf } from '../src/peers/idle.ts'
 import type { Network } from '../src/port.ts'
-import { INTRODUCTION_PROTOCOL } from '../src/protocol.ts'
+import { INTRODUCTION_PROTOCOL, PARTING_PROTOCOL } from '../src/protocol.ts'
+import { JsonChannel } from '../src/reach/json-channel.ts'
 import { bytes, Recorder } from './recorder.ts'
-import { addressOf, startNode, stopAll, type Tuning } from './world.ts'
+import { addressOf, startHost, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
 
@@ -86,4 +88,24 @@ it('a node parts from all but its neighbours, counts none as down, and notices l
   for (const { network } of others) await brief.libp2p.dial(addressOf(network))
   const parted = await until(() => brief.parted[0], 'a parting')
   await until(() => !brief.network.neighbours().some(({ id }) => id === parted), 'its expiry')
+})
+
+it('a connection is not idle if the program has used it, or has tagged its peer', async (t) => {
+  const host = await startHost(t)
+  const [unused, used, tagged] = [await startHost(t), await startHost(t), await startHost(t)]
+  for (const peer of [unused, used, tagged]) await host.dial(peer.getMultiaddrs())
+  const idle = new IdleConnections(host, tuned({ idleMs: 600_000 }), { homes: () => [], mayPart: () => true })
+  t.after(idle.stop)
+  await host.handle(PARTING_PROTOCOL, (...from) => idle.accept(...from))
+  await host.peerStore.merge(tagged.peerId, { tags: { friend: {} } })
+  await used.handle('/request/1.0.0', (stream) => stream.close())
+  await (await host.dialProtocol(used.peerId, '/request/1.0.0')).close()
+  await until(
+    () => host.getConnections().every(({ streams }) => streams.length === 0),
+    'the end of the request'
+  )
+  const refusals = [unused, used, tagged].map(async (peer) =>
+    new JsonChannel(await peer.dialProtocol(host.peerId, PARTING_PROTOCOL), 60_000).request({})
+  )
+  assert.deepEqual(await Promise.all(refusals), [undefined, 'in use', 'in use'])
 })

@@ -71,3 +71,12 @@ it('the routing table holds more neighbours than a bucket, even if they share se
   }
   assert.equal(table.nearest(own, 100).length, 2 * BUCKET_SIZE)
 })
+
+it('nodes that are added at once all enter the table, without a dial or an entry in the peer store', async () => {
+  const host = await start()
+  const table = routingTableOf(host.services.dht)
+  const peers = Array.from({ length: 200 }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))
+  await Promise.all([...peers.map((peer) => table.add(peer, [ADDRESS], ADDRESS)), table.remove(peers[0]!)])
+  assert.deepEqual(table.nearest(randomBytes(32), 999).sort(), peers.slice(1).map(String).sort())
+  assert.deepEqual([host.getDialQueue(), await host.peerStore.all()], [[], []])
+})

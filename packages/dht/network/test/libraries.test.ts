@@ -2,6 +2,7 @@
 // (test/architecture/pins.test.ts). kad-dht.test.ts, encrypter.test.ts and muxer.test.ts check more.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import type { Connection, MultiaddrConnection, Stream } from '@libp2p/interface'
@@ -78,12 +79,15 @@ describe('libp2p', () => {
   })
 })
 
-it('the handler of pings can be wrapped, to limit what a peer sends', async (t) => {
-  const { faults, inward } = await pair(t)
+it('a peer that pings and never reads loses the stream, and keeps the connection', async (t) => {
+  const { host, faults, inward } = await pair(t)
   const stream = await inward.newStream(PING_PROTOCOL)
-  stream.send(Buffer.alloc(20_000))
-  await until(() => inward.status !== 'open', 'the end of the connection')
-  assert.match(faults.join(), /^more than \d+ bytes$/)
+  const served = await until(() => host.getConnections()[0]?.streams[0], 'the stream')
+  const closed = once(served, 'close')
+  stream.pause()
+  stream.send(Buffer.alloc(2 ** 22))
+  assert.match((await closed)[0].error.message, /^more than \d+ bytes$/)
+  assert.deepEqual([faults, inward.status], [[], 'open'])
 })
 
 it('the handler of kad-dht can be wrapped, to limit what a peer sends', async (t) => {

@@ -8,6 +8,7 @@ import { Exchange } from '../src/cluster/exchange.ts'
 import type { ClusterOptions } from '../src/cluster/greeting.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { encodeFrames, readFrames } from '../src/links/frames.ts'
+import { askNearestBy } from '../src/overlay/kad-dht.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../src/protocol.ts'
 import { bytes, Recorder } from './recorder.ts'
@@ -48,7 +49,9 @@ async function stranger(t: TestContext, greeting: object, answer?: string): Prom
 async function greet(host: Host, node: Network, greeting: object): Promise<void> {
   const stream = await host.dialProtocol(addressOf(node), HANDSHAKE_PROTOCOL)
   new Exchange(stream).send({ ...GREETING, ...greeting })
-  await host.services.ping.ping(addressOf(node))
+  assert.ok(
+    await askNearestBy(host.services.dht)(node.self, bytes('key'), AbortSignal.timeout(60_000), 60_000)
+  )
 }
 
 async function start(): Promise<[Network, Recorder]> {
@@ -106,6 +109,13 @@ describe('a stranger', () => {
       await greet(await stranger(t, greeting, answer), node, greeting)
       assert.equal(node.cluster?.().id, 'own')
     })
+
+  it('whose identify fails is admitted', async (t) => {
+    const [[node], host] = [await start(), await startHost(t)]
+    await host.handle('/ipfs/id/1.0.0', (stream) => stream.close(), { force: true })
+    await host.dial(addressOf(node))
+    assert.deepEqual(await askNearestBy(host.services.dht)(node.self, bytes('key'), t.signal, 60_000), [])
+  })
 
   it('does not make a node on its own wait for lookups', async (t) => {
     const [node] = await start()

@@ -7,9 +7,9 @@
 //   A ◄─────────────────── proofs ── B
 //
 // All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
-// identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
+// identify protocol is open to everybody.
 //
-// The protocols that the embedding program adds wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
+// Pings and the protocols of the embedding program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
 //
 // Admission only opens the streams. A peer influences this node's cluster id and settings only after it has introduced itself
 // or answered the probe, which shows that it is a node (`enrol`, introduction.ts, ../peers/probe.ts, dht/model/src/quorum-vote.ts).
@@ -39,9 +39,9 @@ import type { NetworkTuning } from '../options.ts'
 import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
 import {
   HALLEY_PROTOCOL,
+  HALLEY_PROTOCOLS,
   HANDSHAKE_PROTOCOL,
   INTRODUCTION_PROTOCOL,
-  isOwnProtocol,
   OPEN_PROTOCOLS,
   STREAMS_PER_CONNECTION,
   streamLimit
@@ -189,7 +189,7 @@ export class Gate {
   async guard(): Promise<void> {
     // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the middleware of that protocol.
     this.#host.use(async (stream, connection, next) => {
-      if (!this.#guards(stream.protocol)) return next(stream, connection)
+      if (!this.#guards(stream)) return next(stream, connection)
       // A waiting stream is paused, because it would otherwise buffer up to 4 MB.
       const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
       if (mustWait) stream.pause()
@@ -214,8 +214,11 @@ export class Gate {
     return introduced?.identified
   }
 
-  #guards(protocol: string): boolean {
-    return isOwnProtocol(protocol) ? !OPEN_PROTOCOLS.has(protocol) : this.#secret === 'required'
+  #guards({ protocol, direction }: Stream): boolean {
+    if (OPEN_PROTOCOLS.has(protocol)) return false
+    // A peer that requires the secret takes only a little data before this node has proved it.
+    const waitsForProof = direction === 'outbound' ? this.#secret !== undefined : this.#secret === 'required'
+    return waitsForProof || HALLEY_PROTOCOLS.has(protocol)
   }
 
   /** Whether peers have to know a secret. Undefined if this node has none. */
@@ -723,7 +726,9 @@ export class Gate {
   // ── connections ──
 
   #connections(): [Connection, PeerState][] {
-    const open = this.#host.getConnections().filter(({ status }) => status === 'open')
+    // libp2p's `getConnections()` takes quadratic time.
+    const all = [...this.#host.services.connectionManager.getConnectionsMap().values()].flat()
+    const open = all.filter(({ status }) => status === 'open')
     return open.map((connection) => [connection, this.#stateOf(connection)])
   }
 

@@ -4,9 +4,8 @@
 //   A ── opens /halley/meeting/2.0.0 ──► B
 //   A ◄──────── introductions ─────────► B        both at once; the greetings follow on the same stream
 //
-// Identify is still used with a peer that lacks this protocol, and if either node runs protocols of an embedding program, whose services may need all
-// that identify tells.
-
+// Identify is still used with a peer that lacks this protocol, and if the embedding program of either node runs protocols or listens for
+// `peer:identify`. It may need all that identify tells.
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
@@ -36,11 +35,15 @@ export class Introductions {
   readonly #timeoutMs: number
   /** For each inbound connection: resolves to its introduction, or to undefined if none is coming. */
   readonly #awaited = new WeakMap<Connection, PromiseWithResolvers<Introduced | undefined>>()
+  #ownListeners = 0
 
   constructor(host: Host, agent: string, timeoutMs: number) {
     this.#host = host
     this.#agent = agent
     this.#timeoutMs = timeoutMs
+    host.addEventListener('start', () => {
+      this.#ownListeners = host.listenerCount('peer:identify')
+    })
     // A dialler that has the protocol opens it first.
     host.use((stream, connection, next) => {
       if (!connection.streams.some(({ protocol }) => protocol === INTRODUCTION_PROTOCOL))
@@ -51,6 +54,7 @@ export class Introductions {
 
   /** To be called when a connection opens. Resolves to undefined if the peer does not introduce itself. */
   async begin(connection: Connection): Promise<Introduced | undefined> {
+    if (connection.limits !== undefined) return undefined
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
@@ -81,8 +85,11 @@ export class Introductions {
     try {
       const exchange = new Exchange(stream, 1)
       const protocols = this.#host.getProtocols()
-      const addresses = this.#ownAddresses()
-      const hasMore = !protocols.every(isOwnProtocol)
+      const addresses = withinLimit(this.#host.getMultiaddrs()).map(
+        (one) => `${one.decapsulateCode(CODE_P2P)}`
+      )
+      const hasMore =
+        !protocols.every(isOwnProtocol) || this.#host.listenerCount('peer:identify') > this.#ownListeners
       const observed = connection.remoteAddr.toString()
       exchange.send({
         agent: this.#agent,
@@ -93,11 +100,7 @@ export class Introductions {
       })
       const other = await exchange.receive(readIntroduction)
       if (hasMore || other.hasMore) return { stream, exchange, identified: undefined }
-      const identified = await this.#report(other.told, connection)
-      // The addresses have changed since the introduction was sent. A visiting node's push skipped this peer, which was not identified yet
-      // (libp2p/identify.ts).
-      if (this.#ownAddresses().join() !== addresses.join()) void this.#host.services.push.push()
-      return { stream, exchange, identified }
+      return { stream, exchange, identified: await this.#report(other.told, connection) }
     } finally {
       clearTimeout(late)
     }
@@ -121,12 +124,6 @@ export class Introductions {
     const detail = { ...told, ...key, protocolVersion: PROTOCOL_VERSION, peerId, connection }
     services.events.safeDispatchEvent('peer:identify', { detail })
     return detail
-  }
-
-  #ownAddresses(): string[] {
-    return withinLimit(this.#host.getMultiaddrs()).map((address) =>
-      address.decapsulateCode(CODE_P2P).toString()
-    )
   }
 }
 

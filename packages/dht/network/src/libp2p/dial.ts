@@ -2,6 +2,7 @@
 import { memoize } from '@halley/model'
 import type { AbortOptions, Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { isUnsupportedProtocol } from '../errors.ts'
 
 /** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
 export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
@@ -29,6 +30,18 @@ export function dialPeer(
 /** Opens a stream. Rejects if the peer has not accepted it within `ms`. */
 export function openStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
   return connection.newStream(protocol, { signal: AbortSignal.timeout(ms) })
+}
+
+/** Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within `ms`. */
+export async function speaks(connection: Connection, protocol: string, ms: number): Promise<boolean> {
+  try {
+    const stream = await openStream(connection, protocol, ms)
+    stream.abort(new Error('the stream was only a question'))
+    return true
+  } catch (error) {
+    if (isUnsupportedProtocol(error)) return false
+    throw error
+  }
 }
 
 /** Whether a connection is open, and does not lead through a relay. */

@@ -79,8 +79,10 @@ const PUSH_MS = 50
 const OTHER_STREAMS = 2 * KAD_STREAMS
 /** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a hostile peer has named. */
 const PARALLEL_DIALS = 512
-/** A ping has 32 bytes, and a stream of its own. */
-const PING_BYTES = 4_096
+/** How much a peer may send on a stream of pings while it does not read the echoes. */
+const UNREAD_PING_BYTES = 2 ** 18
+/** The default of yamux. */
+const MIN_STREAMS = 1_000
 
 /** libp2p's own logger creates six functions for each stream, even if the variable DEBUG lets it print nothing. */
 const SILENT: Logger = Object.assign(() => {}, {
@@ -104,7 +106,7 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 /** Creates a host without starting it. */
 export async function createHost(settings: HostSettings): Promise<Host> {
   const { tuning, hooks, services = new ProgramServices(), directory = new Directory() } = settings
-  const streams = tuning.maxConnections + OTHER_STREAMS
+  const streams = Math.max(MIN_STREAMS, tuning.maxConnections + OTHER_STREAMS)
   const few = streamLimit(STREAMS_PER_CONNECTION)
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
@@ -186,7 +188,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   })
   const expectPasserBy = limitPassersBy(host)
   sendHeartbeats(host, tuning)
-  pushProtocols(host)
+  pushChanges(host)
   cancelAddressUpdate(host)
   return host
 }
@@ -209,12 +211,16 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
   }
 }
 
-/** Tells the peers when the program has added or removed a handler. Their topologies (listeners for a protocol's peers) would not learn of it otherwise. */
-function pushProtocols(host: Host): void {
-  host.addEventListener('self:peer:update', ({ detail: { peer, previous } }) => {
-    if (host.status === 'started' && peer.protocols.join() !== previous?.protocols.join())
-      void host.services.push.push()
-  })
+/** Tells the peers of new handlers and addresses. libp2p would also push to all of them a second after the start, when nothing has changed. */
+function pushChanges(host: Host): void {
+  const describe = (): string => [...host.getProtocols(), ...host.getMultiaddrs()].join()
+  let told: string | undefined
+  const push = (): void => {
+    if (host.status !== 'started' || told === describe()) return
+    told = describe()
+    void host.services.push.push()
+  }
+  for (const event of ['start', 'self:peer:update'] as const) host.addEventListener(event, push)
 }
 
 /** libp2p updates its own addresses a second after a listener has closed. That private timer would keep the process alive after a stop. */
@@ -228,7 +234,7 @@ function cancelAddressUpdate(host: Host): void {
 /** The handler of pings echoes all that it gets, and buffers it without limit for a peer that does not read. */
 function limited(echo: StreamHandler): StreamHandler {
   return (stream, connection) => {
-    limitBytes(stream, PING_BYTES)
+    limitBytes(stream, UNREAD_PING_BYTES, () => stream.writableNeedsDrain)
     return echo(stream, connection)
   }
 }

@@ -10,7 +10,14 @@ import {
   identify,
   identifyPush
 } from '@libp2p/identify'
-import { type Connection, type IdentifyResult, type StreamHandler, start } from '@libp2p/interface'
+import {
+  type Connection,
+  type IdentifyResult,
+  type StreamHandler,
+  serviceCapabilities,
+  start,
+  stop
+} from '@libp2p/interface'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { withHandler, withParts } from './components.ts'
 import type { Components } from './types.ts'
@@ -20,12 +27,13 @@ const WAIT_MS = 500
 
 /** The factories of both services. */
 export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit, isVisitor: () => boolean) {
-  const knowsRoles = new WeakSet<Connection>()
+  /** Has only the connections whose peers are identified. */
+  const knowsRoles = new WeakMap<Connection, boolean>()
   /** For each connection whose answer is waiting, the function that ends the wait. */
   const waiting = new WeakMap<Connection, () => void>()
-  /** The connections whose peers got an answer without addresses. */
+  /** The connections whose peers are owed a push. */
   const untold = new WeakSet<Connection>()
-  const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.has(connection)
+  const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.get(connection) === true
 
   // Wraps the handler that answers identify requests.
   const discreet = (answer: StreamHandler, components: Components): StreamHandler => {
@@ -45,15 +53,27 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
 
   const push = (components: Components) => {
     const { connectionManager, events } = components
-    const getConnections = () => connectionManager.getConnections().filter(mayTell)
+    // libp2p skips a peer that is not identified yet, which would never learn of the change. Here its push waits.
+    const isDue = (one: Connection): boolean => untold.has(one) && knowsRoles.has(one) && mayTell(one)
+    const getConnections = () =>
+      connectionManager.getConnections().filter((one) => isDue(one) && untold.delete(one))
     const service = identifyPush(pushInit)(withParts(components, { connectionManager: { getConnections } }))
     events.addEventListener('peer:identify', ({ detail }) => {
       const { connection } = detail
-      if (!ignoresRoles(detail)) knowsRoles.add(connection)
+      knowsRoles.set(connection, !ignoresRoles(detail))
       waiting.get(connection)?.()
-      if (untold.delete(connection) && mayTell(connection)) void service.push()
+      if (isDue(connection)) void service.push()
     })
-    return service
+    return {
+      [serviceCapabilities]: ['@libp2p/identify-push'],
+      start: () => start(service),
+      stop: () => stop(service),
+      async push(): Promise<void> {
+        const connections = connectionManager.getConnections()
+        for (const connection of connections) untold.add(connection)
+        if (connections.length > 0) await service.push()
+      }
+    }
   }
   return { identify: withHandler(identify(init), discreet), push }
 }

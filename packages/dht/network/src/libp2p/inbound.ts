@@ -4,10 +4,12 @@
 //
 // A pending connection has a short timeout and a small byte limit. If its address has no share of the pending slots left, it replaces the
 // oldest pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its
-// share of all connections (shares.ts).
+// share of all connections (shares.ts). A connection is no longer pending once the embedding program serves it.
 import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
+import type { Gate } from '../cluster/gate.ts'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
+import { isOwnProtocol } from '../protocol.ts'
 import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
 
 /** How long a connection may stay pending: twice the time for which new nodes wait for their cluster's id, by default. */
@@ -47,12 +49,16 @@ export class Inbound {
     }
   }
 
-  /** @param decisionOn resolves to whether the peer of a connection is admitted */
-  watch(libp2p: Libp2p, decisionOn: (connection: Connection) => Promise<boolean | undefined>): void {
+  watch(libp2p: Libp2p, gate: Gate): void {
+    libp2p.use(async (stream, connection, next) => {
+      next(stream, connection)
+      if (!isOwnProtocol(stream.protocol) && (await gate.admitsToProgram(connection)))
+        this.#end(connection.timeline)
+    })
     libp2p.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.status !== 'open') return
       connection.addEventListener('close', this.#connections.take(holdersOf(connection)))
-      void decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
+      void gate.decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
     })
   }
 

@@ -15,7 +15,7 @@ const MAX_EXPECTED = 2_048
 const LIBP2P_METADATA = new Set(['AgentVersion', 'ProtocolVersion', 'last-dial-success', 'last-dial-failure'])
 
 /** Returns a function to be called before a peer is dialled. */
-export function limitPassersBy(host: Libp2p, maxBytes = MAX_BYTES): (peer: PeerId) => void {
+export function limitPassersBy(host: Libp2p): (peer: PeerId) => void {
   const expected = new LruMap<string, true>(MAX_EXPECTED)
   const expect = (peer: PeerId): void => void expected.set(peer.toString(), true)
   /** The bytes of each passer-by, in the order of their last updates. */
@@ -42,7 +42,7 @@ export function limitPassersBy(host: Libp2p, maxBytes = MAX_BYTES): (peer: PeerI
     sizes.set(id, sizeOf(peer))
     total += sizes.get(id)!
     for (const oldest of sizes.keys()) {
-      if (total <= maxBytes || oldest === id) return
+      if (total <= MAX_BYTES || oldest === id) return
       const passerBy = parsedPeerId(oldest)
       if (host.getConnections(passerBy).length === 0 && release(oldest)) void host.peerStore.delete(passerBy)
     }

@@ -1,5 +1,5 @@
 // Combines the transports that the embedding program supplies with the built-in ones.
-import type { Transport } from '@libp2p/interface'
+import { serviceCapabilities, type Transport, transportSymbol } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { messageOf, NetworkError } from '../errors.ts'
 import type { Components, TransportFactory } from './types.ts'
@@ -33,9 +33,20 @@ export function withBuiltIn(
     (create: TransportFactory): TransportFactory =>
     (components) => {
       const transport = create(components)
-      return kinds.has(transport[Symbol.toStringTag])
-        ? disabled(transport)
-        : after([...kinds.values()], transport)
+      const kind = transport[Symbol.toStringTag]
+      const isLeft = (address: Multiaddr): boolean =>
+        kinds.values().every((one) => one.listenFilter([address]).length === 0)
+      // A factory has to return a transport, so one that was replaced gets another name and accepts no address.
+      const isReplaced = kinds.has(kind)
+      return {
+        [transportSymbol]: true,
+        [Symbol.toStringTag]: isReplaced ? `replaced ${kind}` : kind,
+        [serviceCapabilities]: ['@libp2p/transport'],
+        dial: (address, options) => transport.dial(address, options),
+        createListener: (options) => transport.createListener(options),
+        dialFilter: (addresses) => (isReplaced ? [] : transport.dialFilter(addresses)),
+        listenFilter: (addresses) => (isReplaced ? [] : transport.listenFilter(addresses).filter(isLeft))
+      }
     }
   return [...given.map(checked), ...builtIn.map(unlessGiven)]
 }
@@ -44,22 +55,4 @@ function transportOf(create: TransportFactory, components: Components): Transpor
   const transport = typeof create === 'function' ? create(components) : undefined
   if (typeof transport?.dialFilter === 'function') return transport
   throw new Error('it is not a factory of a libp2p transport, such as the result of memory()')
-}
-
-/** Makes `transport` skip the addresses on which a preferred transport listens. */
-function after(preferred: readonly Transport[], transport: Transport): Transport {
-  const listenFilter = transport.listenFilter.bind(transport)
-  const isLeft = (address: Multiaddr): boolean =>
-    preferred.every((one) => one.listenFilter([address]).length === 0)
-  transport.listenFilter = (addresses) => listenFilter(addresses).filter(isLeft)
-  return transport
-}
-
-/** A factory has to return a transport, so one that was replaced gets another name and accepts no address. */
-function disabled(transport: Transport): Transport {
-  return Object.assign(transport, {
-    [Symbol.toStringTag]: `replaced ${transport[Symbol.toStringTag]}`,
-    listenFilter: () => [],
-    dialFilter: () => []
-  })
 }

@@ -1,5 +1,5 @@
 // Sets up kad-dht, libp2p's Kademlia implementation. It keeps the routing table (routing-table.ts), answers requests on streams, and serves
-// libp2p's `peerRouting`. It starts no lookups of its own.
+// libp2p's `peerRouting`. It starts no lookups of its own. The package's README says why each private member is used.
 import { contentRoutingSymbol, NotFoundError, type PeerStore, peerDiscoverySymbol } from '@libp2p/interface'
 import { type KadDHT, type KadDHTComponents, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
 import { usable } from '../addresses.ts'

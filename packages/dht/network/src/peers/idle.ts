@@ -2,17 +2,27 @@
 //
 // A node with more than `keptConnections` offers to close those that it has not used for `idleMs`, except those to its k nearest neighbours
 // and to two nodes at each greater distance. The peer agrees if it does not need the connection either. The two have then "parted": both know that the other is
-// not down, and dial again when they have something to send.
+// not down, and dial again when they have something to send. A connection that the embedding program uses, or whose peer it has tagged, is not idle.
 //
 //     A ── {} ──► B        A ◄── {} or { refusal } ── B        A closes the connection
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_CONTACTS, BUCKET_SIZE, compareDistance, sharedPrefixBits } from '@halley/membership'
-import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import type { Connection, Stream } from '@libp2p/interface'
+import { PING_PROTOCOL } from '@libp2p/ping'
 import { openStream } from '../libp2p/dial.ts'
+import type { Host } from '../libp2p/host.ts'
+import { byTimeline } from '../libp2p/muxer.ts'
+import { storedPeer } from '../libp2p/passers-by.ts'
 import type { NetworkTuning } from '../options.ts'
 import { nodePosition } from '../overlay/nearest.ts'
 import type { NodeId } from '../port.ts'
-import { HALLEY_PROTOCOL, KAD_PROTOCOL, LARGE_PROTOCOL, PARTING_PROTOCOL } from '../protocol.ts'
+import {
+  HALLEY_PROTOCOL,
+  isOwnProtocol,
+  KAD_PROTOCOL,
+  LARGE_PROTOCOL,
+  PARTING_PROTOCOL
+} from '../protocol.ts'
 import { JsonChannel } from '../reach/json-channel.ts'
 import { readSignal } from '../reach/messages.ts'
 
@@ -32,7 +42,7 @@ export interface IdleParent {
 
 export class IdleConnections {
   readonly stop: () => void
-  readonly #host: Libp2p
+  readonly #host: Host
   readonly #tuning: NetworkTuning
   readonly #parent: IdleParent
   /** The peers that were used in the current period, and in the one before. Adding to a set for each frame is cheaper than reading the clock. */
@@ -43,11 +53,20 @@ export class IdleConnections {
   /** The peers with which this node has agreed to close the connection, and when. */
   readonly #agreedAt = new Map<NodeId, number>()
 
-  constructor(host: Libp2p, tuning: NetworkTuning, parent: IdleParent) {
+  constructor(host: Host, tuning: NetworkTuning, parent: IdleParent) {
     this.#host = host
     this.#tuning = tuning
     this.#parent = parent
     host.addEventListener('connection:open', ({ detail }) => this.use(detail.remotePeer.toString()))
+    host.use((stream, connection, next) => {
+      // Without yamux, a ping may be a heartbeat (libp2p/heartbeats.ts).
+      const isUse =
+        stream.protocol === PING_PROTOCOL
+          ? byTimeline.has(connection.timeline)
+          : !isOwnProtocol(stream.protocol)
+      if (isUse) stream.addEventListener('close', () => this.use(connection.remotePeer.toString()))
+      next(stream, connection)
+    })
     this.stop = every(Math.min(CROWDED_MS, tuning.idleMs), () => this.#sweep())
   }
 
@@ -66,7 +85,10 @@ export class IdleConnections {
   async accept(stream: Stream, connection: Connection): Promise<void> {
     const channel = new JsonChannel(stream, this.#tuning.dialTimeoutMs)
     await channel.receive(readSignal)
-    const isSpare = this.#isIdle(connection) && !this.#neighbours().has(connection.remotePeer.toString())
+    const isSpare =
+      !(await this.#isTagged(connection)) &&
+      this.#isIdle(connection) &&
+      !this.#neighbours().has(connection.remotePeer.toString())
     if (isSpare) this.#agreedAt.set(connection.remotePeer.toString(), steadyMs())
     await channel.send(isSpare ? {} : { refusal: 'in use' })
     await stream.close()
@@ -74,12 +96,13 @@ export class IdleConnections {
 
   #sweep(): void {
     const { idleMs, maxConnections } = this.#tuning
-    const [now, connections] = [steadyMs(), this.#host.getConnections()]
-    const isCrowded = connections.length > maxConnections / 2
+    const now = steadyMs()
+    const isCrowded = this.#host.services.connectionManager.getConnectionsMap().size > maxConnections / 2
     if (now - this.#sweptAt < idleMs && !isCrowded) return
     this.#sweptAt = now
     this.#usedBefore = this.#used
     this.#used = new Set()
+    const connections = this.#host.getConnections()
     const excess = connections.length - this.#tuning.keptConnections
     if (excess <= 0) return
     const neighbours = this.#neighbours()
@@ -96,6 +119,7 @@ export class IdleConnections {
   }
 
   async #offer(connection: Connection): Promise<void> {
+    if (await this.#isTagged(connection)) return
     const { dialTimeoutMs } = this.#tuning
     const stream = await openStream(connection, PARTING_PROTOCOL, dialTimeoutMs)
     const refusal = await new JsonChannel(stream, dialTimeoutMs).request({})
@@ -108,6 +132,10 @@ export class IdleConnections {
     const peer = remotePeer.toString()
     if (!direct || this.#used.has(peer) || this.#usedBefore.has(peer)) return false
     return streams.every(({ protocol }) => LASTING.includes(protocol)) && this.#parent.mayPart(peer)
+  }
+
+  async #isTagged({ remotePeer }: Connection): Promise<boolean> {
+    return ((await storedPeer(this.#host.peerStore, remotePeer))?.tags.size ?? 0) > 0
   }
 
   #neighbours(): Set<NodeId> {

@@ -21,12 +21,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
-import { dialPeer, parsedPeerId } from '../libp2p/dial.ts'
+import { dialPeer, parsedPeerId, speaks } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
-import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
 import { sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
@@ -288,16 +288,20 @@ export class Presence {
     await this.#addToRoutingTable(connection)
   }
 
-  /** A plain libp2p peer need not run identify. It then counts as one that names no protocols. */
+  /**
+   * A plain libp2p peer is served even if identify fails, and then counts as one that names no protocols. So does any peer behind a
+   * circuit relay that limits the connection, because Halley's protocols do not run there.
+   */
   async #identify(connection: Connection): Promise<IdentifyResult> {
+    const isLimited = connection.limits !== undefined
     try {
-      return await this.#libp2p.services.identify.identify(connection)
+      const identified = await this.#libp2p.services.identify.identify(connection)
+      if (!isLimited) return identified
     } catch (error) {
-      if (!isUnsupportedProtocol(error)) throw error
-      // libp2p's identify push gives up at the first connected peer that is not in the store.
-      await this.#libp2p.peerStore.merge(connection.remotePeer, {})
-      return { peerId: connection.remotePeer, connection, protocols: [], listenAddrs: [] }
+      const mayBeNode = !isLimited && !isUnsupportedProtocol(error)
+      if (mayBeNode && (await speaks(connection, HANDSHAKE_PROTOCOL, this.#tuning.dialTimeoutMs))) throw error
     }
+    return { peerId: connection.remotePeer, connection, protocols: [], listenAddrs: [] }
   }
 
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
@@ -404,7 +408,8 @@ export class Presence {
 
   /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */
   async #onDisconnect(id: NodeId): Promise<void> {
-    if (!this.#expected.delete(id) || this.#stopped) return this.#onLost(id)
+    const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
+    if (!this.#expected.delete(id) || isPlain || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
     const source = this.#roster.get(id)?.source
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0

@@ -21,7 +21,10 @@ import { readHandover } from './messages.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { StreamConnection } from './stream-connection.ts'
 
+const NAME = 'halley-relayed'
 const CIRCUIT = '/p2p-circuit'
+/** An address that continues otherwise, as with /webrtc, belongs to another transport. */
+const ENDS_AT_PEER = /\/p2p-circuit(\/p2p\/\w+)?$/
 
 export function isRelayed(address: Multiaddr | string): boolean {
   return address.toString().includes(CIRCUIT)
@@ -39,15 +42,23 @@ export function behindRelay(relay: Multiaddr): Multiaddr {
 
 /** @param connections the limit on relayed connections that one connection to a relay may carry */
 export function relayedTransport(connections: number): (components: Components) => Transport & Startable {
-  return ({ peerId, registrar, upgrader, connectionManager }) => ({
+  return ({ peerId, registrar, upgrader, connectionManager, transportManager }) => ({
     [transportSymbol]: true,
-    [Symbol.toStringTag]: 'halley-relayed',
+    [Symbol.toStringTag]: NAME,
     start: () =>
       registrar.handle(RELAYED_PROTOCOL, (...from) => accept(upgrader, ...from), streamLimit(connections)),
     stop() {},
     // A relay does not dial its clients through itself.
-    dialFilter: (addresses) => addresses.filter((one) => isRelayed(one) && !isViaRelay(one, peerId)),
-    dial: (address, options) => dial(connectionManager, address, options, connections),
+    dialFilter: (addresses) =>
+      addresses.filter((one) => ENDS_AT_PEER.test(`${one}`) && !isViaRelay(one, peerId)),
+    dial: (address, options) =>
+      dial(connectionManager, address, options, connections).catch((error: unknown) => {
+        // The addresses of libp2p's circuit relays look the same, and the embedding program may have a transport for them.
+        const other = transportManager
+          .getTransports()
+          .find((one) => one[Symbol.toStringTag] !== NAME && one.dialFilter([address]).length > 0)
+        return other?.dial(address, options) ?? Promise.reject(error)
+      }),
     listenFilter: () => [],
     createListener() {
       throw new Error('relays are found by reachability.ts, and are not listened on')
