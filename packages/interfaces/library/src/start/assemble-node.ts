@@ -96,7 +96,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const stopClasses = (): void => stopping.abort()
   closers.push(stopClasses)
   const router = options.contentRouting && { halleyTopics: () => contentRouter(assembled.promise) }
-  const services = { ...options.services, ...router }
+  const services = router ? { ...options.services, ...router } : (options.services ?? {})
   const { network, neighbours } = await connect(
     { ...opened, options: { ...options, services } },
     cores,
