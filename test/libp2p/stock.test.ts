@@ -13,7 +13,6 @@ import { tcp } from '@libp2p/tcp'
 import { byteStream, lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CreateNodeOptions } from 'halley'
-import type { Libp2pOptions } from 'libp2p'
 import { eventually, until } from '../support/wait.ts'
 import { ECHO, echo, say, startNode, startPlain } from './nodes.ts'
 
@@ -34,9 +33,9 @@ const stock: Start = (t, { services, transports = [], listen = [LOOPBACK] } = {}
       identify: identify(PATIENT),
       push: identifyPush({ ...PATIENT, debounce: 50, maxInboundStreams: 4, maxOutboundStreams: 4 }),
       ping: ping(),
-      ...services
+      ...(services as object)
     }
-  } as Libp2pOptions<never>)
+  }) as never
 
 const halley: Start = async (t, options) => (await startNode(t, options)).libp2p
 

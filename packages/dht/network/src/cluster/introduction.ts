@@ -118,8 +118,10 @@ export class Introductions {
       AgentVersion: Buffer.from(agentVersion),
       ProtocolVersion: Buffer.from(PROTOCOL_VERSION)
     }
-    await peerStore.merge(peerId, { metadata })
-    await peerStore.patch(peerId, { protocols, ...(multiaddrs.length > 0 && { multiaddrs }) })
+    const stored = await peerStore.merge(peerId, { metadata, protocols, multiaddrs })
+    // Updates are costly, and most entries have nothing outdated to remove.
+    if (stored.protocols.length > protocols.length || stored.addresses.length > multiaddrs.length)
+      await peerStore.patch(peerId, { protocols, ...(multiaddrs.length > 0 && { multiaddrs }) })
     const key = peerId.publicKey && { publicKey: publicKeyToProtobuf(peerId.publicKey) }
     const detail = { ...told, ...key, protocolVersion: PROTOCOL_VERSION, peerId, connection }
     services.events.safeDispatchEvent('peer:identify', { detail })
