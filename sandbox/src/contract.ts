@@ -134,7 +134,8 @@ export type Call =
       readonly nodes?: readonly string[]
     }
   | { readonly id: number; readonly type: 'delete'; readonly key: string; readonly payload?: Value }
-  | { readonly id: number; readonly type: 'lookup'; readonly key: string }
+  /** The payload has the options. */
+  | { readonly id: number; readonly type: 'lookup'; readonly key: string; readonly payload?: Value }
   /**
    * A method of the instance with this key, or a query function of the class with this name. The payload is `{ method, args }`, and each
    * argument is `{ value }`, or `{}` if it is undefined.

@@ -510,6 +510,10 @@ class Libp2pNetwork implements Network {
     return this.#overlay.closest(key, count, options)
   }
 
+  withSilent(key: string, list: readonly NodeId[]): NodeId[] {
+    return this.#overlay.core.withSilent(key, list)
+  }
+
   learn(peer: NodeId, addresses: readonly string[]): void {
     if (peer === this.self) return
     this.#directory.learn(peer, addresses)

@@ -41,6 +41,9 @@ export interface Network {
    */
   closest(key: string, count: number, options?: ClosestOptions): Promise<NodeId[]>
 
+  /** Adds to a key's list the nodes that it lacks because they have lately not answered this node. */
+  withSilent?(key: string, list: readonly NodeId[]): NodeId[]
+
   /** Another node says that the peer can be dialled at these multiaddrs. They are tried when there is a frame for the peer. */
   learn(peer: NodeId, addresses: readonly string[]): void
 

@@ -23,6 +23,8 @@ export interface Call {
   readonly key: Key
   /** The nodes to ask, or to give the object to. */
   readonly nodes?: readonly NodeId[]
+  /** A lookup also names the nodes that do not answer this one. */
+  readonly withUnreachable?: true
   /** The argument of a get or a delete. */
   readonly payload?: EncodedValue
   /** The value to put. Default: the object itself, as it is after the event. */
@@ -49,7 +51,7 @@ export type CallAnswer =
   /** There is no such object. */
   | { readonly absent: true }
   /** The result of a lookup. */
-  | { readonly nodes: readonly NodeId[] }
+  | { readonly nodes: readonly NodeId[]; readonly unreachable?: readonly NodeId[] }
   /** The answers of the nodes that the call named. */
   | { readonly answers: readonly NodeAnswer[] }
 

@@ -33,6 +33,9 @@ import type { Origin } from './request/origin.ts'
 export interface CallsInit {
   readonly self: NodeId
   readonly replication: Pick<Replication, 'nodesOf' | 'copies'>
+  readonly isDown: (node: NodeId) => boolean
+  /** Adds the nodes that would be on a key's list if they answered this node. */
+  readonly withSilent: (key: Key, list: readonly NodeId[]) => readonly NodeId[]
   readonly now: () => Millis
   readonly origin: Pick<Origin, 'start'>
   /** Reports the bytes of the object that were sent to nodes that its handlers named. */
@@ -54,7 +57,7 @@ export class Calls {
   make(effect: CallEffect, now: Millis): void {
     const { key, call } = effect
     const { replication } = this.#init
-    const lookedUp = (list: readonly NodeId[]): void => this.#done(effect, { nodes: list.slice(0, REPLICAS) })
+    const lookedUp = (list: readonly NodeId[]): void => this.#done(effect, this.#lookedUp(effect, list))
     if (call.type === 'lookup') return replication.nodesOf(call.key, now, lookedUp, true)
     if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list))
     const id = this.#next--
@@ -79,21 +82,37 @@ export class Calls {
     replication.copies(now)[type](key, nodes, (bytes) => sent(key, bytes))
   }
 
+  #lookedUp({ call }: CallEffect, list: readonly NodeId[]): CallAnswer {
+    if (!call.withUnreachable) return { nodes: list.slice(0, REPLICAS) }
+    const { withSilent, isDown } = this.#init
+    const nodes = withSilent(call.key, list).slice(0, REPLICAS)
+    return { nodes, unreachable: nodes.filter((node) => !list.includes(node) || isDown(node)) }
+  }
+
   #askNodes(effect: CallEffect, list: readonly NodeId[]): void {
     const { key, call } = effect
     const nodes = [...new Set(call.nodes)]
-    const foreignNode = nodes.find((node) => !list.includes(node))
+    const unlisted = nodes.filter((node) => !list.includes(node))
+    // A get may name all nodes of a lookup, also the unreachable ones.
+    const foreignNode = unlisted.find(
+      (node) => call.type !== 'get' || !this.#init.withSilent(key, list).includes(node)
+    )
     if (foreignNode !== undefined) {
       const message = `${foreignNode.slice(0, 128)} is not responsible for this object; comet.lookup() tells who is`
       return this.#failed(effect, { code: 'NODE_FOREIGN', message })
     }
     const copies = this.#init.replication.copies(this.#init.now())
-    if (call.type === 'get') this.#gather(effect, nodes, copies)
+    if (call.type === 'get') this.#gather(effect, nodes, unlisted, copies)
     else copies.give(key, nodes, (answers) => this.#done(effect, { answers }))
   }
 
   /** Asks each node for its own copy's answer to a get. The call is done when all have answered. */
-  #gather(effect: CallEffect, nodes: readonly NodeId[], copies: ExtraCopies): void {
+  #gather(
+    effect: CallEffect,
+    nodes: readonly NodeId[],
+    silent: readonly NodeId[],
+    copies: ExtraCopies
+  ): void {
     const { key, call } = effect
     const answers = new Map<NodeId, NodeAnswer>()
     const onAnswer = (answer: NodeAnswer): void => {
@@ -105,6 +124,7 @@ export class Calls {
     const request: ClientRequest = { op: 'get', key, ...defined({ payload: call.payload }), alone: true }
     for (const node of nodes) {
       if (node === this.#init.self) onAnswer({ node, failure: OWN_NODE })
+      else if (silent.includes(node)) onAnswer({ node, failure: SILENT })
       else copies.ask(node, request, this.#callerOf(effect), (response) => onAnswer(answerOf(node, response)))
     }
   }
@@ -164,6 +184,7 @@ const YES = encodeValue(true)
 const NO = encodeValue(false)
 
 const OWN_NODE: Failure = { code: 'OWN_NODE', message: 'this node runs the handler, which has `local`' }
+const SILENT: Failure = { code: 'TIMEOUT', message: 'the node has not answered lately, and was not asked' }
 const NO_COPY: Failure = { code: 'NOT_FOUND', message: 'the node has no copy of the object' }
 const ANSWERS_TOO_LARGE: Failure = {
   code: 'VALUE_TOO_LARGE',

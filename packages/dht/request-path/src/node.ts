@@ -96,6 +96,8 @@ export interface NodeInit
   readonly sources?: StoredSources
   /** The nodes that have to agree on the creation of the groups, outside a ring. */
   readonly electorate?: () => Electorate
+  /** `Overlay.withSilent`. Undefined if the overlay cannot tell. */
+  readonly withSilent?: (key: Key, list: readonly NodeId[]) => readonly NodeId[] | undefined
   /** The version of the class that a key belongs to, from this node's copy of the catalog. */
   readonly classOf?: (key: Key) => ClassVersion | undefined
   /** Protects the classes that have an owner from the requests of strangers. */
@@ -299,6 +301,8 @@ export class Node {
     this.#calls = new Calls({
       ...parts,
       origin,
+      // A ring lists its members whether they answer or not.
+      withSilent: (key, list) => (this.membership ? list : (init.withSilent?.(key, list) ?? list)),
       called: (turn, result) => this.#objects.called(turn, result),
       sent: (key, bytes) => this.#objects.sent(key, bytes, this.#now)
     })

@@ -70,8 +70,8 @@ export interface Comet {
   put(key: string, data: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /** Deletes another object, unless its `onDelete` refuses; false if there is none. Only for code that an operator has signed. */
   delete(key: string, payload?: unknown): Promise<boolean>
-  /** The nodes that are responsible for a key. Default: the object's own key. */
-  lookup(key?: string): Promise<readonly Neighbor[]>
+  /** The nodes that are responsible for a key. Default: the object's own key. With `unreachable`, also those that do not answer this node. */
+  lookup(key?: string, options?: { readonly unreachable?: boolean }): Promise<readonly Neighbor[]>
   /** Answers a waiting caller of this or an earlier event. Each capability can be used once. */
   reply(capability: string, data?: unknown): void
   /** Answers all of these waiting callers, at most 1,024, with the same data. It is one action. */
@@ -142,6 +142,8 @@ export interface Neighbor {
   readonly id: string
   /** IP address of the node, if the node that runs the handler knows it. */
   readonly address?: string
+  /** The node does not answer the one that runs the handler. Only a lookup with the option `unreachable` tells. */
+  readonly unreachable?: boolean
 }
 
 /** The result for one node that was given a copy. Without `error`, it keeps the copy. */

@@ -70,8 +70,8 @@ export const callMethods = {
   delete(other, payload) {
     return ask('delete', other, undefined, undefined, payload)
   },
-  lookup(other) {
-    return ask('lookup', other === undefined ? key : other, undefined, undefined, undefined)
+  lookup(other, options) {
+    return ask('lookup', other === undefined ? key : other, undefined, undefined, options)
   }
 }
 

@@ -188,6 +188,24 @@ export class Overlay {
     })
   }
 
+  /**
+   * Inserts into a key's list, by their distance, the nodes that it lacks because they have lately not answered. The checks of this
+   * node's own position ask such neighbours again for as long as anybody names them.
+   */
+  withSilent(key: string, list: readonly NodeId[]): NodeId[] {
+    const { roster, positionOf, options, now } = this.#init
+    const { position } = targetOf(key)
+    const since = now() - CHECK_MS.most - OUTSIDER_REFRESHES * options.refreshMs
+    const all = [...list]
+    for (const id of roster.silent.keys()) {
+      if (roster.silent.peek(id)! < since || list.includes(id)) continue
+      const place =
+        all.findLastIndex((other) => compareDistance(position, positionOf(other), positionOf(id)) < 0) + 1
+      if (place < options.k) all.splice(place, 0, id)
+    }
+    return all
+  }
+
   /** How many of the k nearest nodes that the last join has heard of have not answered so far. If its contacts have not answered, all k count. */
   get unmet(): number {
     const [heard, respondents] = [this.#joinLookup?.heard ?? [], this.#joinLookup?.respondents ?? []]
@@ -407,6 +425,8 @@ export class Overlay {
       if (peer === undefined)
         this.#outsiders.set(id, { at: now(), is: named === undefined ? 'silent' : 'other' })
       else peer.hasAnswered ||= named !== undefined
+      if (peer === undefined && named === undefined) roster.silent.set(id, now())
+      else roster.silent.delete(id)
       // A first dial may fail because a machine is busy, or a relay is not ready, so it is retried. Without that node, this one would disagree with all
       // others about the homes of some keys, and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries

@@ -12,7 +12,7 @@
 //      there is one. If its address has used up its share (../peers/shares.ts), it replaces only a node of that address.
 //
 // The current time is an argument of each method, so that tests need no clock.
-import type { NodeId } from '@halley/model'
+import { LruMap, type NodeId } from '@halley/model'
 import { type Holder, NO_SOURCE, Shares } from '../peers/shares.ts'
 import { BUCKET_SIZE, nearestTo, sharedPrefixBits } from './distance.ts'
 
@@ -58,6 +58,8 @@ export interface KnownPeer {
 /** This many nodes take about 4 MB, and finding the nearest among them takes less than 100 µs. */
 const MAX_KNOWN_PEERS = 4096
 
+const MAX_SILENT = 256
+
 /** A node that has been unseen for this multiple of `forgetAfterMs` is not merely restarting if a dial fails. */
 const LONG_UNSEEN = 10
 
@@ -67,6 +69,8 @@ export class Roster {
   hasSelf = true
   /** Grows with every change of a node's entry. */
   revision = 0
+  /** Nodes that are missing from the roster because they do not answer, and when they last failed. Only objects that measure read this. */
+  readonly silent = new LruMap<NodeId, number>(MAX_SILENT)
   readonly #selfPosition: Uint8Array
   readonly #init: RosterInit
   readonly #shares: Shares
@@ -109,6 +113,7 @@ export class Roster {
       known.failingSinceMs = undefined
       return false
     }
+    this.silent.delete(id)
     if (!this.#shares.hasRoomFor([source]) && !this.#makeRoom(source)) return false
     const position = this.#init.positionOf(id)
     const peer = {
@@ -158,6 +163,7 @@ export class Roster {
     known.failingSinceMs ??= nowMs
     const isGone =
       nowMs - known.failingSinceMs >= forgetAfterMs || nowMs - known.lastSeenMs >= LONG_UNSEEN * forgetAfterMs
+    if (isGone) this.silent.set(id, nowMs)
     return isGone && this.#forget(known)
   }
 

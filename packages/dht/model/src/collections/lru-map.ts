@@ -81,6 +81,11 @@ export class LruMap<K, V> {
     return values
   }
 
+  /** In no particular order. */
+  keys(): Iterable<K> {
+    return this.#entries.keys()
+  }
+
   #touch(entry: Entry<K, V>): void {
     if (entry === this.#newest) return
     this.#unlink(entry)

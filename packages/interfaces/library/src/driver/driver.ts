@@ -256,6 +256,10 @@ export class Driver {
     this.#network?.send(peer, encodeMessage(message))
   }
 
+  withSilent(key: string, list: readonly NodeId[]): NodeId[] | undefined {
+    return this.#network?.withSilent?.(key, list)
+  }
+
   /** The members of the ring or the nodes that this one knows, and whether each is up. */
   others(): Map<NodeId, boolean> {
     const { node } = this.#init

@@ -179,6 +179,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     disk: orderDisk(storage),
     sources: diskSources(storage),
     electorate: () => electorate.current,
+    withSilent: (key, list): readonly string[] | undefined => driver.withSilent(key, list),
     classOf: (key) => classes().catalog.classOf(key),
     classGuard: (...asked) => classes().guard(...asked),
     indexes: () => classes().indexes.wanted,

@@ -143,7 +143,12 @@ export class World {
     { handle = withCaches(handleAtOnce), rejecting = () => {} }: Handlers = {}
   ) {
     this.#options = options
-    this.#build = (init) => build({ indexes: () => this.outside.indexes?.(init.self), ...init })
+    this.#build = (init) =>
+      build({
+        indexes: () => this.outside.indexes?.(init.self),
+        withSilent: (key, list) => this.overlay.withSilent(init.self, key, list),
+        ...init
+      })
     const prng = createPrng(`${seed}/world`)
     this.#prng = prng
     const { agenda, trace, hosts } = this

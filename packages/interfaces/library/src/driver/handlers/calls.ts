@@ -4,6 +4,7 @@ import {
   decodeBoxed,
   defined,
   encodeValue,
+  isPlainObject,
   markUndefined,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
@@ -38,7 +39,10 @@ function readOf({ id, type, key, payload }: SandboxRead): ReadCall {
 function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
   const { id, type } = action
   const key = parseKey(action.key)
-  if (type === 'lookup') return { id, type, key }
+  if (type === 'lookup') {
+    const withUnreachable = isPlainObject(action.payload) && action.payload.unreachable === true
+    return { id, type, key, ...(withUnreachable && { withUnreachable }) }
+  }
   const nodes = type === 'delete' ? undefined : action.nodes
   const named = nodes === undefined ? {} : { nodes }
   if (type === 'put') {
@@ -61,7 +65,7 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
 function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
   if ('value' in answer) return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
-  if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts) }
+  if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts, answer.unreachable) }
   return { value: answer.answers.map(nodeAnswer) }
 }
 
@@ -93,7 +97,14 @@ export function nodeAddressesOf(
 }
 
 /** Nodes as handlers see them. */
-export function describeNodes(ids: readonly string[], whereabouts: (() => NodeAddresses) | undefined): Value {
+export function describeNodes(
+  ids: readonly string[],
+  whereabouts: (() => NodeAddresses) | undefined,
+  unreachable?: readonly string[]
+): Value {
   const known = whereabouts?.()
-  return ids.map((id) => ({ id, ...defined({ address: known?.get(id) }) }))
+  return ids.map((id) => ({
+    id,
+    ...defined({ address: known?.get(id), unreachable: unreachable?.includes(id) })
+  }))
 }

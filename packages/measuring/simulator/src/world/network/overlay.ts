@@ -135,6 +135,10 @@ export class Overlay {
     this.#members.of(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
   }
 
+  withSilent(node: NodeId, key: Key, list: readonly NodeId[]): NodeId[] | undefined {
+    return this.#members.of(node).core?.withSilent(key, list)
+  }
+
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
     const member = this.#members.of(node)
@@ -186,6 +190,8 @@ export class Overlay {
   /** `node` no longer counts `peer` among the homes. */
   forget(node: NodeId, peer: NodeId): void {
     const member = this.#members.of(node)
+    if (member.roster.has(peer) && !this.isVisitor(peer))
+      member.roster.silent.set(peer, this.#init.agenda.now)
     member.roster.remove(peer)
     member.listed = undefined
   }
