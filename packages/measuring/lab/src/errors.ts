@@ -15,6 +15,11 @@ export const LAB_ERRORS = {
     means: 'the folder for the results of an experiment cannot be made; details: folder',
     advice: 'The message says why.'
   },
+  ROWS_MISSING: {
+    means:
+      'measuring objects failed and returned no rows, or no row has a column that the file names; details: folder',
+    advice: 'See the warnings, and `failures.csv` in the folder.'
+  },
   RESULTS_TAKEN: {
     means:
       'the folder has other files, or results that are not of this experiment file, and nothing was changed; details: folder',

@@ -1,9 +1,11 @@
 // The lab: runs experiments on simulated and real networks from one file, and writes the tables and plots that a paper needs.
 
+export { type CometProgress, evaluateComet } from './comet/evaluation.ts'
 export { type Crawled, crawlNetwork, walkKadDht } from './crawl/study.ts'
 export type { Walker } from './crawl/walker.ts'
 export { LabError } from './errors.ts'
 export { type Experiment, ExperimentError, readExperiment } from './experiment/read.ts'
+export type { RunningNetwork } from './objects/network.ts'
 export { type Listed, listExperiments } from './results/catalogue.ts'
 export { type Comparison, compareFolders } from './results/compare.ts'
 export { runExperiment } from './results/folder.ts'
@@ -18,5 +20,5 @@ export {
   type Verdict,
   verdictsOf
 } from './results/summary.ts'
-export { type Warning, warningsOf } from './results/warnings.ts'
+export { shortfallOf, type Warning, warningsOf } from './results/warnings.ts'
 export { explainLookup, traceOf } from './results/why.ts'

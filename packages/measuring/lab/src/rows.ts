@@ -116,6 +116,38 @@ export interface WantedRow {
   readonly cause?: 'left' | 'displaced' | 'successors'
 }
 
+export type Cell = number | string | boolean | null
+
+/** One row that an object has measured. */
+export interface ObjectRow {
+  readonly object: number
+  /** When the lab collected it, since the start of the run. */
+  readonly collectedMs: number
+  readonly cells: Readonly<Record<string, Cell>>
+}
+
+/** Similar failures, with the message of the first. */
+export interface FailureRow {
+  /** The event whose handler failed, or `collect` if the lab could not read an object. */
+  readonly event: string
+  readonly code: string
+  readonly message: string
+  readonly count: number
+  readonly objects: number
+}
+
+/** What the objects of a run with a program have done. */
+export interface ObjectResults {
+  readonly rows: readonly ObjectRow[]
+  /** The share of the objects that the last collection has read. Absent if the run collects nothing. */
+  readonly collected?: number
+  /** How many objects once answered with none of the rows that they had before. */
+  readonly withGaps: number
+  /** The most frequent first. */
+  readonly failures: readonly FailureRow[]
+  readonly hasAllFailures: boolean
+}
+
 export interface Recorder {
   lookup(row: LookupRow): void
   node(row: NodeRow): void
@@ -123,6 +155,8 @@ export interface Recorder {
   readonly step?: (row: StepRow) => void
   /** Set only when `why` repeats a run. Receives the `wanted` nodes of each lookup, nearest first, before its LookupRow. */
   readonly wanted?: (row: WantedRow) => void
+  /** Called at the end of a run with a program. */
+  readonly objects?: (results: ObjectResults) => void
   /** Reports why the run's results cannot be trusted. */
   readonly warn?: (text: string) => void
   /** The share of the run that is done, from 0 to 1. */

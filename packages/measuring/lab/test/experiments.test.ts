@@ -33,7 +33,12 @@ const SMALL: Readonly<Record<string, SmallForm>> = {
   'chord-failures': { rising: ['timeouts.mean', 'failures=0%', 'failures=20%', 'failures=50%'] },
   churn: { nodes: 24, lookups: 200, rising: ['success', 'kademlia-20-hourly', 'halley'] },
   comet: {
-    rising: ['lifetime.p50', 'outside nat.share=40%', 'outside nat.share=0%', 'inside nat.share=40%']
+    rising: [
+      'lifetime.p50',
+      ...['lost=10% observe.contact=2h', 'lost=0% observe.contact=2min'].map(
+        (one) => `again=yes ${one} sessions.shape=1`
+      )
+    ]
   },
   coordinates: {
     nodes: 50,

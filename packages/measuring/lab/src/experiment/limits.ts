@@ -5,10 +5,12 @@
 //   depth      on: sim                            on: local
 //   overlay    the model of routing alone         real kad-dht nodes (REAL_KAD_DHT)
 //   nodes      whole simulated nodes (HALLEY)     real Halley nodes (REAL_HALLEY)
+//
+// With `on: network`, the lab controls nothing but its objects (IN_A_NETWORK).
 import { FIELDS, fieldsByPath, MAX_STATE_BYTES, type Settings } from './settings.ts'
 
-/** Where runs take place: in virtual time, or by real nodes on this machine. */
-export type Place = 'sim' | 'local'
+/** Where runs take place: in virtual time, by real nodes on this machine, or in a running network. */
+export type Place = 'sim' | 'local' | 'network'
 
 export interface Unsupported {
   /** The offending field. */
@@ -59,13 +61,19 @@ const ALWAYS = [
 
 const REAL_HALLEY: RunnerSupport = {
   why: 'real nodes run Halley, which decides this itself',
-  free: [...ALWAYS, 'program', 'quorum', ...inGroup('workload', ['puts', 'payload', 'size', 'sizes'])],
+  free: [
+    ...ALWAYS,
+    'program',
+    'collect',
+    'quorum',
+    ...inGroup('workload', ['puts', 'payload', 'size', 'sizes'])
+  ],
   restricted: { 'overlay.protocol': ['kademlia', 'kad-dht', 'ring'] }
 }
 
 const HALLEY: RunnerSupport = {
   why: 'whole nodes run Halley, which decides this itself',
-  free: [...REAL_HALLEY.free, 'bandwidth', 'odd', ...inGroup('overlay', ['k', 'alpha', 'timeout'])],
+  free: [...REAL_HALLEY.free, 'bandwidth', 'odd', 'upkeep', ...inGroup('overlay', ['k', 'alpha', 'timeout'])],
   restricted: REAL_HALLEY.restricted
 }
 
@@ -88,11 +96,27 @@ const REAL_KAD_DHT: RunnerSupport = {
   }
 }
 
+const IN_A_NETWORK =
+  /^(?:depth|program|collect|warmup|duration|measured|quorum\..|workload\.(?:objects|payload))$/
+
+/** Whether a field has no effect in a running network. A file may have it for its other places, but must not vary it. */
+export function isIgnoredInNetwork(path: string): boolean {
+  return !IN_A_NETWORK.test(path)
+}
+
 /** @param written the fields that the file sets */
 export function findUnsupported(settings: Settings, on: Place, written: ReadonlySet<string>): Unsupported[] {
   const { depth, nodes, overlay, quorum, phases, program } = settings
   const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
   const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
+  if (settings.collect !== undefined && depth === 'nodes' && program === undefined)
+    return [{ path: 'collect', text: 'collect needs a program, whose onGet returns the rows' }]
+  if (on === 'network') {
+    const text = '--on network runs measuring objects: write program, collect and workload.objects'
+    return settings.collect === undefined || program === undefined || settings.workload.objects === 0
+      ? [{ path: 'collect', text }]
+      : []
+  }
   const isTooLarge = nodes > MAX_TABLES && (!overlay.halley || overlay.tables === 'joined')
   const isModel = depth === 'overlay' && on === 'sim'
   if (isModel && isTooLarge) {

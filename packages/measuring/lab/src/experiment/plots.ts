@@ -21,9 +21,9 @@ export type NamedPlot = (typeof NAMED_PLOTS)[number]
 export type Labels = ReadonlyMap<string, string>
 
 export interface Plot {
-  /** A metric, or one of NAMED_PLOTS. */
+  /** A metric, a column, or one of NAMED_PLOTS. */
   readonly of: string
-  /** The path of a swept field, or `variant`. */
+  /** The path of a swept field, or `variant`. For a column: another column. */
   readonly x?: string | undefined
   /** The variants that it shows, in the order of the legend. */
   readonly variants?: readonly string[] | undefined
@@ -36,10 +36,18 @@ export interface Plot {
   readonly yScale?: 'linear' | 'log' | undefined
 }
 
+/** A metric of a column, whose name may have dots: the column, and the statistic. */
+export const OF_A_COLUMN = /^(rows\..+)\.(mean|min|max|sd|p\d+(?:\.\d+)?|share\d+)$/s
+
 const OPTIONS = ['plot', 'x', 'series', 'name', 'title', 'xLabel', 'yLabel', 'xScale', 'yScale']
 
 export function isNamedPlot(name: string): name is NamedPlot {
   return NAMED_PLOTS.some((one) => one === name)
+}
+
+/** Whether the name is that of a column of the objects' rows, such as `rows.silent`. With a statistic, it would be a metric. */
+export function isColumn(name: string): boolean {
+  return /^rows\../s.test(name) && !OF_A_COLUMN.test(name)
 }
 
 export function readPlots(section: Entry, scope: Scope): Plot[] {
@@ -62,12 +70,16 @@ export function readPlots(section: Entry, scope: Scope): Plot[] {
     if (field('plot') === undefined)
       document.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')
     const of = checked('plot', (text) => {
-      const fault = isNamedPlot(text) ? undefined : scope.metricFault(text)
+      const fault = isNamedPlot(text) || isColumn(text) ? undefined : scope.metricFault(text)
       return fault && `${fault} (a plot shows a metric, or is one of ${joinWithOr(NAMED_PLOTS)})`
     })
     const axes = [...sweptPaths(scope), 'variant']
     const x = checked('x', (text) => {
       if (of !== undefined && isNamedPlot(of)) return `the plot ${of} has its own x axis`
+      if (of !== undefined && isColumn(of))
+        return isColumn(text)
+          ? undefined
+          : `x is '${text}'; allowed: another column, such as rows.at. For a swept field, plot ${of}.mean`
       return axes.includes(text) ? undefined : `x is '${text}'; allowed: ${joinWithOr(axes)}`
     })
     const series = field('series')
@@ -94,7 +106,7 @@ export function readLabels(section: Entry, scope: Scope): Labels {
   const swept = sweptPaths(scope)
   const hint = `. A label can also be for ${joinWithOr([...swept, 'a metric'])}`
   for (const { name, line } of entries)
-    if (!swept.includes(name) && scope.metricFault(name) !== undefined)
+    if (!swept.includes(name) && !isColumn(name) && scope.metricFault(name) !== undefined)
       selectVariants(scope, name, line, hint)
   return labelsOf(entries, scope)
 }

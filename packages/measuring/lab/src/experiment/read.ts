@@ -10,7 +10,7 @@ import { ALL_FIELDS } from './field-paths.ts'
 import { LayerReader } from './layers.ts'
 import type { Place } from './limits.ts'
 import { OwnProtocols } from './own.ts'
-import { isNamedPlot, type Labels, type Plot, readLabels, readPlots } from './plots.ts'
+import { isColumn, isNamedPlot, type Labels, type Plot, readLabels, readPlots } from './plots.ts'
 import { Resolver } from './resolve.ts'
 import type { Settings } from './settings.ts'
 import { MAX_RUNS, readPhases, readSeeds, readVariants, type Scope } from './variants.ts'
@@ -31,7 +31,7 @@ export interface Experiment {
   readonly labels?: Labels
   /** The absolute paths of the files that it names, by their paths as they are written. */
   readonly files?: ReadonlyMap<string, string>
-  /** By variant: the fields that have no effect at its `depth`, in a file that compares the overlay model with whole nodes. */
+  /** By variant: the fields that have no effect at its `depth`, in a file that compares the overlay model with whole nodes, or in a running network. */
   readonly ignored?: ReadonlyMap<string, readonly string[]>
 }
 
@@ -115,7 +115,7 @@ export function readExperiment(
   const [source, about] = [document.text(section('source')), document.text(section('about'))]
   const [plotsSection, labelsSection] = [section('plots'), section('labels')]
   const plots = plotsSection && readPlots(plotsSection, scope)
-  const plottedMetrics = (plots ?? []).flatMap(({ of }) => (isNamedPlot(of) ? [] : of))
+  const plottedMetrics = (plots ?? []).flatMap(({ of }) => (isNamedPlot(of) || isColumn(of) ? [] : of))
   const experiment: Experiment = {
     title: document.text(section('title')) ?? (file.split('/').at(-1) ?? '').replace(/\.ya?ml$/, ''),
     ...defined({ source, about }),

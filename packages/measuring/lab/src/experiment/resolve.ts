@@ -5,7 +5,7 @@
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
-import { findIgnored, findUnsupported, type Place } from './limits.ts'
+import { findIgnored, findUnsupported, isIgnoredInNetwork, type Place } from './limits.ts'
 import { type OwnProtocols, readParameter } from './own.ts'
 import { joinWithOr } from './quantities.ts'
 import { FIELDS, type Field, type Phase, type Settings } from './settings.ts'
@@ -38,16 +38,29 @@ export class Resolver {
   resolve(variants: readonly Variant[], phases: readonly PhaseLayer[]): ResolvedVariant[] {
     const modelled = this.#on === 'sim' ? modelledBy(variants) : new Set<LayerValue>()
     const resolved = variants.map((variant) => {
-      const base = merge(variant.layers)
+      const base = withImplied(variant.layers)
       const settings = this.#settingsOf(base, phases)
-      const written = merge([base, ...phases.map(({ layer }) => layer)])
+      const written = merge([...variant.layers, ...phases.map(({ layer }) => layer)])
       this.#checkSupport(settings, written, modelled)
+      if (this.#on === 'network')
+        return { ...variant, settings, ignored: this.#ignoredInNetwork(variant, written) }
       const ignored = this.#on === 'sim' ? findIgnored(settings, new Set(written.keys())) : []
       return { ...variant, settings, ignored }
     })
     for (const [{ line }, fault] of this.#unused)
       if (fault !== undefined) this.#document.addFault(line, fault)
     return resolved
+  }
+
+  /** Variants that differed in an ignored field would label chance as its effect, so they are refused. */
+  #ignoredInNetwork({ layers: [, ...varied] }: Variant, written: Layer): string[] {
+    for (const [path, { line }] of merge(varied))
+      if (isIgnoredInNetwork(path))
+        this.#document.addFault(
+          line,
+          `${path} cannot be varied with --on network: the lab controls only its objects`
+        )
+    return [...written.keys()].filter(isIgnoredInNetwork)
   }
 
   #settingsOf(base: Layer, phaseLayers: readonly PhaseLayer[]): Settings {
@@ -167,6 +180,18 @@ export class Resolver {
   }
 }
 
+/** Merges a variant's layers. Measuring objects have other defaults: whole nodes, and no requests but those that collect. */
+function withImplied(layers: readonly Layer[]): Layer {
+  const collect = merge(layers).get('collect')
+  const implied = new Map<string, LayerValue>(
+    collect && [
+      ['depth', { ...collect, value: 'nodes' }],
+      ['workload.lookups', { ...collect, value: 0 }]
+    ]
+  )
+  return merge([implied, ...layers])
+}
+
 /** A default can depend on the protocol, or be the value of an earlier field. */
 function defaultOf(
   { fallback }: Field<unknown>,
@@ -193,7 +218,7 @@ function bringsNewNodes({ churn: { sessions, rate, trace, identity }, joins }: P
 /** The values that variants of the overlay model use for how nodes behave. Whole nodes in the same file ignore these instead of refusing them. */
 function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
   const models = variants
-    .map(({ layers }) => merge(layers))
+    .map(({ layers }) => withImplied(layers))
     .filter((one) => one.get('depth')?.value !== 'nodes')
   const isOfModel = (path: string) => /^(?:overlay\.(?!protocol)|messages\.)/.test(path)
   return new Set(models.flatMap((one) => [...one].flatMap(([path, given]) => (isOfModel(path) ? given : []))))

@@ -171,6 +171,12 @@ function timeout(value: Timeout, text: string): Field<Timeout> {
   )
 }
 
+function readCollect(written: string): Outcome<number | 'end'> {
+  if (normalizeWord(written) === 'end') return { value: 'end' }
+  const outcome = readTime(written.replace(/^every /i, ''))
+  return 'value' in outcome && outcome.value < 1_000 ? { wrong: '' } : outcome
+}
+
 const DISTRIBUTIONS = ['none', 'constant', 'exponential', 'weibull', 'pareto', 'lognormal'] as const
 
 /** The fields of a distribution of times or sizes. Exactly one of mean, median and scale sets its magnitude. */
@@ -305,6 +311,19 @@ export const FIELDS = {
   program: file('The code of the objects, as for `halley deploy`. Without it, they are plain values.', {
     only: NODES
   }),
+  collect: field<number | 'end' | undefined>(
+    'How often the rows of [measuring objects](../more/lab.md#measuring-with-objects) are collected. With it, `depth` is `nodes`, and there are no other requests unless `workload` asks for them.',
+    'end, or a time of at least 1 s',
+    readCollect,
+    undefined,
+    { only: NODES }
+  ),
+  upkeep: time(
+    undefined,
+    [1_000, DAYS, 'from 1 s to 1 d'],
+    'How often a simulated node pings its neighbours and compares its copies. Without it: every few seconds, as real nodes do. Minutes make long runs faster, but repairs slower.',
+    { only: NODES }
+  ),
   quorum: {
     n: count(undefined, [1, 20], 'Copies of an object. Without it: 3.', { only: NODES }),
     r: count(undefined, [1, 20], 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
@@ -576,6 +595,9 @@ export const FIELDS = {
       'Share of the dials from outside that fail although the node is there.',
       { only: OUTSIDE }
     ),
+    again: yesNo(true, 'Whether a node that is seen again after a missed probe begins another lifetime.', {
+      only: OUTSIDE
+    }),
     contact: time(
       7_200_000,
       [1_000, 365 * DAYS],
@@ -615,7 +637,12 @@ export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
   readonly name: string
 }
 
-export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd' | 'overlay'> {
+export interface Settings
+  extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd' | 'overlay' | 'collect' | 'upkeep' | 'observe'> {
+  readonly collect?: number | 'end' | undefined
+  readonly upkeep?: number | undefined
+  /** The settings of earlier releases lack `again`. */
+  readonly observe: Omit<ValuesOf<typeof FIELDS.observe>, 'again'> & { readonly again?: boolean }
   /** The settings of earlier releases lack `halley`. */
   readonly overlay: Omit<ValuesOf<typeof FIELDS.overlay>, 'halley'> & { readonly halley?: boolean }
   /** Absent in the settings of earlier releases of Halley. */

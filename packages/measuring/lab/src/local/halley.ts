@@ -1,6 +1,6 @@
 // Starts a real Halley node for an experiment on this machine, with its database in the run's folder, and adapts it to the lab's interface
 // (node.ts).
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
@@ -8,6 +8,8 @@ import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { createNode, type HalleyError } from 'halley'
 import type { Settings } from '../experiment/settings.ts'
+import type { LoggedFailure } from '../objects/collector.ts'
+import { paddingOf, readProgram } from '../objects/program.ts'
 import { contentOf, payloadOf } from '../users.ts'
 import type { Tcp } from './distances.ts'
 import type { Outcome, RealNode, Request } from './node.ts'
@@ -17,13 +19,15 @@ const PEER_ID = /^12D3KooW\w{44}$/
 /** @param isHidden whether the node is behind NAT: it listens nowhere, so others reach it through relays */
 export async function startHalley(
   privateKey: PrivateKey,
-  { quorum, overlay, program }: Settings,
+  settings: Settings,
   folder: string,
   contacts: readonly string[],
   isHidden: boolean,
-  transport: Tcp
+  transport: Tcp,
+  onFailure: (failure: LoggedFailure) => void
 ): Promise<RealNode> {
-  const code = program === undefined ? undefined : await readFile(program, 'utf8')
+  const { quorum, overlay, program } = settings
+  const code = program === undefined ? undefined : await readProgram(program)
   await mkdir(folder, { recursive: true })
   // A node that rejoins finds its identity and its objects there.
   await writeFile(join(folder, 'identity.key'), privateKeyToProtobuf(privateKey), { mode: 0o600 })
@@ -31,6 +35,7 @@ export async function startHalley(
     data: folder,
     bootstrap: contacts,
     workers: 1,
+    onObjectLog: (key, { event, text, failed }) => failed && onFailure({ key, event, text }),
     transports: [transport],
     ...(isHidden && { listen: [] }),
     placement: overlay.protocol === 'ring' ? 'ring' : 'xor',
@@ -42,6 +47,7 @@ export async function startHalley(
       const options = request.payload === undefined ? {} : { payload: payloadOf(request.payload) }
       const { found, coordinator, context, value, siblings } = await node.get(request.key, options)
       if (!found) return { coordinator, context, error: 'NOT_FOUND' }
+      if (request.isCollecting) return { answers: siblings?.map((one) => one.value) ?? [value ?? null] }
       const known = { coordinator, context, versions: siblings?.length ?? 1 }
       if (code === undefined) return known
       const { numbers, nodes } = contentOf(value ?? null, (text) => PEER_ID.test(text))
@@ -49,7 +55,7 @@ export async function startHalley(
     }
     const value = new Uint8Array(request.bytes)
     const known = request.context === undefined ? {} : { context: request.context }
-    const what = code === undefined ? { value } : { code, value: { data: value } }
+    const what = code === undefined ? { value } : { code, value: paddingOf(settings, request.bytes) }
     const { coordinator, context } = await node.put(request.key, { ...what, ...known })
     return { coordinator, context }
   }
@@ -62,7 +68,10 @@ export async function startHalley(
       const began = steadyMs()
       const { promise: late, resolve } = Promise.withResolvers<Omit<Outcome, 'ms'>>()
       const timer = setTimeout(() => resolve({ error: 'TIMEOUT' }), timeoutMs)
-      const answer = execute(request).catch((error: HalleyError) => ({ error: error.code ?? error.message }))
+      const answer = execute(request).catch((error: HalleyError) => ({
+        error: error.code ?? error.message,
+        message: error.message
+      }))
       const outcome = await Promise.race([answer, late])
       clearTimeout(timer)
       return { ms: steadyMs() - began, ...outcome }

@@ -1,4 +1,5 @@
 // The lab's interface to a real node, which Halley (halley.ts) and plain kad-dht (kad-dht.ts) both implement.
+import type { Value } from '@halley/model'
 
 /** The result of one RPC of a lookup. Steps are listed in the order of their replies. */
 export interface Step {
@@ -15,6 +16,9 @@ export interface Outcome {
   readonly steps?: readonly Step[]
   /** Why it failed. */
   readonly error?: string
+  readonly message?: string
+  /** For a get that collects rows: the answer of each version. */
+  readonly answers?: readonly Value[]
   /** For a get or put: the coordinator, and the context for a later put. */
   readonly coordinator?: string
   readonly context?: string
@@ -33,6 +37,7 @@ export type Request =
       readonly kind: 'get'
       readonly key: string
       readonly payload?: string | undefined
+      readonly isCollecting?: boolean
       /** For a kad-dht get: whether the lookup ends at the first node that has the object. */
       readonly isForOne?: boolean
     }

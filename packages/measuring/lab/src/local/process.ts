@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { PrivateKey } from '@libp2p/interface'
 import type { Settings } from '../experiment/settings.ts'
+import type { LoggedFailure } from '../objects/collector.ts'
 import { HANDOVER_MS } from '../script.ts'
 import { type Delays, NO_DELAYS } from './delays.ts'
 import { Distances, delayedTcp, type Traffic } from './distances.ts'
@@ -25,6 +26,8 @@ const LAST_PACKETS_MS = 1_000
 const nodes = new Map<number, RealNode>()
 /** Shutdowns in progress, by node number. */
 const stopping = new Map<number, Promise<void>>()
+/** The failures of handlers, also at nodes that have left. */
+const failures: LoggedFailure[] = []
 let settings: Settings
 let folder = ''
 let seed = 0
@@ -110,6 +113,7 @@ const functions = {
     distances.delays = NO_DELAYS
     return delays
   },
+  failures: async (): Promise<readonly LoggedFailure[]> => failures,
   traffic: async (): Promise<ReadonlyMap<string, Traffic>> => distances.traffic
 }
 
@@ -117,7 +121,9 @@ const functions = {
 async function startNode(key: PrivateKey, data: string, contacts: readonly string[], isHidden: boolean) {
   const transport = delayedTcp(distances)
   return settings.depth === 'nodes'
-    ? (await import('./halley.ts')).startHalley(key, settings, data, contacts, isHidden, transport)
+    ? (await import('./halley.ts')).startHalley(key, settings, data, contacts, isHidden, transport, (one) =>
+        failures.push(one)
+      )
     : (await import('./kad-dht.ts')).startKadDht(key, settings.overlay, contacts, isHidden, transport)
 }
 

@@ -11,6 +11,8 @@ import { steadyMs } from '@halley/clock'
 import { nearestTo } from '@halley/membership'
 import { DEFAULT_QUORUM, decodeContext, encodeContext } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
+import { AT_ONCE, Collector, collectionsOf, type Reading } from '../objects/collector.ts'
+import { eachOf } from '../objects/each.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner } from '../rows.ts'
 import { Script, type ScriptStep } from '../script.ts'
 import { Users } from '../users.ts'
@@ -20,8 +22,6 @@ import { identityOf, keyOf, positionOf } from './identities.ts'
 import type { RealNode, Request } from './node.ts'
 import { Processes } from './processes.ts'
 
-/** The number of initial objects that are stored concurrently. */
-const STORING = 8
 /** The number of bootstrap contacts of a joining node. */
 const CONTACTS = 3
 const PROCESSES = 4
@@ -89,7 +89,9 @@ class Run {
   async execute(folder: string): Promise<void> {
     await this.#processes.all('begin', this.#settings, this.#script.seed, folder)
     await this.#begin()
-    const { lasts } = this.#script
+    const { lasts, objects } = this.#script
+    const collector = new Collector(objects)
+    this.#inBackground(this.#collect(collector))
     for (const act of this.#script.acts()) {
       await this.#until(act.at)
       this.#recorder.progress(act.at / lasts)
@@ -102,6 +104,8 @@ class Run {
     if (warning !== undefined) this.#recorder.warn?.(warning)
     const traffic = await this.#traffic()
     for (const node of [...this.#online.keys()].sort((a, b) => a - b)) await this.#report(node, traffic)
+    for (const failure of (await this.#processes.all('failures')).flat()) collector.failed(failure)
+    if (this.#settings.program !== undefined) this.#recorder.objects?.(collector.results())
     this.#recorder.progress(1)
   }
 
@@ -115,23 +119,27 @@ class Run {
     if (founder === undefined) return
     await this.#join(founder)
     const { count } = this.#processes
-    await this.#each(others, count, (node) => this.#join(node))
-    await this.#each(others, count, (node) => this.#processes.of('refreshTable', node))
-    await this.#each(Array(this.#script.objects).keys(), STORING, (object) => this.#store(object))
+    await eachOf(others, count, this.#signal, (node) => this.#join(node))
+    await eachOf(others, count, this.#signal, (node) => this.#processes.of('refreshTable', node))
+    await eachOf(Array(this.#script.objects).keys(), AT_ONCE, this.#signal, (object) => this.#store(object))
     await this.#processes.all('addLatency')
     this.#beganAt = steadyMs()
   }
 
-  /** Calls `act` for the items in order, with `atOnce` calls in flight. */
-  async #each(items: Iterable<number>, atOnce: number, act: (item: number) => Promise<void>): Promise<void> {
-    const left = Iterator.from(items)
-    const line = async (): Promise<void> => {
-      for (const item of left) {
-        this.#signal.throwIfAborted()
-        await act(item)
-      }
+  async #collect(collector: Collector): Promise<void> {
+    let turn = 0
+    const read = async (object: number): Promise<Reading> => {
+      const { payload, timeout } = this.#phase.workload
+      const from = [...this.#online.keys()][turn++ % this.#online.size]
+      const request = { kind: 'get', key: this.#keyOf(object), payload, isCollecting: true } as const
+      const outcome = from === undefined ? undefined : await this.#processes.of('ask', from, request, timeout)
+      return outcome?.answers ? { answers: outcome.answers } : { error: outcome?.error ?? 'TIMEOUT' }
     }
-    await Promise.all(Array.from({ length: atOnce }, line))
+    for (const collection of collectionsOf(this.#settings)) {
+      await this.#until(collection.at)
+      this.#recorder.progress(collection.at / this.#script.lasts)
+      await collector.collect(collection, read, this.#signal)
+    }
   }
 
   async #store(object: number): Promise<void> {
@@ -147,7 +155,9 @@ class Run {
       else if (outcome?.context !== undefined)
         this.#users.observe('put', key, decodeContext(key, outcome.context))
       else if (tries === TRIES)
-        throw new Error(`object ${object} could not be stored before the run: ${outcome?.error}`)
+        throw new Error(
+          `object ${object} could not be stored before the run: ${outcome?.message ?? outcome?.error}`
+        )
       else await setTimeout(PAUSE_MS)
     }
   }

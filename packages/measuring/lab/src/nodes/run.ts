@@ -26,6 +26,8 @@ import {
 } from '@halley/model'
 import { addParticipant, addressOf, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
+import { type Collection, Collector, collectionsOf, READING, type Reading } from '../objects/collector.ts'
+import { paddingOf } from '../objects/program.ts'
 import { retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
 import { BITS } from '../overlay/space.ts'
@@ -59,9 +61,13 @@ const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, isOpenNetwork: true
 const RELAYS = { connects: 0.9, punches: 0.7 }
 
 export const runNodes: Runner = async (settings, seed, recorder, signal) => {
-  const programs = settings.program === undefined ? undefined : await startPrograms(settings.program)
+  const script = new Script(settings, seed)
+  const collector = new Collector(script.objects)
+  const programs =
+    settings.program === undefined ? undefined : await startPrograms(settings.program, collector)
   try {
-    await new Run(new Script(settings, seed), recorder, signal, programs).execute()
+    await new Run(script, recorder, signal, programs, collector).execute()
+    if (programs !== undefined) recorder.objects?.(collector.results())
   } finally {
     await programs?.close()
   }
@@ -103,6 +109,7 @@ class Run {
   readonly #recorder: Recorder
   readonly #signal: AbortSignal
   readonly #programs: Programs | undefined
+  readonly #collector: Collector
   readonly #script: Script
   readonly #world: World
   readonly #quorum: Quorum
@@ -122,14 +129,24 @@ class Run {
   #beganAt = 0
   #nextLookupNumber = 0
   #measuredInFlight = 0
+  #readsInFlight = 0
+  /** Why the latest request has failed. */
+  #lastError = 'TIMEOUT'
 
-  constructor(script: Script, recorder: Recorder, signal: AbortSignal, programs: Programs | undefined) {
+  constructor(
+    script: Script,
+    recorder: Recorder,
+    signal: AbortSignal,
+    programs: Programs | undefined,
+    collector: Collector
+  ) {
     const { settings, seed } = script
-    const { overlay, loss, nat, bandwidth } = settings
+    const { overlay, loss, nat, bandwidth, upkeep } = settings
     this.#settings = settings
     this.#recorder = recorder
     this.#signal = signal
     this.#programs = programs
+    this.#collector = collector
     this.#quorum = parseQuorum(settings.quorum)
     this.#script = script
     this.#phase = settings.phases[0] as Phase
@@ -144,7 +161,11 @@ class Run {
     this.#world = emptyWorld({
       seed: `lab ${seed}`,
       reach: 'near',
-      node: { quorum: this.#quorum, ...(overlay.protocol === 'ring' ? { placement: 'ring' } : OPEN_NETWORK) },
+      node: {
+        quorum: this.#quorum,
+        ...(overlay.protocol === 'ring' ? { placement: 'ring' } : OPEN_NETWORK),
+        ...(upkeep !== undefined && upkeepOptions(upkeep))
+      },
       // Programs choose nodes by their distance.
       coordinates: true,
       presence: SILENT,
@@ -161,7 +182,7 @@ class Run {
         refreshMs: REFRESH_MS,
         ...('ms' in overlay.timeout && { timeoutMs: overlay.timeout.ms })
       },
-      ...(programs && { handlers: { handle: programs.handle } }),
+      ...(programs && { handlers: programs }),
       listen: (event) => this.#listen(event)
     })
   }
@@ -170,9 +191,12 @@ class Run {
     await this.#begin()
     if (this.#settings.odd?.kind === 'one-address')
       this.#world.agenda.after(this.#script.lasts / 2, () => this.#failOddMachine())
+    const collections = [...collectionsOf(this.#settings)]
+    const last = collections.pop()
+    for (const collection of collections)
+      this.#world.agenda.after(collection.at, () => this.#collect(collection))
     for (const act of this.#script.acts()) {
       await this.#advanceTime(this.#beganAt + act.at)
-      this.#recorder.progress(act.at / this.#script.lasts)
       this.#execute(act)
     }
     await this.#advanceTime(this.#beganAt + this.#script.lasts)
@@ -180,7 +204,31 @@ class Run {
     while (this.#measuredInFlight > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     const shares = this.#shares()
     for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
+    if (last !== undefined) this.#collect(last)
+    while (this.#readsInFlight > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     this.#recorder.progress(1)
+  }
+
+  #collect(collection: Collection): void {
+    this.#readsInFlight += this.#script.objects
+    for (let object = 0; object < this.#script.objects; object++)
+      this.#world.agenda.after(object * STORE_EVERY_MS, () => this.#readRows(object, collection, 1))
+  }
+
+  /** Each attempt goes through another node. */
+  #readRows(object: number, collection: Collection, tries: number): void {
+    const end = (response?: ClientResponse): void => {
+      const reading = readingOf(response)
+      if ('error' in reading && tries < READING.tries)
+        return void this.#world.agenda.after(READING.pauseMs, () =>
+          this.#readRows(object, collection, tries + 1)
+        )
+      this.#readsInFlight--
+      this.#collector.take(object, collection, reading)
+    }
+    const from = [...this.#online][(object + tries) % this.#online.size]
+    if (from === undefined) end()
+    else this.#issue('get', from, object, false, end)
   }
 
   /** Joins the initial nodes, and stores the objects. */
@@ -198,13 +246,19 @@ class Run {
     let missing = Array.from({ length: objects }, (_, object) => object)
     for (let tries = 0; missing.length > 0; tries++) {
       if (tries === TRIES)
-        throw new Error(`${missing.length} of ${objects} objects could not be stored before the run`)
+        throw new Error(
+          `${missing.length} of ${objects} objects could not be stored before the run: ${this.#lastError}`
+        )
       for (const object of missing) {
         this.#issue('put', writers[object % writers.length] ?? (first[0] as number), object, false)
         await this.#advanceTime(agenda.now + STORE_EVERY_MS)
       }
-      await this.#advanceTime(agenda.now + SETTLE_MS)
-      missing = missing.filter((object) => this.#users.putsOf(keyOf(object)) === 0)
+      for (let waited = 0; waited < SETTLE_MS; waited += STEP_MS) {
+        await this.#advanceTime(agenda.now + STEP_MS)
+        missing = missing.filter((object) => this.#users.putsOf(keyOf(object)) === 0)
+        // Measuring objects are at work already, so their run begins at once.
+        if (missing.length === 0 && this.#settings.collect !== undefined) break
+      }
     }
     this.#beganAt = agenda.now
   }
@@ -218,6 +272,8 @@ class Run {
       if (programs?.isAsked) await programs.run()
       else await setImmediate()
       this.#signal.throwIfAborted()
+      if (this.#beganAt > 0)
+        this.#recorder.progress(Math.min(1, (agenda.now - this.#beganAt) / this.#script.lasts))
     }
   }
 
@@ -293,7 +349,13 @@ class Run {
     addParticipant(world, nameOf(node), contacts, { offsetMs: 0, drift: 0 }, { oddity, behindNat })
   }
 
-  #issue(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
+  #issue(
+    kind: 'get' | 'put',
+    from: number,
+    object: number,
+    isMeasured: boolean,
+    done?: (response?: ClientResponse) => void
+  ): void {
     const { agenda } = this.#world
     const { timeout, failed } = this.#phase.workload
     const key = keyOf(object)
@@ -316,6 +378,8 @@ class Run {
       if (operation.isOver) return
       operation.isOver = true
       if (response?.ok) this.#users.observe(kind, key, response.context)
+      else if (response) this.#lastError = `${response.failure.code}: ${response.failure.message}`
+      done?.(response)
       if (isMeasured) this.#measuredInFlight--
       // A request is not recorded if its node left in the meantime.
       if (isMeasured && this.#online.has(from)) this.#record(operation, response)
@@ -337,9 +401,10 @@ class Run {
     const size = this.#script.sizeOf(object)
     const context = this.#users.contextOf(key)
     const code = this.#programs?.source
-    const data = new Uint8Array(size)
     const value =
-      code === undefined ? encodeValue(data, 'the value', PLAIN_VALUE_BYTES) : encodeValue({ data })
+      code === undefined
+        ? encodeValue(new Uint8Array(size), 'the value', PLAIN_VALUE_BYTES)
+        : encodeValue(paddingOf(this.#settings, size))
     return { op, key, value, ...(code !== undefined && { code }), ...(context && { context }) }
   }
 
@@ -525,6 +590,17 @@ class Run {
       ...(this.#programs && { instructions })
     })
   }
+}
+
+/** A node pings its new neighbours five times in `standInAfterMs`. */
+function upkeepOptions(ms: number) {
+  return { exchangeEveryMs: ms, sweepEveryMs: ms, coordinatesEveryMs: ms, standInAfterMs: 5 * ms }
+}
+
+function readingOf(response: ClientResponse | undefined): Reading {
+  if (!response?.ok) return { error: response?.failure.code ?? 'TIMEOUT' }
+  const answers = (response as GetResponse).replies.map(({ value }) => decodeValue(value))
+  return answers.length === 0 ? { error: 'NOT_FOUND' } : { answers }
 }
 
 function isRpcRequest(message: Message): message is RpcRequest {

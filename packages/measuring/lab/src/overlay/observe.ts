@@ -22,7 +22,7 @@ export function observedSessions(
   session: Span,
   observation: Span,
   isBehindNat: boolean,
-  { from, every, contact, lost }: Settings['observe'],
+  { from, every, contact, lost, again = true }: Settings['observe'],
   prng: Prng
 ): number[] {
   /** The moments at which the observer sees the node: by its own probes, or because a node behind NAT contacts it. */
@@ -43,12 +43,12 @@ export function observedSessions(
     const isReached = probeAt < session.to && (isDialled || probeAt < openUntil)
     if (isReached && (from === 'inside' || !prng.chance(lost))) seen.push(probeAt)
   }
-  // One missed probe ends a session, and the next sighting begins another.
+  // One missed probe ends a session, and the next sighting may begin another.
   const pieces: { from: number; to: number }[] = []
   for (const at of seen) {
     const last = pieces.at(-1)
     if (last !== undefined && at - last.to < 1.5 * every) last.to = at
-    else pieces.push({ from: at, to: at })
+    else if (again || last === undefined) pieces.push({ from: at, to: at })
   }
   const middle = (observation.from + observation.to) / 2
   return pieces

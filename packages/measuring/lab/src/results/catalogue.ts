@@ -8,7 +8,7 @@ import { metricFault } from './metrics.ts'
 import { sizeOf } from './progress.ts'
 import { sum } from './statistics.ts'
 
-const FOLDER = fileURLToPath(new URL('../../experiments', import.meta.url))
+export const BUNDLED = fileURLToPath(new URL('../../experiments', import.meta.url))
 
 export interface Listed {
   readonly name: string
@@ -29,10 +29,10 @@ const LOOKUPS_PER_SECOND = 5_000
 
 /** The bundled experiments, sorted by name. */
 export async function listExperiments(): Promise<Listed[]> {
-  const files = (await readdir(FOLDER)).filter((file) => file.endsWith('.yaml')).sort()
+  const files = (await readdir(BUNDLED)).filter((file) => file.endsWith('.yaml')).sort()
   return Promise.all(
     files.map(async (name) => {
-      const file = join(FOLDER, name)
+      const file = join(BUNDLED, name)
       const experiment = readExperiment(await readFile(file, 'utf8'), file, metricFault)
       const sizes = experiment.runs.map(({ settings }) => sizeOf(settings) / LOOKUPS_PER_SECOND)
       return {

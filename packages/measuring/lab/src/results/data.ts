@@ -7,6 +7,7 @@ import { isMap, isScalar, type ParsedNode, parseDocument } from 'yaml'
 import { LabError } from '../errors.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
+import { portableProgram } from '../objects/program.ts'
 import { portableProtocol } from '../protocols/compile.ts'
 
 interface Copy {
@@ -25,8 +26,7 @@ const FOLDER = 'data'
 export async function readData(runs: readonly ExperimentRun[]): Promise<Data> {
   const data = new Map<unknown, Copy>()
   for (const path of new Set(runs.flatMap(({ settings }) => filesOf(settings)))) {
-    const isProtocol = runs.some(({ settings }) => settings.overlay.protocol === path)
-    const content = await contentOf(path, isProtocol)
+    const content = await contentOf(path, runs)
     // Some file systems ignore the case of names.
     const taken = new Set([...data.values()].map(({ name }) => name.toLowerCase()))
     let name = `${FOLDER}/${basename(path)}`
@@ -36,9 +36,12 @@ export async function readData(runs: readonly ExperimentRun[]): Promise<Data> {
   return data
 }
 
-async function contentOf(path: string, isProtocol: boolean): Promise<Uint8Array> {
+async function contentOf(path: string, runs: readonly ExperimentRun[]): Promise<Uint8Array> {
   try {
-    return isProtocol ? portableProtocol(path) : await readFile(path)
+    if (runs.some(({ settings }) => settings.overlay.protocol === path)) return portableProtocol(path)
+    return await (runs.some(({ settings }) => settings.program === path)
+      ? portableProgram(path)
+      : readFile(path))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const why = code === 'ENOENT' ? 'there is no such file' : message

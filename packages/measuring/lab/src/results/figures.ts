@@ -1,12 +1,20 @@
 // Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that would show nothing. A variant is one
 // configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts draws the plots.
 import type { Expectation } from '../experiment/expectations.ts'
-import { isNamedPlot, type Labels, NAMED_PLOTS, type NamedPlot, type Plot } from '../experiment/plots.ts'
+import {
+  isColumn,
+  isNamedPlot,
+  type Labels,
+  NAMED_PLOTS,
+  type NamedPlot,
+  type Plot
+} from '../experiment/plots.ts'
 import { readAny, readCount, readSpeed } from '../experiment/quantities.ts'
 import type { Experiment } from '../experiment/read.ts'
 import type { Axis } from './axes.ts'
 import { axisLabel, fieldLabel, metricLabel, variantLabels } from './labels.ts'
-import { type Curves, intervalOf, readable } from './metrics.ts'
+import { type Curves, intervalOf, unitFor } from './metrics.ts'
+import { columnFigure, usualColumnPlots } from './object-figures.ts'
 import type { Expected, Figure, Point, Series } from './plot.ts'
 import { type Estimate, estimate } from './statistics.ts'
 import { estimateOf, type Study, type Variant } from './summary.ts'
@@ -47,7 +55,7 @@ export function figuresOf(study: Plotted): Figure[] {
   const named = [...new Set([...expect.map(({ metric }) => metric), ...measure])]
   const usual = [...(named.length > 0 ? named : DEFAULT_METRICS), ...NAMED_PLOTS].map((of) => ({ of }))
   const taken = new Set<string>()
-  return (plots ?? usual)
+  return (plots ?? [...usualColumnPlots(study.variants), ...usual])
     .flatMap((plot) => figureOf(plot, study) ?? [])
     .flatMap(divided)
     .map((figure) => {
@@ -64,11 +72,13 @@ export function figureOf(plot: Plot, { experiment, variants: all }: Plotted): Fi
   const labels = new Map([...(experiment.labels ?? []), ...(plot.labels ?? [])])
   const chosen = plot.variants?.flatMap((name) => all.filter((one) => one.name === name)) ?? all
   const variants = chosen.map((one) => ({ ...one, parts: variantLabels(one, labels) }))
-  const figure = isNamedPlot(plot.of)
+  const figure: (Draft & { readonly name?: string }) | undefined = isNamedPlot(plot.of)
     ? NAMED[plot.of](variants, labels)
-    : againstSweep(variants, labels, plot, experiment)
+    : isColumn(plot.of)
+      ? columnFigure(variants, labels, plot, experiment.expect)
+      : againstSweep(variants, labels, plot, experiment)
   if (figure === undefined) return undefined
-  const { name = plot.of, title = figure.title } = plot
+  const { name = figure.name ?? plot.of, title = figure.title } = plot
   // Bars begin at zero, which a logarithmic axis does not have.
   const kind = figure.kind === 'bars' && plot.yScale === 'log' ? 'marked lines' : figure.kind
   const [x, y] = [changed(figure.x, plot.xLabel, plot.xScale), changed(figure.y, plot.yLabel, plot.yScale)]
@@ -128,12 +138,6 @@ function againstSweep(
   const y = { label: metricLabel(metric, unit, labels) }
   const kind = x.names === undefined ? 'marked lines' : 'points'
   return { title: metricLabel(metric, '', labels), note: meansOf(variants), kind, x, y, series }
-}
-
-/** The unit as in tables, but with seconds for long latencies. */
-function unitFor(metric: string, largest: number): { readonly unit: string; readonly factor: number } {
-  const usual = readable(metric, largest)
-  return usual.unit === 'ms' && largest >= 5_000 ? { unit: 's', factor: 0.001 } : usual
 }
 
 function pointOf(x: number, found: Estimate, metric: string, factor: number): Point {

@@ -4,6 +4,7 @@
 //   experiment.yaml, data/   the experiment, and the files that it names
 //   lookups.jsonl            a line for each lookup; a large one is compressed: lookups.jsonl.gz
 //   nodes.jsonl              a line for each node
+//   rows.csv, failures.csv   what objects have measured, and why their handlers failed
 //   summary.csv              a row for each run, a column for each metric
 //   plots/, report.html      each plot as SVG, and its data as CSV
 //   machine.json, runs/      where and how fast it ran, and the data for resuming or extending it; not reproducible
@@ -19,11 +20,13 @@ import { sha256 } from '@halley/model'
 import about from '../../package.json' with { type: 'json' }
 import { LabError } from '../errors.ts'
 import type { Experiment } from '../experiment/read.ts'
+import { type RunningNetwork, runnerIn } from '../objects/network.ts'
 import type { Runner } from '../rows.ts'
 import { runnerFor } from '../runners.ts'
 import { type Data, readData, removeOldData, standalone, withCopies, writeData } from './data.ts'
 import { figuresOf } from './figures.ts'
 import { MANIFEST, type Manifest, RUNS, readManifest } from './manifest.ts'
+import { objectTables } from './objects.ts'
 import { dataOf, draw } from './plot.ts'
 import { Progress } from './progress.ts'
 import { reportOf } from './report.ts'
@@ -48,6 +51,8 @@ export interface RunOptions {
   readonly runner?: Runner
   /** Further files of such a runner, by name, each in pieces. Called after the runs. */
   readonly files?: () => Readonly<Record<string, Iterable<string>>>
+  /** Where measuring objects are put, with `on: 'network'`. */
+  readonly network?: RunningNetwork | undefined
   /** Whether another experiment's results in the folder may be overwritten. */
   readonly replace: boolean
   /** Threads for simulated runs. */
@@ -61,10 +66,19 @@ export interface RunOptions {
 const { version } = about
 
 /** Changes with the content of `runs`, so that those of an earlier format are not extended. */
-const RUN_FORMAT = 2
+const RUN_FORMAT = 3
 
 /** Files from an earlier run that this one might not overwrite, and that are therefore deleted. */
-const OLD = [MANIFEST, 'lookups.jsonl', 'lookups.jsonl.gz', 'nodes.jsonl', 'nodes.jsonl.gz', 'plots']
+const OLD = [
+  MANIFEST,
+  'lookups.jsonl',
+  'lookups.jsonl.gz',
+  'nodes.jsonl',
+  'nodes.jsonl.gz',
+  'rows.csv',
+  'failures.csv',
+  'plots'
+]
 
 /** Larger tables of rows are compressed. Spreadsheets and editors have trouble with them anyway. */
 const LARGE_BYTES = 64_000_000
@@ -78,7 +92,7 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
   const data = await readData(runner === undefined ? experiment.runs : [])
   const asked = [...new Set([...experiment.measure, ...experiment.expect.map(({ metric }) => metric)])]
   const tasks = experiment.runs.map(({ variant, seed, settings }): Task => {
-    const inputs = [version, RUN_FORMAT, on, variant, seed, settings]
+    const inputs = [version, RUN_FORMAT, options.network?.nodes ?? on, variant, seed, settings]
     const id = sha256(JSON.stringify(inputs, (_, value) => data.get(value)?.hash ?? value))
     return { variant, seed, settings, id: id.slice(0, 20), folder: join(folder, RUNS), asked }
   })
@@ -105,10 +119,10 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
 
 /** Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each other. */
 async function runHere(tasks: readonly Task[], progress: Progress, options: RunOptions): Promise<void> {
-  const { signal } = options
+  const { signal, network } = options
   for (const task of tasks) {
     signal.throwIfAborted()
-    const runner = options.runner ?? (await runnerFor(task.settings, 'local'))
+    const runner = options.runner ?? (network ? runnerIn(network) : await runnerFor(task.settings, 'local'))
     const note = (share: number) => progress.note(task, share)
     const finished = await execute(task, runner, signal, note).catch((error) => {
       signal.throwIfAborted()
@@ -165,7 +179,7 @@ async function removePartial(runs: string): Promise<void> {
 
 async function write(
   study: Study,
-  { folder, text: given, files }: RunOptions,
+  { folder, text: given, files, runner }: RunOptions,
   tasks: readonly Task[],
   finished: readonly Finished[],
   data: Data
@@ -192,13 +206,14 @@ async function write(
   }
   const figures = figuresOf(study)
   await add('summary.csv', csvOf(variants))
+  for (const [name, content] of objectTables(variants)) await add(name, content)
   await mkdir(join(folder, 'plots'))
   for (const figure of figures) {
     await add(`plots/${figure.name}.svg`, draw(figure))
     await add(`plots/${figure.name}.csv`, dataOf(figure))
   }
   await add('report.html', reportOf({ ...study, variants }, figures))
-  const text = on === 'network' ? given : standalone(given, experiment, data)
+  const text = runner !== undefined ? given : standalone(given, experiment, data)
   await writeFile(join(folder, 'experiment.yaml'), text)
   await writeData(folder, data)
   const machine = {

@@ -171,8 +171,8 @@ function words(path: string): string {
   return (
     path
       // The ending of a user's metric is its unit.
-      .replace(/(?<=^own\..+)(?:Ms|Bytes|Share)$/, '')
-      .replace(/^(?:overlay|workload|parameters|own)\./, '')
+      .replace(/(?<=^(?:own|rows)\..+)(?:Ms|Bytes|Share)$/, '')
+      .replace(/^(?:overlay|workload|parameters|own|rows)\./, '')
       .replace(/[._]|(?<=[a-z])(?=[A-Z])/g, ' ')
       .toLowerCase()
   )

@@ -6,6 +6,8 @@
 //   success              a share, which takes no statistic
 //   put.latency.p99      the same for one kind of request only: lookup, get or put
 //   own.swaps.mean       a quantity that a user's protocol declares
+//   rows.silent.p50      a column of the rows that objects have measured (objects.ts)
+import { OF_A_COLUMN } from '../experiment/plots.ts'
 import { metricForSynonym } from '../experiment/synonyms.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
 import { deviation, type Estimate, mean, quantile, sum } from './statistics.ts'
@@ -166,10 +168,17 @@ const ALWAYS = [
 /** The metrics that are also reported per kind of request, if a run has several kinds. */
 const BY_KIND = [COUNT, 'success', 'latency.p50', 'latency.p99']
 
+const OF_OBJECTS = [
+  ['rows', '', 'Rows that measuring objects returned. With a column and a statistic: `rows.NAME.p50`.'],
+  ['collected', 'share', 'Measuring objects that the last collection could read.'],
+  ['errors', '', 'Failures of the program’s handlers, including the warm-up.']
+] as const
+
 /** Rows for the manual: the name, the unit and a sentence. */
 export const METRICS: readonly (readonly [name: string, unit: string, text: string])[] = [
   [COUNT, '', 'Lookups, gets and puts.'],
   ...Object.entries(SHARES).map(([name, { text }]) => [name, 'share', text] as const),
+  ...OF_OBJECTS,
   ...Object.entries({ ...OF_LOOKUPS, ...OF_NODES }).map(
     ([name, { unit, text }]) => [`${name}.`, unit === '%' ? 'share' : unit, text] as const
   )
@@ -179,7 +188,8 @@ export const METRICS: readonly (readonly [name: string, unit: string, text: stri
 export function metricFault(name: string): string | undefined {
   const { bare, quantity, statistic } = parts(name)
   if (bare === COUNT || Object.hasOwn(SHARES, bare) || /^stale\.bucket\d{1,3}$/.test(bare)) return undefined
-  const isOwn = quantity.startsWith('own.')
+  if (OF_OBJECTS.some(([one]) => one === name)) return undefined
+  const isOwn = quantity.startsWith('own.') || name.startsWith('rows.')
   const isKnown =
     isOwn || Object.hasOwn(OF_LOOKUPS, quantity) || (Object.hasOwn(OF_NODES, quantity) && bare === name)
   const isCounted = isOwn || COUNTED.includes(quantity)
@@ -203,7 +213,8 @@ export function percentileOf(name: string): number | undefined {
 export function parts(name: string) {
   const kind = KINDS.find((one) => name.startsWith(`${one}.`))
   const bare = kind === undefined ? name : name.slice(kind.length + 1)
-  const [, quantity = '', statistic = ''] = /^((?:own\.)?[^.]*)\.?(.*)$/s.exec(bare) ?? []
+  const [, quantity = '', statistic = ''] =
+    OF_A_COLUMN.exec(bare) ?? /^(rows\..+|(?:own\.)?[^.]*)\.?(.*)$/s.exec(bare) ?? []
   return { kind, bare, quantity, statistic }
 }
 
@@ -252,10 +263,10 @@ function formatted(
 
 type Interval = [low: number, high: number]
 
-/** The values that a metric can have. Only a protocol's own metrics can be negative, and no share of a whole exceeds 100 %. */
+/** The values that a metric can have. Only a user's own metrics can be negative, and no share of a whole exceeds 100 %. */
 export function boundsOf(metric: string, mean: number): Interval {
   const { quantity, statistic } = parts(metric)
-  const isOpen = quantity.startsWith('own.') && !statistic.startsWith('share') && unitOf(metric) !== '%'
+  const isOpen = /^(?:own|rows)\./.test(quantity) && !statistic.startsWith('share') && unitOf(metric) !== '%'
   const isShare = unitOf(metric) === '%' && quantity !== 'prediction' && mean <= 1
   return [isOpen || mean < 0 ? -Infinity : 0, isShare ? 1 : Infinity]
 }
@@ -267,7 +278,7 @@ export function intervalOf(metric: string, { mean, within = 0 }: Estimate): Inte
 }
 
 /** The unit for values of this size, and what to multiply them with. */
-export function readable(name: string, value: number): { readonly unit: string; readonly factor: number } {
+function readable(name: string, value: number): { readonly unit: string; readonly factor: number } {
   const unit = unitOf(name)
   if (unit === '%') return { unit, factor: 100 }
   if (unit === 'bytes' && Math.abs(value) >= 1_000) return { unit: 'kB', factor: 0.001 }
@@ -276,10 +287,17 @@ export function readable(name: string, value: number): { readonly unit: string; 
   return { unit, factor: 1 }
 }
 
+/** The unit as in tables, but with seconds for long latencies. */
+export function unitFor(metric: string, largest: number): { readonly unit: string; readonly factor: number } {
+  const usual = readable(metric, largest)
+  return usual.unit === 'ms' && largest >= 5_000 ? { unit: 's', factor: 0.001 } : usual
+}
+
 export function unitOf(name: string): string {
   const { bare, quantity, statistic } = parts(name)
-  if (bare in SHARES || quantity === 'stale' || statistic.startsWith('share')) return '%'
-  const ending = /^own\..+(Ms|Bytes|Share)$/.exec(quantity)?.[1]
+  if (bare in SHARES || bare === 'collected' || quantity === 'stale' || statistic.startsWith('share'))
+    return '%'
+  const ending = /^(?:own|rows)\..+(Ms|Bytes|Share)$/.exec(quantity)?.[1]
   if (ending !== undefined) return { Ms: 'ms', Bytes: 'bytes' }[ending] ?? '%'
   return { ...OF_LOOKUPS, ...OF_NODES }[quantity]?.unit ?? ''
 }
@@ -451,7 +469,7 @@ function addRow<Row extends LookupRow | NodeRow>(
   for (const name in row.own) add(`own.${name}`, row.own[name])
 }
 
-function statisticOf(sorted: Float64Array, statistic: string): number {
+export function statisticOf(sorted: Float64Array, statistic: string): number {
   if (statistic.startsWith('share')) {
     const wanted = Number(statistic.slice('share'.length))
     return sorted.reduce((count, one) => count + (one === wanted ? 1 : 0), 0) / sorted.length

@@ -22,10 +22,7 @@ export function reportOf(study: Study, figures: readonly Figure[]): string {
   const { experiment, variants } = study
   const columns = columnsOf(study)
   return [
-    `<!doctype html>\n<html lang="en">\n<meta charset="utf-8">`,
-    `<meta name="viewport" content="width=device-width, initial-scale=1">`,
-    `<title>${escaped(experiment.title)}</title>\n<style>${STYLE}</style>`,
-    `<h1>${escaped(experiment.title)}</h1>`,
+    ...head(experiment.title),
     experiment.about === undefined ? '' : `<p>${escaped(experiment.about)}</p>`,
     `<p>${escaped(origin(study))}</p>`,
     section(
@@ -40,12 +37,7 @@ export function reportOf(study: Study, figures: readonly Figure[]): string {
       results(variants, columns),
       `${meansOf(variants)} summary.csv has all metrics of each run.`
     ),
-    `<h2>Figures</h2>\n<div class="figures">`,
-    ...figures.map(
-      (figure) =>
-        `<figure><figcaption><b>${escaped(figure.title)}</b> ${escaped(figure.note)}</figcaption>${draw(figure)}</figure>`
-    ),
-    '</div>',
+    ...gallery(figures),
     differences(variants, columns),
     section(
       'Latency in ms',
@@ -57,6 +49,26 @@ export function reportOf(study: Study, figures: readonly Figure[]): string {
   ]
     .filter((part) => part !== '')
     .join('\n')
+}
+
+export function head(title: string): string[] {
+  return [
+    `<!doctype html>\n<html lang="en">\n<meta charset="utf-8">`,
+    `<meta name="viewport" content="width=device-width, initial-scale=1">`,
+    `<title>${escaped(title)}</title>\n<style>${STYLE}</style>`,
+    `<h1>${escaped(title)}</h1>`
+  ]
+}
+
+export function gallery(figures: readonly Figure[]): string[] {
+  return [
+    `<h2>Figures</h2>\n<div class="figures">`,
+    ...figures.map(
+      (figure) =>
+        `<figure><figcaption><b>${escaped(figure.title)}</b> ${escaped(figure.note)}</figcaption>${draw(figure)}</figure>`
+    ),
+    '</div>'
+  ]
 }
 
 function origin({ experiment, on, version, variants }: Study): string {
@@ -184,11 +196,11 @@ function section(title: string, content: string, note = ''): string {
 }
 
 /** @param rows cells of HTML */
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function table(names: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[], tag: string) =>
     `<tr>${cells.map((cell) => `<${tag}>${cell}</${tag}>`).join('')}</tr>`
   const body = rows.map((row) => line(row, 'td')).join('\n')
-  return `<div class="wide"><table><thead>${line(head.map(escaped), 'th')}</thead>\n<tbody>${body}</tbody></table></div>`
+  return `<div class="wide"><table><thead>${line(names.map(escaped), 'th')}</thead>\n<tbody>${body}</tbody></table></div>`
 }
 
 const STYLE = `

@@ -3,7 +3,7 @@
 //
 //   runs/ID.lookups.gz     its rows, as they appear in lookups.jsonl
 //   runs/ID.nodes.gz       the same for nodes.jsonl
-//   runs/ID.json           its metrics and curves; it appears last, so a run counts only if it is complete
+//   runs/ID.json           its metrics, curves and objects' rows; it appears last, so a run counts only if it is complete
 //
 // The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
 import {
@@ -23,8 +23,16 @@ import { steadyMs } from '@halley/clock'
 import type { Mutable } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
-import { type LookupRow, type NodeRow, type Recorder, type Runner, rounded } from '../rows.ts'
+import {
+  type LookupRow,
+  type NodeRow,
+  type ObjectResults,
+  type Recorder,
+  type Runner,
+  rounded
+} from '../rows.ts'
 import { type Digest, Tally } from './metrics.ts'
+import { objectWarnings, withObjects } from './objects.ts'
 import { LookupSampler, type Scene } from './replay.ts'
 
 /** A pending run. */
@@ -39,6 +47,7 @@ export interface Task extends Pick<ExperimentRun, 'variant' | 'seed' | 'settings
 /** A finished run. */
 export interface Finished extends Digest {
   readonly scene: Scene
+  readonly objects?: ObjectResults | undefined
   readonly asked: readonly string[]
   /** What the runner has warned of. */
   readonly warnings: readonly string[]
@@ -70,6 +79,7 @@ export async function execute(
   const lookups = new RowWriter(partial(`${id}.lookups`))
   const nodes = new RowWriter(partial(`${id}.nodes`))
   const sampler = new LookupSampler()
+  let objects: ObjectResults | undefined
   const recorder: Mutable<Recorder> = {
     lookup: (row) => {
       const short = { ...row, at: rounded(row.at), ms: rounded(row.ms) }
@@ -84,6 +94,10 @@ export async function execute(
       sampler.node(row)
       nodes.add({ variant, seed, ...row })
     },
+    objects: (results) => {
+      objects = results
+      warnings.push(...objectWarnings(results))
+    },
     warn: (text) => warnings.push(text),
     progress
   }
@@ -96,7 +110,15 @@ export async function execute(
   }
   const bytes = { lookups: lookups.bytes, nodes: nodes.bytes }
   const seconds = (steadyMs() - began) / 1_000
-  const finished = { ...tally.digest(asked), scene: sampler.scene(), asked, warnings, bytes, seconds }
+  const finished = {
+    ...withObjects(tally.digest(asked), objects, asked),
+    objects,
+    scene: sampler.scene(),
+    asked,
+    warnings,
+    bytes,
+    seconds
+  }
   writeFileSync(partial(id), JSON.stringify(finished))
   renameSync(partial(`${id}.lookups`), rowsFile(task, 'lookups'))
   renameSync(partial(`${id}.nodes`), rowsFile(task, 'nodes'))
@@ -124,7 +146,7 @@ export async function findFinished(task: Task): Promise<Finished | undefined> {
   const tally = new Tally(task.settings.phases)
   for await (const row of readRows<LookupRow>(rowsFile(task, 'lookups'))) tally.lookup(row)
   for await (const row of readRows<NodeRow>(rowsFile(task, 'nodes'))) tally.node(row)
-  return { ...finished, ...tally.digest(task.asked) }
+  return { ...finished, ...withObjects(tally.digest(task.asked), finished.objects, task.asked) }
 }
 
 /** The rows of all runs in a result folder. A large table is compressed. */

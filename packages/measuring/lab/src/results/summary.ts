@@ -5,6 +5,7 @@ import type { Place } from '../experiment/limits.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
 import { MAX_RUNS } from '../experiment/variants.ts'
+import type { ObjectResults } from '../rows.ts'
 import { boundsOf, type Digest, intervalOf } from './metrics.ts'
 import type { Scene } from './replay.ts'
 import { type Difference, type Estimate, estimate, pairedDifference, runsNeeded } from './statistics.ts'
@@ -13,6 +14,7 @@ import { type Difference, type Estimate, estimate, pairedDifference, runsNeeded 
 export interface Result extends Digest {
   readonly seed: number
   readonly scene: Scene
+  readonly objects?: ObjectResults | undefined
   /** What the runner has warned of. */
   readonly warnings: readonly string[]
 }
@@ -27,8 +29,8 @@ export interface Variant {
 
 export interface Study {
   readonly experiment: Experiment
-  /** `network`: a running one was crawled. */
-  readonly on: Place | 'network'
+  /** A crawl has `network` too. */
+  readonly on: Place
   readonly version: string
   readonly variants: readonly Variant[]
 }
@@ -80,10 +82,16 @@ export function differenceOf(
 /** The experiment's own metrics come first. More columns would not fit on paper. */
 export function columnsOf({ experiment, variants }: Study): string[] {
   const present = metricsOf(variants.flatMap(({ results }) => results))
-  const wanted = [...experiment.expect.map(({ metric }) => metric), ...experiment.measure, ...USUAL]
+  const wanted = [
+    ...experiment.expect.map(({ metric }) => metric),
+    ...experiment.measure,
+    ...(present.includes('rows') ? OF_OBJECTS : []),
+    ...USUAL
+  ]
   return [...new Set(wanted)].filter((name) => present.includes(name)).slice(0, 8)
 }
 
+const OF_OBJECTS = ['rows', 'collected', 'errors']
 const USUAL = [
   'success',
   'latency.p50',
@@ -171,5 +179,5 @@ export function tableOf(rows: readonly (readonly (string | number | undefined)[]
 }
 
 function quoted(cell: string): string {
-  return /[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
+  return /[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
 }

@@ -4,7 +4,8 @@ import { copiesOf } from '../experiment/limits.ts'
 import type { Plot } from '../experiment/plots.ts'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { figureOf } from './figures.ts'
-import { percentileOf, shown } from './metrics.ts'
+import { parts as partsOf, percentileOf, shown } from './metrics.ts'
+import { cellAt, columnNames, rowsOf } from './objects.ts'
 import { mean } from './statistics.ts'
 import { columnsOf, metricsOf, type Study, type Variant } from './summary.ts'
 import { FOLLOWED_METRICS, type Followed, meanTimeline } from './timeline.ts'
@@ -38,15 +39,22 @@ export function warningsOf(study: Study): Warning[] {
   const present = metricsOf(variants.flatMap(({ results }) => results))
   const unmeasured = asked.filter((metric) => !present.includes(metric)).map(withoutValue)
   const empty = (experiment.plots ?? []).filter((plot) => figureOf(plot, study) === undefined).map(leftOut)
+  const unknownColumns = missingColumns(study).map(
+    (text): Finding => ({ kind: 'samples', subject: text, text })
+  )
   const findings = variants.flatMap((variant) =>
     [
       ...variant.results.flatMap(({ warnings }) =>
         warnings.map((text): Finding => ({ kind: 'run', subject: text.replace(/\d/g, ''), text }))
       ),
       // A crawl has no settings, and visits other nodes as time passes.
-      ...(on === 'network' ? [] : [...depthsDiffer(variant, study), ...drifts(variant)]),
+      ...(on === 'network'
+        ? ignoredInNetwork(variant, study)
+        : [...depthsDiffer(variant, study), ...drifts(variant)]),
       ...thinPercentiles(variant, reported),
       ...unmeasured,
+      ...partlyMeasured(variant, asked),
+      ...unknownColumns,
       ...empty
     ].map((finding) => ({ ...finding, variant: variant.name }))
   )
@@ -58,6 +66,54 @@ export function warningsOf(study: Study): Warning[] {
     const where = variants.length === 1 ? '' : `${first}${rest && ` (likewise ${rest})`}: `
     return { kind, variants: names, text: where + text }
   })
+}
+
+/** Why an experiment with measuring objects has not measured what it was to. Unlike a warning, this fails the command. */
+export function shortfallOf(study: Study): string | undefined {
+  const [failed] = study.variants.flatMap(({ name, results }) =>
+    results.flatMap(({ seed, metrics, objects }) =>
+      metrics.rows === 0 && objects?.failures.length
+        ? `the objects of '${name}' with seed ${seed} failed, and returned no rows`
+        : []
+    )
+  )
+  return failed ?? missingColumns(study)[0]
+}
+
+/** A sentence for each column that the file names, and that no row has a value for. */
+function missingColumns({ experiment: { measure, expect, plots = [] }, variants }: Study): string[] {
+  const named = [
+    ...measure,
+    ...expect.map(({ metric }) => metric),
+    ...plots.flatMap(({ of, x = of }) => [of, x])
+  ]
+  const rows = variants.flatMap(rowsOf)
+  return [...new Set(named.filter((name) => name.startsWith('rows.')).map((name) => partsOf(name).quantity))]
+    .filter((column) => rows.every((row) => cellAt(row, column) === null))
+    .map(
+      (column) => `${column} is in no collected row (columns: ${columnNames(variants).join(', ') || 'none'})`
+    )
+}
+
+function partlyMeasured({ results }: Variant, metrics: readonly string[]): Finding[] {
+  return metrics.flatMap((metric) => {
+    const { length } = results.filter((one) => metric in one.metrics)
+    if (length === 0 || length === results.length) return []
+    return [
+      {
+        kind: 'samples',
+        subject: `seeds ${metric}`,
+        text: `${metric} has a value for only ${length} of ${results.length} seeds.`
+      }
+    ]
+  })
+}
+
+function ignoredInNetwork({ name }: Variant, { experiment }: Study): Finding[] {
+  const ignored = experiment.ignored?.get(name) ?? []
+  return ignored.length === 0
+    ? []
+    : [{ kind: 'depths', text: `A running network ignores ${ignored.join(', ')}.` }]
 }
 
 /** What a variant does not share with those of the other depth, although the file may look as if it did. */

@@ -8,6 +8,7 @@ import {
   integerArgument,
   isStream,
   joinPresent,
+  type NodesOptions,
   plural,
   printableLine,
   readText,
@@ -18,24 +19,30 @@ import type * as Lab from '@halley/lab'
 import { CommanderError, Option } from 'commander'
 import { addLabInit } from './init.ts'
 import { addCrawl } from './lab-crawl.ts'
+import { runningNetwork } from './lab-network.ts'
 import { addLabWatch } from './lab-watch.ts'
 
 interface JsonOption {
   readonly json?: boolean
 }
 
-interface RunCommand extends JsonOption {
-  readonly on: 'sim' | 'local'
+interface RunCommand extends NodesOptions {
+  readonly on: 'sim' | 'local' | 'network'
   readonly out?: string
   readonly replace?: boolean
   readonly threads?: number
+}
+
+interface CometCommand extends Pick<RunCommand, 'out' | 'replace' | 'threads' | 'json'> {
+  readonly latencies?: string
+  readonly quick?: boolean
 }
 
 export function addLab(program: Command, terminal: Terminal): void {
   const lab = program
     .command('lab')
     .description('Measure distributed hash tables: experiments with tables and plots for papers.')
-  for (const add of [addLabInit, addRun, addList, addCompare, addWhy, addCrawl, addLabWatch])
+  for (const add of [addLabInit, addRun, addComet, addList, addCompare, addWhy, addCrawl, addLabWatch])
     add(lab, terminal)
 }
 
@@ -47,25 +54,57 @@ function addRun(lab: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '--on <place>',
-        'sim: in virtual time; local: with up to 300 real nodes in processes on this machine, in real time'
+        'sim: in virtual time; local: with up to 300 real nodes in processes on this machine, in real time; network: measuring objects in the running network of --node'
       )
-        .choices(['sim', 'local'])
+        .choices(['sim', 'local', 'network'])
         .default('sim')
     )
     .option(
       '--out <folder>',
-      'folder for the results (default: the name of the experiment, and -results or -local-results)'
+      'folder for the results (default: the name of the experiment, and -results, -local-results or -network-results)'
     )
     .option('--replace', 'replace the results in that folder, and measure again')
     .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
-    .withJson()
-    .examples('halley lab run experiment.yaml', 'halley lab run experiment.yaml --out first')
+    .withNodes()
+    .examples(
+      'halley lab run experiment.yaml',
+      'halley lab run experiment.yaml --out first',
+      'halley lab run reach.yaml --on network --node http://127.0.0.1:7070'
+    )
     .action(async (typed: string | undefined) => {
       if (typed === undefined)
         return command.error(
           "error: name an experiment: your own file, or one of those that 'halley lab list' shows, such as 'halley lab run rfm19.1'"
         )
       await runLab(command, typed, terminal)
+    })
+}
+
+function addComet(lab: Command, terminal: Terminal): void {
+  lab
+    .command('comet')
+    .description(
+      "Repeat the evaluation of the Comet paper with real objects, and draw its four figures beside the paper's numbers."
+    )
+    .option('--out <folder>', 'folder for the results (default: comet-evaluation, or comet-quick)')
+    .option(
+      '--latencies <file>',
+      'measured round trips for the tracker, as for latency.file (default: two generated models)'
+    )
+    .option('--quick', 'a small trial, whose numbers cannot be compared with the paper')
+    .option('--replace', 'replace the results in that folder, and measure again')
+    .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+    .withJson()
+    .examples('halley lab comet', 'halley lab comet --quick')
+    .action(async ({ out, json, quick = false, replace = false, ...options }: CometCommand) => {
+      const { evaluateComet } = await import('@halley/lab')
+      const folder = out ?? (quick ? 'comet-quick' : 'comet-evaluation')
+      const progress: Lab.CometProgress = (part, share) => terminal.status?.(`${bar(share)}  ${part}`)
+      const { title, table, warnings, results } = await interruptible((signal) =>
+        evaluateComet({ ...options, folder, quick, replace, signal, progress })
+      ).finally(() => terminal.status?.(''))
+      const lines = [title, columns(table), ...ending(warnings, folder)]
+      terminal.out(json ? JSON.stringify({ folder, quick, results, warnings }) : lines.join('\n'))
     })
 }
 
@@ -151,6 +190,9 @@ function addWhy(lab: Command, terminal: Terminal): void {
 
 async function runLab(command: Command, typed: string, terminal: Terminal): Promise<void> {
   const { on, out, replace = false, threads, json } = command.opts<RunCommand>()
+  if (on !== 'network' && command.getOptionValueSource('node') === 'cli')
+    command.error('error: --node needs --on network')
+  const network = on === 'network' ? runningNetwork(command.opts<RunCommand>(), terminal) : undefined
   const lab = await import('@halley/lab')
   const file = await findFile(command, lab, typed)
   const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
@@ -164,14 +206,13 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
     throw new CommanderError(2, 'halley.experiment', error.message)
   }
   const folder =
-    out ??
-    `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'local' ? '-local' : ''}-results`
+    out ?? `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'sim' ? '' : `-${on}`}-results`
   const show = ({ share, finished, runs, secondsLeft }: Lab.Progress) => {
     const left = secondsLeft === undefined ? '' : `, ${about(secondsLeft)} left`
     terminal.status?.(`${bar(share)}  ${finished} of ${plural(runs, 'run')}${left}`)
   }
   const study = await interruptible((signal) =>
-    lab.runExperiment(experiment, { folder, on, replace, threads, text, signal, progress: show })
+    lab.runExperiment(experiment, { folder, on, network, replace, threads, text, signal, progress: show })
   ).finally(() => terminal.status?.(''))
   const verdicts = lab.verdictsOf(study)
   terminal.out(json ? showJson(lab, study, folder) : showStudy(lab, study, folder))
@@ -191,6 +232,8 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
       `${missed} of ${plural(verdicts.length, 'expectation')} ${how}${known}; see ${join(folder, 'report.html')}`,
       { missed, folder }
     )
+  const shortfall = lab.shortfallOf(study)
+  if (shortfall !== undefined) throw new lab.LabError('ROWS_MISSING', shortfall, { folder })
 }
 
 /** The path of a file, or else of the bundled experiment with this name. */
@@ -263,15 +306,18 @@ function showStudy(lab: typeof Lab, study: Lab.Study, folder: string): string {
       ? []
       : `  ${outcome === 'met' ? 'Met, but marked as missed' : 'A known miss'}: ${metric}. ${missed}`
   )
-  const warnings = lab.warningsOf(study).map(({ text }) => `  ${text}`)
+  const warnings = lab.warningsOf(study).map(({ text }) => text)
   return [
     experiment.title,
     columns(variants.length > MAX_COLUMNS ? transposed(table) : table),
     ...(expected.length > 0 ? ['', 'Expectations', columns(expected), ...new Set(known)] : []),
-    ...(warnings.length > 0 ? ['', 'Warnings', ...warnings] : []),
-    '',
-    `Open ${join(folder, 'report.html')}`
+    ...ending(warnings, folder)
   ].join('\n')
+}
+
+function ending(warnings: readonly string[], folder: string): string[] {
+  const lines = warnings.map((text) => `  ${printableLine(text)}`)
+  return [...(lines.length > 0 ? ['', 'Warnings', ...lines] : []), '', `Open ${join(folder, 'report.html')}`]
 }
 
 const MAX_COLUMNS = 4

@@ -1,0 +1,85 @@
+// The commands that measure with objects: in a running network, and for the Comet paper's evaluation.
+import assert from 'node:assert/strict'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { captured } from './captured.ts'
+
+const PROBE = `export default { onGet({ payload }) {
+  const key = comet.getASOKey()
+  if (payload === 'fail') throw new Error('no luck')
+  return [{ key }]
+} }`
+
+test('objects in a running network are collected and deleted, and unread logs are not taken for no errors', async (t) => {
+  const first = await createNode()
+  t.after(() => first.stop())
+  const second = await createNode({ bootstrap: first.addresses() })
+  t.after(() => second.stop())
+  const flags: string[] = []
+  for (const node of [first, second]) {
+    const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+    t.after(() => gateway.stop())
+    flags.push(`--node=${gateway.url}`)
+  }
+  const folder = temporaryFolder(t)
+  const [file, out] = [join(folder, 'probe.yaml'), join(folder, 'results')]
+  await writeFile(join(folder, 'probe.js'), PROBE)
+  const run = async (more: string, ...nodes: string[]) => {
+    await writeFile(file, `program: probe.js\ncollect: 1 s\nworkload.objects: 3\nseeds: 1\n${more}`)
+    const ran = await captured(
+      'lab',
+      'run',
+      file,
+      '--on=network',
+      '--out',
+      out,
+      '--replace',
+      '--json',
+      ...nodes
+    )
+    assert.ok(ran.out, ran.err)
+    return { ...ran, metrics: JSON.parse(ran.out).variants[0].runs[0].metrics }
+  }
+
+  const good = await run('duration: 1100 ms\nnodes: 50', flags[0]!)
+  assert.deepEqual([good.code, good.metrics], [0, { lookups: 0, rows: 3, collected: 1 }])
+  assert.match(good.out, /Failures of handlers may be missing.*ignores nodes/)
+  const keys = (await readFile(join(out, 'rows.csv'), 'utf8')).match(/lab-.+/g) ?? []
+  assert.deepEqual(await Promise.all(keys.map(async (key) => (await first.get(key)).found)), [
+    false,
+    false,
+    false
+  ])
+
+  const bad = await run('duration: 1 ms\nworkload.payload: fail', ...flags)
+  assert.deepEqual([bad.code, JSON.parse(bad.err).error.code, bad.metrics.collected], [1, 'ROWS_MISSING', 0])
+  assert.ok(bad.metrics.errors >= 3)
+  assert.match(await readFile(join(out, 'failures.csv'), 'utf8'), /get,HANDLER_THREW,.*no luck/)
+  assert.equal((await captured('lab', 'run', file, flags[0]!)).code, 2)
+})
+
+test('a quick trial of Comet’s evaluation draws four figures beside the paper’s numbers [release]', async (t) => {
+  const folder = temporaryFolder(t)
+  const { code, out, err } = await captured(
+    'lab',
+    'comet',
+    '--quick',
+    '--out',
+    folder,
+    '--threads=1',
+    '--json'
+  )
+  assert.equal(code, 0, err)
+  const plots = (await readdir(join(folder, 'plots'))).filter((name) => name.endsWith('.csv'))
+  assert.equal(plots.length, 4)
+  for (const name of plots)
+    assert.match(await readFile(join(folder, 'plots', name), 'utf8'), /,measured,.*,published,/s)
+  const results: { what: string; low: number }[] = JSON.parse(out).results
+  const low = (words: string) => results.find(({ what }) => what.includes(words))!.low
+  assert.ok(low('p50 round trip, proximity') < low('p50 round trip, random'))
+  assert.ok(low('from outside') < low('from inside'))
+})
