@@ -41,8 +41,11 @@ const halley: Start = async (t, options) => (await startNode(t, options)).libp2p
 
 const madeUpId = async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
 
+/** Ignores pushes, which have no key. */
 function identifiedBy(node: Libp2p): Promise<IdentifyResult> {
-  return new Promise((resolve) => node.addEventListener('peer:identify', ({ detail }) => resolve(detail)))
+  return new Promise((resolve) =>
+    node.addEventListener('peer:identify', ({ detail }) => detail.publicKey && resolve(detail))
+  )
 }
 
 async function meet(node: Libp2p, peer: Libp2p): Promise<IdentifyResult> {
@@ -86,15 +89,20 @@ function testPeers(start: Start): void {
   })
 
   it('tells a topology when a peer gains a protocol, loses it, and leaves', async (t) => {
-    const [node, peer] = [await start(t), await stock(t)]
+    // A push of its own accord could arrive after the peer has left.
+    const services = {
+      push: identifyPush({ ...PATIENT, runOnSelfUpdate: false, debounce: 0, maxOutboundStreams: 4 })
+    }
+    const [node, peer] = [await start(t), await stock(t, { services })]
+    const push = () => peer.services.push.push()
     let isMember = false
     const set = (value: boolean) => () => {
       isMember = value
     }
     await node.register(ECHO, { onConnect: set(true), onDisconnect: set(false) })
     await meet(node, peer)
-    for (const leave of [() => peer.unhandle(ECHO), () => peer.stop()]) {
-      await peer.handle(ECHO, echo)
+    for (const leave of [() => peer.unhandle(ECHO).then(push), () => peer.stop()]) {
+      await peer.handle(ECHO, echo).then(push)
       await until(() => isMember)
       await leave()
       await until(() => !isMember)
