@@ -31,6 +31,7 @@ const FORMS = [
   'node,start,end,duration\na,0,,99\nb,1800,5400,3600',
   'leftAt,agent,peerId,joinedAt\n,x,a,0\n5400,x,b,1800',
   'name,t0,t1,host,first_ip\na,0,,x,::1\nb,1800,5400,x,::1',
+  'a,0 days 00:00:00,NaT\nb,0 days 00:30:00,0 days 01:00:00\nb,0 days 00:40:00,0 days 01:30:00',
   'start,end\n0,\n1800,5400',
   ',node,start,end\n0,a,0.0,\n1,b,1800.0,5400.0\n2,Total,1800.0,5400.0',
   ',start,end\na,0,\nb,1800,3000\nb,2000,5400\nc,7,7',

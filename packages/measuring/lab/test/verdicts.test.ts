@@ -50,3 +50,9 @@ test('one seed decides nothing, and seeds that agree decide exactly', () => {
   assert.equal(verdictOf('success', 'between 90 % and 100 %', [1, 1, 0.99]).outcome, 'met')
   assert.equal(verdictOf('hops.mean', 'below 3', [undefined, undefined]).outcome, 'missed')
 })
+
+test('the report says if a run has measured nothing', () => {
+  const reportFor = (lookups: number[]) => reportOf(studyOf('lookups', 'below 9', lookups), [])
+  assert.match(reportFor([5, 0]), /no node was online/)
+  assert.doesNotMatch(reportFor([5, 1]), /no node was online/)
+})

@@ -64,8 +64,10 @@ function separatorOf(lines: readonly string[]): string {
   const bare = lines.map((line) => line.replace(/"[^"]*"/g, 'x'))
   const isUsual = (pattern: (line: string) => boolean) => 2 * bare.filter(pattern).length >= bare.length
   const found = SEPARATORS.find((one) => isUsual((line) => line.includes(one))) ?? ' '
-  // In `0 40,5 120`, spaces separate.
-  const hasDecimalCommas = isUsual((line) => /^(?:[^\s,]+(?:,\d+)? +){2,}[^\s,]+(?:,\d+)?$/.test(line.trim()))
+  // In `0 40,5 120`, spaces separate, but not in `a,0 days 01:00:00,1 day 00:00:00`.
+  const hasDecimalCommas = isUsual((line) =>
+    /^(?:(?:[^\s,]+|[-\d.'’]+,\d+) +){2,}[^\s,]+(?:,\d+)?$/.test(line.trim())
+  )
   return found === ',' && hasDecimalCommas ? ' ' : found
 }
 

@@ -50,7 +50,7 @@ export function warningsOf(study: Study): Warning[] {
       // A crawl has no settings, and visits other nodes as time passes.
       ...(on === 'network'
         ? ignoredInNetwork(variant, study)
-        : [...depthsDiffer(variant, study), ...drifts(variant)]),
+        : [...depthsDiffer(variant, study), ...drifts(variant), ...emptyRuns(variant)]),
       ...thinPercentiles(variant, reported),
       ...unmeasured,
       ...partlyMeasured(variant, asked),
@@ -176,6 +176,21 @@ export function driftOf(metric: Followed, parts: readonly (number | null)[]): st
   const least = metric === 'success' ? DRIFT.success : DRIFT.share * mean(values)
   if (Math.abs(late - early) <= Math.max(least, DRIFT.errors * error)) return undefined
   return `${metric} ${late > early ? 'rises' : 'falls'} from ${shown(metric, early)} to ${shown(metric, late)}`
+}
+
+function emptyRuns({ results, settings }: Variant): Finding[] {
+  if (results.every(({ metrics }) => metrics.lookups !== 0 || Object.keys(metrics).length > 1)) return []
+  const advice =
+    settings.churn.trace === undefined
+      ? ''
+      : ' Check that churn.trace has sessions in that time, and name their unit in its header, as in start (days).'
+  return [
+    {
+      kind: 'samples',
+      subject: 'empty',
+      text: `A run has no results, because no node was online while it was measured.${advice}`
+    }
+  ]
 }
 
 function withoutValue(metric: string): Finding {
