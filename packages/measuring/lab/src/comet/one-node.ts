@@ -6,8 +6,8 @@ import { eachOf } from '../objects/each.ts'
 
 /** The paper's concurrent operations. */
 const IN_FLIGHT = 8
-/** The first round only warms up the compiler. */
-const ROUNDS = 4
+/** V8 takes several seconds to compile the request path. */
+const ROUNDS = { warmUp: 3, measured: 3 }
 /** A turn of the loop takes about ten instructions. The figure has those that the sandbox has counted. */
 const TURNS = [0, 10, 100, 1_000, 10_000, 100_000]
 /** Reading the clock keeps the node from answering out of its cache of gets. */
@@ -48,7 +48,7 @@ export async function measureThroughput(roundMs: number, signal: AbortSignal): P
       const { instructions } = (await node.get(keys[0] as string)).usage
       results.push({ keys, instructions, rates: [] as number[] })
     }
-    for (let round = 0; round < ROUNDS; round++)
+    for (let round = -ROUNDS.warmUp; round < ROUNDS.measured; round++)
       for (const { keys, rates } of results) {
         await setImmediate()
         signal.throwIfAborted()
@@ -56,7 +56,7 @@ export async function measureThroughput(roundMs: number, signal: AbortSignal): P
         let gets = 0
         for (; cpuMs() - began < roundMs; gets += keys.length)
           await Promise.all(keys.map((key) => node.get(key)))
-        if (round > 0) rates.push((1_000 * gets) / (cpuMs() - began))
+        if (round >= 0) rates.push((1_000 * gets) / (cpuMs() - began))
       }
     return results
   } finally {
