@@ -95,17 +95,17 @@ function anchorsOf(exports: readonly Export[]): Anchors {
   return anchors
 }
 
-/** The exported type that declares each property. Types that inherit the property unchanged link there. */
+/** Where each property is described: under the exported type that declares it, or else under the first that inherits it. */
 function ownersOf(exports: readonly Export[]): Map<string, Export> {
-  return new Map(
-    exports.flatMap((of) =>
-      of.members.filter(({ isOwn }) => isOwn).map((member) => [identityOf(member), of] as const)
-    )
-  )
+  const owners = new Map<string, Export>()
+  for (const of of exports)
+    for (const member of of.members)
+      if (member.isOwn || !owners.has(identityOf(member))) owners.set(identityOf(member), of)
+  return owners
 }
 
-function identityOf({ declaration, name, type, isOptional }: Member): string {
-  return [declaration, name, type, isOptional].join()
+function identityOf({ declaration, name, type, isOptional, text }: Member): string {
+  return [declaration, name, type, isOptional, text].join()
 }
 
 function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string, Export>): string[] {
@@ -115,7 +115,7 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
   const inherited = methods.filter((method) => !own.includes(method))
   const byOwner = Map.groupBy(
     members.filter((member) => !isMethod(member)),
-    (member) => (member.isOwn ? one : (owners.get(identityOf(member)) ?? one))
+    (member) => (member.isOwn ? one : owners.get(identityOf(member))!)
   )
   const linked = [...byOwner].filter(([owner, shared]) => owner !== one && shared.length >= LINKED_FROM)
   const properties = members.filter(
