@@ -24,7 +24,7 @@ const SLOW: readonly string[] = [
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/strangers}.test.ts',
   'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
-  'packages/applications/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
+  'packages/applications/bittorrent/test/{feed,items/items,policy,saved-policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
   'packages/interfaces/client/test/rooms/{access,yjs-{overwritten,refusals,size,storage}}.test.ts',
   'packages/interfaces/library/test/event-monitor.test.ts',

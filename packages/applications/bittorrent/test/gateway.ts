@@ -40,7 +40,15 @@ export async function gatewayAt(node: HalleyNode, options: BittorrentOptions = {
     dht.close()
     await Promise.all([udp[Symbol.asyncDispose](), gateway.stop()])
   }
-  return { admin: gateway.admin, tracker, dht, ways, notices, [Symbol.asyncDispose]: close }
+  return {
+    admin: gateway.admin,
+    stop: gateway.stop,
+    tracker,
+    dht,
+    ways,
+    notices,
+    [Symbol.asyncDispose]: close
+  }
 }
 
 function wayOf(name: string, request: (hash: Buffer, port: number, seed: boolean) => Promise<Buffer>) {

@@ -1,4 +1,4 @@
-// Gateways on real sockets when things are not as usual: without a quorum, with the DHT in memory, and on a machine with two addresses.
+// Gateways on real sockets when things are not as usual: without a quorum, and on a machine with two addresses.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
@@ -7,6 +7,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { test } from 'node:test'
 import { createNode, type HalleyNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
 import { listenUdp } from '../src/udp.ts'
 import { gatewayAt } from './gateway.ts'
@@ -20,10 +21,11 @@ test('the last of three nodes offers its peers and takes new ones, and so does a
   for (let count = 0; count < 3; count++)
     nodes.push(await createNode({ workers: 1, bootstrap: nodes[0]?.addresses() ?? [] }))
   await until(() => nodes.every((node) => node.status().peers === 2), 'the nodes to meet')
-  await using first = await gatewayAt(nodes[0]!)
+  const folder = temporaryFolder(t)
+  await using first = await gatewayAt(nodes[0]!, { folder })
   for (const way of first.ways) await eventually(() => way.announce(HASH, 7001))
   await eventually(() => nodes[0]!.get(KEY, { ownCopy: true }))
-  await eventually(() => first.admin.configure({ interval: 900 }))
+  await eventually(() => first.admin.addKey({ key: 'ann' }))
   await Promise.all(nodes.slice(1).map((node) => node.stop()))
 
   for (const way of first.ways) {
@@ -40,25 +42,10 @@ test('the last of three nodes offers its peers and takes new ones, and so does a
   await other.ask({ offers: [{ offer_id: 'x', offer: { type: 'offer', sdp: 'v=0' } }] })
   assert.equal((await one.next()).offer_id, 'x')
 
-  await using second = await gatewayAt(nodes[0]!)
+  await first.stop()
+  await using second = await gatewayAt(nodes[0]!, { folder })
   for (const way of second.ways)
     await eventually(async () => assert.ok((await way.ask(HASH)).includes(7001), way.name))
-})
-
-test('a swarm of the DHT is an object, unless the operator keeps the swarms in memory', async (t) => {
-  const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
-  t.after(() => node.stop())
-  await using here = await gatewayAt(node)
-  await here.ways[0].announce(HASH, 7001)
-  await here.admin.configure({ dhtInMemory: true })
-  await here.ways[0].announce(HASH, 7002)
-  assert.partialDeepStrictEqual((await node.get(KEY)).value, { counts: [0, 1] })
-  await using there = await gatewayAt(node)
-  const [dht, udp] = there.ways
-  assert.deepEqual([await udp.ask(HASH), await dht.ask(HASH)], [[], [7002]])
-  for (const change of ['add', 'remove'])
-    await there.admin.changeList('deny', { [change]: HASH.toString('hex') })
-  assert.deepEqual(await dht.ask(HASH), [], 'a takedown ends the swarm')
 })
 
 test(

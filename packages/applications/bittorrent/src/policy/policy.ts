@@ -2,7 +2,7 @@
 // network, and every gateway watches it, so a change applies everywhere without a restart.
 //
 // If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private tracker must not open to everybody then,
-// so a gateway also saves the settings in its data folder.
+// so a gateway also saves the policy in its data folder. With that it can start without a quorum, too.
 //
 // The settings, the secret and a deployed tracker object are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
 // A watch reports changes only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
@@ -56,7 +56,7 @@ export class Policy implements Rules {
     this.#options = options
     this.#map = new SharedMap(node, 'policy', now)
     const onFailure = () => counts.add('policyFailures')
-    const parts = { node, policy: this.#map, now, onChange: () => this.#apply(), onFailure }
+    const parts = { node, policy: this.#map, now, folder, onChange: () => this.#apply(), onFailure }
     this.lists = {
       allow: new SharedList('allow', 20, parts),
       deny: new SharedList('deny', 20, parts),
@@ -66,7 +66,13 @@ export class Policy implements Rules {
     this.isFirstStart = this.#file !== undefined && !existsSync(this.#file)
     this.#restore()
     this.#takeSecret()
-    void watch(parts, this.#map.key, this.#watching.signal, (state) => {
+    const hasSaved = Object.keys(this.#map.stored).length > 0
+    const onUnreachable = () => {
+      this.#isRead ||= hasSaved
+      this.#apply()
+      return Promise.all(Object.values(this.lists).map((list) => list.restore()))
+    }
+    void watch({ ...parts, onUnreachable }, this.#map.key, this.#watching.signal, (state) => {
       for (const value of valuesOf(state)) this.#map.merge(value)
       this.#isRead = true
       this.#apply()
@@ -143,7 +149,7 @@ export class Policy implements Rules {
 
   async stop(): Promise<void> {
     this.#watching.abort()
-    for (const list of Object.values(this.lists)) list.stop()
+    await Promise.all(Object.values(this.lists).map((list) => list.stop()))
     await this.#proposing
   }
 

@@ -11,6 +11,7 @@ import { whileSlow } from '../busy.ts'
 import { invalid } from '../errors.ts'
 import { NEVER } from '../ledger/table.ts'
 import { inParallel, ownCopy, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
+import { SavedShards } from './saved-shards.ts'
 import { type Entry, ShardFormat } from './shard.ts'
 
 export type ListNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'watch'>
@@ -19,6 +20,8 @@ export interface ListParts {
   readonly node: ListNode
   /** The map that stores the id of the list's current edition, under the list's name. */
   readonly policy: SharedMap
+  /** The data folder, in which the list is saved. */
+  readonly folder?: string | undefined
   /** Milliseconds since 1970. */
   now(): number
   onChange(): void
@@ -36,12 +39,14 @@ interface Edition {
   /** A shard is undefined until it has been read. */
   readonly shards: (Buffer | undefined)[]
   readonly watching: AbortController
+  restoring?: Promise<void>
 }
 
 export class SharedList {
   readonly #name: string
   readonly #format: ShardFormat
   readonly #parts: ListParts
+  readonly #saved: SavedShards | undefined
   readonly #writes = Array.from({ length: SHARDS }, () => new Serial())
   /** The edition that is in force, and the one that the policy names. */
   #current: Edition | undefined
@@ -51,6 +56,7 @@ export class SharedList {
     this.#name = name
     this.#format = new ShardFormat(nameBytes)
     this.#parts = parts
+    if (parts.folder !== undefined) this.#saved = new SavedShards(parts.folder, name, parts.onFailure)
   }
 
   get isUpToDate(): boolean {
@@ -110,18 +116,34 @@ export class SharedList {
     if (!this.isUpToDate) this.#named?.watching.abort()
     const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
     this.#named = edition
+    const parts = { ...this.#parts, onUnreachable: () => this.restore() }
     // A watch begins with a read. Reading all shards at once would move 30 MB for a million names, and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
-      watch(this.#parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
+      watch(parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
         // Any later edition was written whole, so a shard that is not found is unreachable, and not empty.
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
     )
   }
 
-  stop(): void {
+  /** Loads the named edition as this gateway has saved it. The watches add later changes once the network is back. */
+  async restore(): Promise<void> {
+    const edition = this.#named
+    if (edition === undefined || this.isUpToDate) return
+    edition.restoring ??= inParallel(edition.shards.keys(), async (index) => {
+      const saved = await this.#saved?.read(edition.id, index)
+      // The node may have stored a change that the gateway had yet to save.
+      const values = valuesOf(await ownCopy(this.#parts.node, this.#keyOf(edition.id, index)))
+      if (saved !== undefined && saved.length % this.#format.width === 0) values.push(saved)
+      if (values.length > 0) this.#take(edition, index, values)
+    })
+    await edition.restoring
+  }
+
+  async stop(): Promise<void> {
     this.#current?.watching.abort()
     this.#named?.watching.abort()
+    await this.#saved?.settle()
   }
 
   /**
@@ -206,6 +228,8 @@ export class SharedList {
     const shard = this.#merged(before, values)
     if (shard === before) return
     edition.shards[index] = shard
+    if (edition === this.#named && !edition.watching.signal.aborted)
+      this.#saved?.save(edition.id, index, shard)
     if (edition === this.#named && !this.isUpToDate && !edition.shards.includes(undefined)) {
       this.#current?.watching.abort()
       this.#current = edition
@@ -241,9 +265,14 @@ export class SharedList {
   }
 }
 
+interface WatchParts extends Pick<ListParts, 'node' | 'onFailure'> {
+  /** Called if the first read fails, after the node's own copy was passed on. */
+  onUnreachable?(): Promise<unknown>
+}
+
 /** Passes on each state of an object, until the signal aborts. Resolves when the first read has ended, and never rejects. */
 export function watch(
-  { node, onFailure }: Pick<ListParts, 'node' | 'onFailure'>,
+  { node, onFailure, onUnreachable }: WatchParts,
   key: string,
   signal: AbortSignal,
   onState: (state: GetResult) => void
@@ -258,7 +287,7 @@ export function watch(
   // A gateway that starts without a quorum continues from what its node has stored.
   const fail = async () => {
     onFailure()
-    if (!hasState && !signal.aborted) await ownCopy(node, key).then(take).catch(onFailure)
+    if (!hasState && !signal.aborted) await ownCopy(node, key).then(take).then(onUnreachable).catch(onFailure)
   }
   const follow = async () => {
     while (!signal.aborted) {
