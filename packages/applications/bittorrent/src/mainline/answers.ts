@@ -4,13 +4,14 @@
 // This module knows nothing of sockets: it takes a query and its sender's address, and returns the answer. If the swarm (the peers of one
 // torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
 import { Shares } from '@halley/membership'
-import { holderOf, isLocal, isUnicast } from '../addresses.ts'
+import { type Endpoint, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'
 import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { cachedFilters } from './filters.ts'
+import type { Asker } from './follow-ups.ts'
 import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
 import * as limits from './limits.ts'
 import type { Nearest } from './nearest.ts'
@@ -138,7 +139,6 @@ export class Answers {
 
   #announcePeer(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
     const { args } = query
-    const { swarms, acceptsLocal, nearest, proximity } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
     const implied = args.get('implied_port')
@@ -147,20 +147,47 @@ export class Answers {
       return { error: 'protocol', text: 'port is not 1 to 65535' }
     const refusal = this.#admit(this.#announcements, 'announcements', query, from.ip, now)
     if (refusal !== undefined) return refusal
+    const seed = args.get('seed')
+    return this.#store(
+      infoHash,
+      { ip: from.ip, port },
+      typeof seed === 'number' ? seed === 1 : undefined,
+      from,
+      roundTrip
+    )
+  }
+
+  /** Stores an announcement that a client has made at other nodes. */
+  async adopt(infoHash: Uint8Array, { client, seed }: Asker): Promise<void> {
+    await this.#store(
+      infoHash,
+      { ip: client.ip, port: client.port },
+      seed || undefined,
+      client,
+      client.roundTrip
+    )
+  }
+
+  #store(
+    infoHash: Uint8Array,
+    peer: Endpoint,
+    seed: boolean | undefined,
+    from: Requester,
+    roundTrip?: RoundTrip
+  ): Answering {
+    const { swarms, acceptsLocal, nearest, proximity } = this.#options
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
-    const seed = args.get('seed')
     const release = this.#announcementsInFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
-    const peer = { ip: from.ip, port }
     return swarms
       .announce(infoHash, peer, {
         isPublic: true,
         rttMs: roundTrip?.ms,
-        ...(typeof seed === 'number' ? { seed: seed === 1 } : {})
+        ...(seed !== undefined && { seed })
       })
       .then((): Answer => {
-        if (roundTrip) proximity?.add(infoHash, { ...peer, seed: seed === 1 }, { ...from, roundTrip })
+        if (roundTrip) proximity?.add(infoHash, { ...peer, seed: seed === true }, { ...from, roundTrip })
         return { id: nearest.self(from.family) }
       }, refusalOf)
       .finally(release)

@@ -87,6 +87,18 @@ export const PROXIMITY = {
   peers: 100_000
 } as const
 
+/** Lookups for the announcements that clients have made elsewhere (follow-ups.ts). */
+export const FOLLOW_UPS = {
+  /** Time before each try. A client announces itself when its own lookup has ended, which takes 1 to 15 s. */
+  waitMs: 2_000,
+  tries: 8,
+  /** Two lookups a second, each of at most SEARCH_NODES queries. */
+  rate: { size: 10, gain: 2, everyMs: 1_000 },
+  /** Swarms, and clients of each, that are remembered: about 300 bytes for a client. */
+  swarms: 2_000,
+  clients: 50
+} as const
+
 // ── rate limits: requests per second from one address, and from all; `burst` seconds' worth may come at once ──
 
 export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10 } as const

@@ -2,7 +2,9 @@
 // queried id. They are IPv4 or IPv6 nodes as the client requests, or else those of the client's own address family (BEP 32).
 //
 // With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they would soon announce themselves to each
-// other instead of the gateways, and offer each other random peers.
+// other instead of the gateways, and offer each other random peers. But a gateway that has joined the rest of Mainline must lead its clients there.
+// It then holds other nodes back only from a joining client, whose first lookup of a swarm so begins at the gateways.
+import { sharedPrefixBits } from '@halley/membership'
 import { getOrInsert } from '@halley/model'
 import { COMPACT_BYTES, type Family, isLocal, writeCompact } from '../addresses.ts'
 import type { Bencoded } from '../bencode.ts'
@@ -18,25 +20,22 @@ interface Client {
   /** Whether the client has a private address. Other clients cannot reach a gateway that has only such an address. */
   readonly isLocal: boolean
   readonly isTransmission: boolean
+  readonly getsOnlyGateways: boolean
 }
 
 export class Nearest {
   readonly #tables: ReadonlyMap<Family, RoutingTable>
   readonly #gateways: OtherGateways
-  readonly #namesOnlyGateways: boolean
+  readonly #hasProximity: boolean
   /** Cache of the compact nodes for each target. Without it, finding and writing them takes 20 µs in a full table. */
   readonly #cache = new Map<string, Buffer>()
   /** The version of the tables and gateways that the cache belongs to. */
   #version = -1
 
-  constructor(
-    tables: ReadonlyMap<Family, RoutingTable>,
-    gateways: OtherGateways,
-    namesOnlyGateways: boolean
-  ) {
+  constructor(tables: ReadonlyMap<Family, RoutingTable>, gateways: OtherGateways, hasProximity: boolean) {
     this.#tables = tables
     this.#gateways = gateways
-    this.#namesOnlyGateways = namesOnlyGateways
+    this.#hasProximity = hasProximity
   }
 
   /** Our id, which differs between IPv4 and IPv6. */
@@ -52,7 +51,8 @@ export class Nearest {
     // Unknown names in `want` are ignored. If it has no others, the family of the client decides.
     const four = n4 || (!n6 && family === 4)
     const six = n6 || (!n4 && family === 6)
-    const client = { isLocal: isLocal(ip), isTransmission: isFromTransmission(query) }
+    const getsOnlyGateways = this.#hasProximity && (!this.#gateways.leadsOutside || isJoining(query, target))
+    const client = { getsOnlyGateways, isLocal: isLocal(ip), isTransmission: isFromTransmission(query) }
     const nodes = four ? this.#near(target, 4, client) : undefined
     const nodes6 = six ? this.#near(target, 6, client) : undefined
     return { id, ...(nodes && { nodes }), ...(nodes6 && { nodes6 }) }
@@ -65,7 +65,7 @@ export class Nearest {
       this.#cache.clear()
       this.#version = this.#versions()
     }
-    const kind = `${family}${Number(client.isLocal)}${Number(client.isTransmission)}`
+    const kind = `${family}${Number(client.isLocal)}${Number(client.isTransmission)}${Number(client.getsOnlyGateways)}`
     const name = kind + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
     const write = (): Buffer => compactNodes(this.#select(table, target, family, client), family)
     return getOrInsert(this.#cache, name, write)
@@ -76,7 +76,7 @@ export class Nearest {
     const gateways = sortByDistance(client.isLocal ? all : all.filter(({ ip }) => !isLocal(ip)), target)
     const nodesNear = (id: Uint8Array) =>
       table.nearest(id, BUCKET_NODES + all.length).filter((node) => !all.some(({ id }) => id.equals(node.id)))
-    if (this.#namesOnlyGateways) {
+    if (client.getsOnlyGateways) {
       // Transmission announces nothing while it knows few nodes. It always gets the same ones, so that few clients hear of each other.
       const others = client.isTransmission ? nodesNear(table.self) : []
       return [...gateways, ...others].slice(0, BUCKET_NODES)
@@ -103,6 +103,11 @@ function compactNodes(contacts: readonly Contact[], family: Family): Buffer {
     writeCompact(contact, bytes, (index + 1) * NODE_BYTES[family] - COMPACT_BYTES[family])
   })
   return bytes
+}
+
+/** A node joins by looking up its own id, of which some clients change the last bytes. */
+function isJoining({ id }: Query, target: Uint8Array): boolean {
+  return sharedPrefixBits(id, target) >= 64
 }
 
 /** Recognizes Transmission's `find_node`. It does not name its program, but always uses the same transaction id. */

@@ -17,9 +17,10 @@ import {
 } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import type { Answers } from './answers.ts'
-import { encodeError, KRPC_ERRORS, type Query, type Response, readMessage } from './krpc.ts'
+import { FollowUps } from './follow-ups.ts'
+import { bytesOf, encodeError, isBytes, KRPC_ERRORS, type Query, type Response, readMessage } from './krpc.ts'
 import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
-import { isIdOf, makeNodeId } from './node-id.ts'
+import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
 import { type OnResponse, Queries } from './queries.ts'
 import { type Answer, encodeInFull, encodeWithin, type Requester } from './reply.ts'
@@ -35,6 +36,8 @@ export interface NodeOptions {
   send(packet: Uint8Array, to: Endpoint): void
   /** Called when the node has changed its own id. */
   renamed(id: Uint8Array): void
+  /** Whether to look for the announcements that clients make at other nodes. Default: no. */
+  followsUp?(): boolean
   /** Returns `bytes` random bytes. */
   draw(bytes: number): Uint8Array
   now(): number
@@ -48,6 +51,7 @@ export class MainlineNode {
   readonly #queries: Queries
   readonly #proofs: Proofs
   readonly #roundTrips: RoundTrips
+  readonly #followUps: FollowUps
   readonly #address = new OwnAddress()
   /** Addresses that were pinged, each with the time from which it may be pinged again. */
   readonly #pinged = new LruMap<string, number>(MAX_ADDRESSES)
@@ -66,11 +70,15 @@ export class MainlineNode {
       mayChallenge: (ip, at) => this.#proofs.mayChallenge(ip, at),
       now
     })
+    this.#followUps = new FollowUps({
+      lookUp: (infoHash, onPeer) => this.#lookUpPeers(infoHash, onPeer),
+      onFound: (infoHash, asker) => void options.answers.adopt(infoHash, asker).catch(counts.fault)
+    })
   }
 
   /** Whether `expire` has to be called, because a query or an answer waits. */
   get isWaiting(): boolean {
-    return this.#queries.open > 0 || this.#proofs.waiting > 0
+    return this.#queries.open > 0 || this.#proofs.waiting > 0 || this.#followUps.isWaiting
   }
 
   receive(packet: Uint8Array, from: Requester): void {
@@ -95,6 +103,8 @@ export class MainlineNode {
     this.#queries.expire(now)
     this.#roundTrips.expire(now)
     this.#proofs.expire(now)
+    // An infinite time means that the node stops.
+    if (Number.isFinite(now)) this.#followUps.run(now)
   }
 
   /** Finds the nodes nearest to our own id. @param entries nodes to ask first, besides those in the routing table */
@@ -133,6 +143,10 @@ export class MainlineNode {
     if (result instanceof Promise) result.then(reply).catch(counts.fault)
     else reply(result)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
+    if (roundTrip === undefined || query.method !== 'get_peers' || !this.#options.followsUp?.()) return
+    const infoHash = bytesOf(query.args, 'info_hash', ID_BYTES)
+    const asker = { client: { ...from, roundTrip }, seed: query.args.get('noseed') === 1 }
+    if (infoHash !== undefined) this.#followUps.asked(infoHash, asker, now)
   }
 
   /** @param bytes the length of the query, which limits the answer to an unproven address (proofs.ts) */
@@ -184,6 +198,17 @@ export class MainlineNode {
       ask: (to, id, answered) => this.#ask('find_node', { target }, to, id, answered),
       done
     })
+  }
+
+  #lookUpPeers(infoHash: Uint8Array, onPeer: (peer: Endpoint) => void): void {
+    const { family, table } = this.#options
+    const ask = (to: Endpoint, id: Buffer | undefined, answered: OnResponse) =>
+      this.#ask('get_peers', { info_hash: infoHash }, to, id, (response) => {
+        for (const value of [response?.values.get('values')].flat())
+          if (isBytes(value) && value.length === COMPACT_BYTES[family]) onPeer(readCompact(value, 0, family))
+        answered(response)
+      })
+    search({ target: infoHash, family, contacts: table.nearest(infoHash), entries: [], ask, done: () => {} })
   }
 
   /** Sends a query, and tells the routing table the result. @param id that of the node in the table; undefined if the table has none there */

@@ -3,7 +3,7 @@
 //
 // A listed address counts only while the node there answers pings with the listed id. The gateway may have stopped, and a private address
 // may lead to another machine from here.
-import { type Family, familyOf, showEndpoint } from '../addresses.ts'
+import { type Endpoint, type Family, familyOf, showEndpoint } from '../addresses.ts'
 import { GATEWAY_ADDRESSES, MAX_FAILURES } from './limits.ts'
 import type { Contact } from './table.ts'
 
@@ -17,6 +17,8 @@ export class OtherGateways {
   /** Incremented whenever the result of `answering` may change. */
   version = 0
   #entries = new Map<string, Entry>()
+  /** The bootstrap nodes that are not known to be gateways. */
+  #bootstrap: readonly Endpoint[] = []
 
   get listed(): Contact[] {
     return [...this.#entries.values()].map(({ contact }) => contact)
@@ -34,7 +36,19 @@ export class OtherGateways {
       this.#entries.set(name, before.get(name) ?? { contact, failures: MAX_FAILURES })
     }
     this.version++
+    this.addBootstrap([])
     return this.listed.filter((contact) => !before.has(nameOf(contact)))
+  }
+
+  addBootstrap(nodes: readonly Endpoint[]): void {
+    const all = new Map([...this.#bootstrap, ...nodes].map((node) => [showEndpoint(node), node]))
+    for (const gateway of this.listed) all.delete(showEndpoint(gateway))
+    this.#bootstrap = [...all.values()]
+  }
+
+  /** Whether a bootstrap node leads to the rest of Mainline. Otherwise the gateways and their clients are a DHT of their own. */
+  get leadsOutside(): boolean {
+    return this.#bootstrap.length > 0
   }
 
   /** Records the result of a ping. */

@@ -49,7 +49,7 @@ export interface MainlineOptions {
   readonly folder?: string | undefined
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
-  /** Offers near peers to clients that ask all gateways (proximity.ts), and names only gateways to them. Default: off. */
+  /** Offers near peers to clients that ask all gateways (proximity.ts). Default: off. */
   readonly proximity?: ProximityOptions | undefined
   /** Default: UDP and the monotonic clock. */
   readonly transport?: Transport
@@ -94,9 +94,10 @@ export async function startMainline(options: MainlineOptions): Promise<Mainline>
   const nearest = new Nearest(tables, others, proximity !== undefined)
   const acceptsLocal = privatePeers(places, transport.now)
   const answers = new Answers({ ...options, tokens, nearest, acceptsLocal, proximity })
+  const followsUp = () => proximity !== undefined && others.leadsOutside
   const listeners = places.map((place) => {
     const table = tables.get(familyOf(place.ip))!
-    return new Listener({ place, table, others, answers, entries, counts, folder, transport })
+    return new Listener({ place, table, others, answers, entries, counts, folder, transport, followsUp })
   })
   const stop = async () => void (await Promise.all(listeners.map((listener) => listener.stop())))
   try {
@@ -133,6 +134,7 @@ interface Parts extends IdStore {
   /** The bootstrap nodes. */
   readonly entries: readonly { readonly host: string; readonly port: number }[]
   readonly transport: Transport
+  followsUp(): boolean
 }
 
 /** The Mainline node at one address, with its socket and its timers. */
@@ -173,6 +175,10 @@ class Listener {
   async join(): Promise<void> {
     const entries = await this.#resolved()
     if (entries.length === 0 || this.#stopped) return
+    // All gateways may have been given the same list.
+    this.#parts.others.addBootstrap(
+      entries.filter((entry) => showEndpoint(entry) !== showEndpoint(this.local))
+    )
     await new Promise<void>((resolve) => {
       this.#node.join(entries, resolve)
       this.#startExpiryTimer()

@@ -1,0 +1,67 @@
+// Finds the announcements that a gateway's clients have made elsewhere in Mainline, so that proximity has peers to choose from.
+//
+// A client that knows the rest of Mainline announces itself at the nodes nearest to the info-hash, which are rarely gateways. So once two
+// clients have asked for a swarm, the gateway looks it up too. It accepts only those clients, because it knows the distance of nobody else.
+import { getOrInsert, LruMap, TokenBucket } from '@halley/model'
+import { type Endpoint, showEndpoint } from '../addresses.ts'
+import { FOLLOW_UPS } from './limits.ts'
+import type { MeasuredClient } from './proximity.ts'
+import { hexOf } from './table.ts'
+
+export interface FollowUpsParts {
+  lookUp(infoHash: Uint8Array, onPeer: (peer: Endpoint) => void): void
+  /** Called when Mainline lists a client as a peer. */
+  onFound(infoHash: Uint8Array, asker: Asker): void
+}
+
+export interface Asker {
+  readonly client: MeasuredClient
+  readonly seed: boolean
+}
+
+export class FollowUps {
+  readonly #parts: FollowUpsParts
+  readonly #budget = new TokenBucket(FOLLOW_UPS.rate)
+  /** The clients that were not found yet, by info-hash, and then by address and port. */
+  readonly #askers = new LruMap<string, LruMap<string, Asker>>(FOLLOW_UPS.swarms)
+  /** The swarms to look up, the next first. */
+  readonly #due = new Map<string, { readonly at: number; left: number }>()
+
+  constructor(parts: FollowUpsParts) {
+    this.#parts = parts
+  }
+
+  get isWaiting(): boolean {
+    return this.#due.size > 0
+  }
+
+  asked(infoHash: Uint8Array, asker: Asker, now: number): void {
+    const [swarm, name] = [hexOf(infoHash), showEndpoint(asker.client)]
+    // Clients refresh their routing tables by asking for random info-hashes, which are not worth a lookup.
+    const isShared = this.#askers.peek(swarm) !== undefined
+    const askers = getOrInsert(this.#askers, swarm, () => new LruMap<string, Asker>(FOLLOW_UPS.clients))
+    if (isShared && askers.peek(name) === undefined && this.#due.size < FOLLOW_UPS.swarms)
+      this.#due.set(swarm, {
+        at: this.#due.get(swarm)?.at ?? now + FOLLOW_UPS.waitMs,
+        left: FOLLOW_UPS.tries
+      })
+    askers.set(name, asker)
+  }
+
+  /** Begins the lookups that are due. */
+  run(now: number): void {
+    for (const [swarm, { at, left }] of this.#due) {
+      if (at > now) return
+      const askers = this.#askers.peek(swarm)
+      if (askers?.size && !this.#budget.take(now)) return
+      this.#due.delete(swarm)
+      if (!askers?.size) continue
+      if (left > 1) this.#due.set(swarm, { at: now + FOLLOW_UPS.waitMs, left: left - 1 })
+      const infoHash = Buffer.from(swarm, 'hex')
+      this.#parts.lookUp(infoHash, (peer) => {
+        const asker = askers.take(showEndpoint(peer))
+        if (asker !== undefined) this.#parts.onFound(infoHash, asker)
+      })
+    }
+  }
+}
