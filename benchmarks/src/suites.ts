@@ -211,7 +211,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   mainline: {
     what: 'CPU of one and three gateways for queries of BitTorrent’s DHT, beside libtorrent; needs python3-libtorrent',
-    takes: '3 min',
+    takes: '90 s',
     heading: 'Mainline DHT',
     load: () => import('./suites/mainline.ts')
   },

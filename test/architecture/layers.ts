@@ -70,6 +70,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // The lab's model of the overlay needs no node, and starts faster without one.
   ['@halley/simulator/queue', 'packages/measuring/simulator/src/queue.ts'],
   ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],
+  // It bypasses quorums and handlers, and so is not public.
+  ['halley/copy-checksums', 'packages/interfaces/library/src/api/copy-checksums.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/topics', 'packages/interfaces/library/src/topics/topics.ts']

@@ -16,11 +16,6 @@ const ROUTES = 'It expects its own table to list all routes, and so refuses new 
 const NO_PEERS = 'It expects a BitTorrent gateway without a quorum to fail, although it has peers to offer.'
 
 export const DIFFERENCES: readonly Difference[] = [
-  {
-    file: 'packages/applications/bittorrent/test/policy.test.ts',
-    test: 'changes on both sides of a partition are all kept',
-    reason: 'It expects the settings to have no new field.'
-  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." },
   { file: 'packages/interfaces/gateway/test/rights.test.ts', test: 'every route has a row', reason: ROUTES },
   {

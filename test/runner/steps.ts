@@ -56,6 +56,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     ),
     step('package', 'node test/package.ts', 30),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
+    { ...step('proximity', 'node test/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
     step('docs', 'npm run docs', 15),
     step('model', 'node test/model/main.ts', 15)
   ]

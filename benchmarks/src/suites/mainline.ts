@@ -12,6 +12,8 @@ import { Client, dhtAnnouncements, peerQueries, portOf, type RequestKind } from 
 /** For all gateways together. */
 const IN_FLIGHT = 48
 const SMALL_SWARMS = 500
+/** Answers of each node before a measurement, so that its code is compiled and the swarms have their peers. */
+const WARM_UP = 10_000
 
 /** It joins nobody, and its rate limits are lifted. */
 const LIBTORRENT = `
@@ -45,7 +47,7 @@ export interface MainlineResult {
 }
 
 export async function bench(_input?: string, isShort = false): Promise<MainlineResult> {
-  const seconds = isShort ? 1 : 5
+  const seconds = isShort ? 1 : 3
   await using programs = new Programs()
   const rival = programs.start('/usr/bin/python3', ['-c', LIBTORRENT])
   const port = Number((await rival.says('port')).split(' ')[1])
@@ -66,16 +68,12 @@ export async function bench(_input?: string, isShort = false): Promise<MainlineR
       nodes.push(stack.use(await startHalley(path, nodes[0]?.addresses ?? [], options)))
     }
     const ports = nodes.map(({ bittorrent }) => portOf(bittorrent?.mainline[0]))
-    for (const dhtInMemory of [true, false]) {
-      for (const { http } of nodes)
-        await eventually(() => ask(`${http}/v1/tracker/settings`, 'POST', { dhtInMemory }))
-      const name = `${size === 1 ? 'one gateway' : 'three'}, ${dhtInMemory ? 'memory' : 'objects'}`
-      halley[name] = await measure(
-        ports,
-        nodes.map(({ pid }) => pid),
-        seconds
-      )
-    }
+    for (const { http } of nodes) await eventually(() => ask(`${http}/v1/tracker`))
+    halley[size === 1 ? 'one gateway' : 'three gateways'] = await measure(
+      ports,
+      nodes.map(({ pid }) => pid),
+      seconds
+    )
   }
   return { seconds, libtorrent, halley }
 }
@@ -96,9 +94,11 @@ async function measure(ports: readonly number[], pids: readonly number[], second
       const { result, cpuSeconds } = await watch(pids, () => flood(kindAt))
       return result.answers > 0 && { ...result, cpuSeconds }
     }, 'the node to answer')
+  const warmUp = async (kindAt: (port: number) => RequestKind, answers: number) => {
+    while (answers > 0) answers -= (await round(kindAt)).answers
+  }
   const costOf = async (kindAt: (port: number) => RequestKind, queries = 1): Promise<Cost> => {
-    // The first round warms up.
-    await round(kindAt)
+    await warmUp(kindAt, WARM_UP * ports.length)
     const { answers, failed, cpuSeconds } = await round(kindAt)
     return {
       cpuUs: figure((1e6 * cpuSeconds * queries) / answers),
@@ -107,8 +107,7 @@ async function measure(ports: readonly number[], pids: readonly number[], second
   }
   const hot = { hashes: [randomBytes(20)], peers: 400 }
   const small = { hashes: Array.from({ length: SMALL_SWARMS }, () => randomBytes(20)), peers: 10 }
-  for (let answers = 0; answers < hot.peers; )
-    answers += (await round((port) => dhtAnnouncements(port, hot))).answers
+  await warmUp((port) => dhtAnnouncements(port, hot), 2 * hot.peers)
   return {
     hot: await costOf((port) => peerQueries(port, hot)),
     unknown: await costOf((port) => peerQueries(port)),
@@ -124,7 +123,7 @@ export function show({ seconds, libtorrent, halley }: MainlineResult): string {
     return { '': ROWS[row], ...Object.fromEntries(cells) }
   })
   return [
-    `Microseconds of CPU of all nodes, and in brackets the multiple of libtorrent's, over ${seconds} s with ${IN_FLIGHT} queries in flight. Swarms are [objects](../more/bittorrent-dht.md#swarms-in-objects) by default, or in memory with \`--dht-in-memory on\`. Either way, announcements are written to disk.`,
+    `Microseconds of CPU of all nodes, and in brackets the multiple of libtorrent's, over ${seconds} s with ${IN_FLIGHT} queries in flight. The gateways are [busy](../more/bittorrent-dht.md#a-busy-gateway), so announcements are logged to disk, and those of each of the ${SMALL_SWARMS} small swarms share puts.`,
     tableOfRecords(rows)
   ].join('\n\n')
 }

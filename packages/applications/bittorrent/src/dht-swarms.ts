@@ -1,7 +1,7 @@
 // The swarms that the Mainline node serves, under the network's policy. They are kept apart from those of the trackers unless the operator
 // joins the two: the DHT answers anybody, and a tracker cannot tell which torrents are private (BEP 27).
 //
-// If they are in a table, `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
+// If they are joined, `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Endpoint, Family } from './addresses.ts'

@@ -37,8 +37,10 @@ export interface BittorrentOptions {
   readonly mainline?: readonly string[]
   /** HOST:PORT of Mainline nodes to join. Default: none. */
   readonly bootstrap?: readonly string[]
-  /** Whether the Mainline node offers near peers to clients that ask all gateways, and names only gateways to them. Default: false. */
+  /** Whether the Mainline node offers near peers to clients that ask all gateways. Default: false. */
   readonly proximity?: boolean
+  /** Whether the UDP and HTTP trackers offer near peers. Default: false. */
+  readonly trackerProximity?: boolean
   /** HOST:PORT of the trackers, one or several. Each serves HTTP and WebSockets on its TCP port, and the UDP protocol on its UDP port. Default: none. */
   readonly tracker?: string | readonly string[]
   /** Addresses, or ranges of them, of proxies in front of the trackers and the relay. Their `X-Forwarded-For` is trusted. Default: none. */
@@ -84,7 +86,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     folder,
     onNotice = () => {}
   } = options
-  const { trackerProxies: proxies = [] } = options
+  const { trackerProxies: proxies = [], trackerProximity = false } = options
   const trackers = [options.tracker ?? []].flat()
   const given = trackerObject === undefined ? undefined : await checkTrackerCode(trackerObject, wallMs)
   const code = await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8')
@@ -102,7 +104,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const items = new HalleyItems(node)
   const enforcement = new Enforcement(async () => {
     tracker?.recheck()
-    await Promise.all([table.endRefused(policy), dhtTable.endRefused(policy)])
+    await stores.endRefused()
   })
   const policy: Policy = new Policy(node, {
     ...{ now, counts, folder, recentKeys: new RecentKeys(ledger) },
@@ -110,7 +112,18 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     onKeysChange: () => keyEnforcement.begin()
   })
   const keyEnforcement: Enforcement = new Enforcement(endedKeysPass(policy, table))
-  const stores = new Stores({ node, policy, table, dhtTable, code, given, counts, now, onNotice })
+  const stores: Stores = new Stores({
+    node,
+    policy,
+    table,
+    dhtTable,
+    trackerProximity,
+    code,
+    given,
+    counts,
+    now,
+    onNotice
+  })
   let publishing: Promise<void> | undefined
   /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
   let feedFailure: string | undefined
@@ -206,14 +219,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       endObjects: (infoHash) => Promise.all(stores.keepers.map((keeper) => keeper.end(infoHash)))
     }),
     metrics: metricsOf(counts, () => ({
-      swarms: stores.keepers.reduce(
-        (sum, { remembered }) => sum + remembered.swarms,
-        dhtTable.index.totals.swarms
-      ),
-      peers: stores.keepers.reduce(
-        (sum, { remembered }) => sum + remembered.peers,
-        dhtTable.index.totals.seeds + dhtTable.index.totals.leechers
-      ),
+      swarms: stores.keepers.reduce((sum, { remembered }) => sum + remembered.swarms, 0),
+      peers: stores.keepers.reduce((sum, { remembered }) => sum + remembered.peers, 0),
       mainlineNodes: mainline?.nodes() ?? 0,
       otherGateways: mainline?.otherGateways() ?? 0,
       networkSwarms: table.index.totals.swarms,

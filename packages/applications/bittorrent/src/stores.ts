@@ -1,19 +1,23 @@
 // Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker object, which may be deployed at any time:
 //
 //   tracker object           the trackers' swarms are in   the DHT's are in        peers are chosen by
-//   none                     a table (table/)              objects, or a table     their store
+//   none                     a table (table/)              objects (swarm/)        their store
 //   one that only chooses    the same                      the same                the object, at this gateway (choice/)
 //   one that keeps peers     its objects (swarm/)          its objects             each swarm's object
+import { steadyMs } from '@halley/clock'
 import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { type Chooser, chosenSwarms, chosenTrackerSwarms, PEERS_PER_ADDRESS } from './choice/chooser.ts'
+import { NEAR_PEERS } from './choice/near-peers.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
 import { type BittorrentCounts, throttled } from './counts.ts'
 import { TableSwarms } from './dht-swarms.ts'
-import type { BittorrentError } from './errors.ts'
+import { BittorrentError } from './errors.ts'
 import type { Policy } from './policy/policy.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
+import { shortcutsOf } from './swarm/shortcuts.ts'
 import { upgrading } from './swarm/upgrading.ts'
+import { WriteBehind } from './swarm/write-behind.ts'
 import type { Swarms, TrackerSwarms } from './swarms.ts'
 import type { SwarmTable } from './table/swarm-table.ts'
 import { ObjectSwarms } from './tracker/object-swarms.ts'
@@ -23,7 +27,10 @@ export interface StoresParts {
   readonly policy: Policy
   /** The trackers' table. */
   readonly table: SwarmTable
+  /** Has the DHT's announcements that wait for their objects. */
   readonly dhtTable: SwarmTable
+  /** Whether the trackers offer near peers, unless a tracker object chooses. */
+  readonly trackerProximity: boolean
   /** swarm.aso.js */
   readonly code: string
   /** The object that this gateway was started with. A deployed one takes its place. */
@@ -37,11 +44,10 @@ export interface StoresParts {
 interface Arrangement {
   readonly trackers: TrackerSwarms
   readonly dht: Swarms
-  /** The DHT's swarms with the setting `dhtInMemory`. */
-  readonly inMemory: Swarms
   /** The trackers' swarms, as the DHT serves them. */
   readonly joined: Swarms
   readonly keepers: readonly SwarmKeeper[]
+  readonly writeBehind?: WriteBehind
   readonly chooser?: ObjectChooser
 }
 
@@ -64,12 +70,18 @@ export class Stores {
   }
 
   get dht(): Swarms {
-    const { joinDht, dhtInMemory } = this.#parts.policy.settings
-    return this.#current()[joinDht ? 'joined' : dhtInMemory ? 'inMemory' : 'dht']
+    return this.#current()[this.#parts.policy.settings.joinDht ? 'joined' : 'dht']
   }
 
   get keepers(): readonly SwarmKeeper[] {
     return this.#current().keepers
+  }
+
+  /** Removes the peers of refused torrents from the tables. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  async endRefused(): Promise<void> {
+    const { policy, table, dhtTable } = this.#parts
+    this.#arrangement?.writeBehind?.dropRefused((infoHash) => policy.admits(infoHash))
+    await Promise.all([table.endRefused(policy), dhtTable.endRefused(policy)])
   }
 
   /** Resolves when all requests to objects have ended. */
@@ -93,7 +105,8 @@ export class Stores {
   }
 
   #retire(): void {
-    const { keepers = [], chooser } = this.#arrangement ?? {}
+    const { keepers = [], chooser, writeBehind } = this.#arrangement ?? {}
+    writeBehind?.stop()
     const settled = [...keepers, chooser].map((part) => part?.settle())
     this.#retiring = Promise.all([this.#retiring, ...settled]).catch(this.#parts.counts.fault)
   }
@@ -110,19 +123,28 @@ export class Stores {
   }
 
   #builtIn(chooser: Chooser | undefined): Arrangement {
-    const { node, code, counts, table, dhtTable } = this.#parts
+    const { node, code, counts, table, dhtTable, trackerProximity, onNotice } = this.#parts
+    const { checksumOf, mayDefer } = shortcutsOf(node)
     const keeper = new SwarmKeeper(node, {
       code,
       counts,
       peersPerAddress: PEERS_PER_ADDRESS,
-      cachesAll: chooser !== undefined
+      cachesAll: chooser !== undefined,
+      checksumOf
     })
+    const report = throttled((why: string) =>
+      onNotice(`a deferred announcement has not reached its object: ${why}`)
+    )
+    const onFailure = (error: unknown) =>
+      error instanceof BittorrentError ? report(error.message) : counts.fault(error)
+    const writeBehind = new WriteBehind({ keeper, table: dhtTable, mayDefer, now: steadyMs, onFailure })
+    const ofTrackers = chooser ?? (trackerProximity ? NEAR_PEERS : undefined)
     const chosen = (store: Swarms, times?: LruMap<string, number>) =>
       chooser === undefined ? store : chosenSwarms(store, chooser, times)
     return {
-      trackers: chooser === undefined ? table : chosenTrackerSwarms(table, chooser),
-      dht: chosen(keeper, this.#times),
-      inMemory: chosen(new TableSwarms(dhtTable)),
+      trackers: ofTrackers === undefined ? table : chosenTrackerSwarms(table, ofTrackers),
+      dht: chosen(writeBehind, this.#times),
+      writeBehind,
       joined: chosen(new TableSwarms(table)),
       keepers: [keeper]
     }
@@ -147,7 +169,7 @@ export class Stores {
     }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    return { trackers: new ObjectSwarms(joined), dht, inMemory: dht, joined, keepers: [dht, joined] }
+    return { trackers: new ObjectSwarms(joined), dht, joined, keepers: [dht, joined] }
   }
 
   #reporter(verb: string): (line: string) => void {

@@ -81,7 +81,7 @@ export interface Swarms {
   readonly isChosen?: boolean | undefined
   /** Set if the store uses round-trip times. With `probe`, they are worth a connection to the client (tracker/round-trips.ts). */
   readonly timing?: 'cheap' | 'probe' | undefined
-  /** Resolves when the announcement is durable (docs/more/bittorrent.md). */
+  /** Resolves when the announcement is durable, or will be within a second (swarm/write-behind.ts). */
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void>
   /** Peers for the client at `requester`: most of them near the client, and some at random. An unknown swarm has no peers. */
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers

@@ -47,7 +47,6 @@ test('policy: changes on both sides of a partition are all kept, and keys expire
       interval: 60,
       private: true,
       joinDht: false,
-      dhtInMemory: false,
       allowedOnly: false,
       fullScrape: false
     })

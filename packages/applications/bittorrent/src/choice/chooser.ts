@@ -77,7 +77,8 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
-function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[] {
+/** Leaves out the client itself, and the excess peers of each public address. */
+export function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[] {
   const counts = new Map<string, number>()
   return peers.filter(({ ip, port }) => {
     if (ip === client.ip && port === client.port) return false

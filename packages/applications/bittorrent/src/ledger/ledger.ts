@@ -70,6 +70,10 @@ export class Ledger {
   #soft: { readonly changes: (() => void)[]; readonly done: Promise<void> } | undefined
   /** While those changes run without a round: their rejected promise. */
   #changingInMemory: Promise<void> | undefined
+  /** The records of `commitBehind` that wait for the next round. */
+  readonly #behind: { readonly type: number; readonly record: Buffer }[] = []
+  #isChangingBehind = false
+  #behindTimer: NodeJS.Timeout | undefined
   /** Whether the tables have records of this gateway that its log lacks. */
   #hasUnlogged = false
   #isFailing = false
@@ -150,6 +154,14 @@ export class Ledger {
     return this.#soft.done
   }
 
+  /** Calls `change` at once, on the tables as they are. A later round logs its writes, or else a compaction after the outage. */
+  commitBehind(change: () => void): void {
+    this.#isChangingBehind = true
+    this.#apply([change])
+    this.#isChangingBehind = false
+    this.#behindTimer ??= setTimeout(() => this.#poll(), limits.BEHIND_MS).unref()
+  }
+
   #softBatch() {
     const changes: (() => void)[] = []
     const apply = () => this.#apply(changes.splice(0))
@@ -180,7 +192,8 @@ export class Ledger {
   write(table: Table): void {
     const { draft, layout } = table
     table.merge(draft, 0, true, this.seconds)
-    if (this.#changingInMemory !== undefined) this.#hasUnlogged = true
+    if (this.#isChangingBehind) this.#behind.push({ type: layout.type, record: Buffer.from(draft) })
+    else if (this.#changingInMemory !== undefined) this.#hasUnlogged = true
     else this.#log.append(layout.type, draft, 0, layout.recordBytes)
   }
 
@@ -208,7 +221,7 @@ export class Ledger {
     this.#stopTicking()
     this.listen(undefined)
     // A failed round has already rejected its own requests, so the error is ignored here.
-    if (this.#isBusy) await this.commit().catch(() => {})
+    if (this.#isBusy || this.#behind.length > 0) await this.commit().catch(() => {})
     await this.#deleting
     RUNNING.get(this.#node)?.delete(this.#run)
   }
@@ -230,6 +243,12 @@ export class Ledger {
     const { changes, done } = this.#next!
     this.#next = undefined
     this.#soft = undefined
+    clearTimeout(this.#behindTimer)
+    this.#behindTimer = undefined
+    const behind = this.#behind.splice(0)
+    changes.push(() => {
+      for (const { type, record } of behind.splice(0)) this.#log.append(type, record, 0, record.length)
+    })
     // A failure reaches everybody who waits for the round. If nobody does, it must not end the process.
     done.promise.catch(() => {})
     this.#roundAt = steadyMs()
@@ -241,6 +260,7 @@ export class Ledger {
     } catch (error) {
       this.#counts.add('logFailures')
       this.#isFailing = true
+      this.#hasUnlogged ||= behind.length > 0
       done.reject(swarmError(this.#runs.key, error))
     }
     this.#isBusy = false

@@ -3,6 +3,8 @@
 
 /** Time between the starts of two rounds. A round costs the network about 2 ms of CPU, however many changes it has. */
 export const ROUND_MS = 20
+/** How long a change that nobody waits for is held back. The rest of a second is left to its round. */
+export const BEHIND_MS = 300
 /** Interval at which an idle gateway reads the logs of the others, and expires records. */
 export const TICK_MS = 1_000
 /** The shorter interval while the gateway relays WebRTC offers and answers for browsers (../tracker/web-tracker.ts). */

@@ -9,8 +9,6 @@ export interface Settings {
   readonly allowedOnly: boolean
   /** The Mainline node serves the trackers' swarms. */
   readonly joinDht: boolean
-  /** The DHT's swarms are in every gateway's memory, instead of objects. */
-  readonly dhtInMemory: boolean
   /** A scrape without an info-hash lists all swarms. */
   readonly fullScrape: boolean
 }
@@ -20,7 +18,6 @@ export const DEFAULT_SETTINGS: Settings = {
   private: false,
   allowedOnly: false,
   joinDht: false,
-  dhtInMemory: false,
   fullScrape: false
 }
 

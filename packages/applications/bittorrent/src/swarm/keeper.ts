@@ -5,7 +5,7 @@
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
 import { steadyMs, wallMs } from '@halley/clock'
-import { LruMap } from '@halley/model'
+import { LruMap, TokenBucket } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { type Endpoint, type Family, familyOf, holderOf, isLocal, readCompact } from '../addresses.ts'
 import { whileBusy, within } from '../busy.ts'
@@ -13,21 +13,32 @@ import { clientOf } from '../choice/chooser.ts'
 import type { TrackerCode } from '../choice/tracker-object.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { type BittorrentError, hasCode, isOutage, swarmError } from '../errors.ts'
-import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
+import {
+  type Announcement,
+  type FoundPeers,
+  type PeerQuery,
+  type SwarmCounts,
+  type SwarmPeer,
+  type Swarms,
+  swarmName
+} from '../swarms.ts'
 import { Backlog } from './backlog.ts'
 import {
   CACHED_PEERS,
+  CALM_RATE,
   COUNTS_MS,
   MAX_SWARMS,
   SILENT_MS,
   VIEW_MS,
+  VIEW_PEERS,
   VIEW_STALE_MS,
   VIEW_WAIT_MS
 } from './limits.ts'
 import { ObjectReads } from './reads.ts'
 import { type KnownPeer, knownPeer, mark, NOTHING, recordOf, type View } from './record.ts'
 import { Reports } from './reports.ts'
-import { interleave, Swarm, type SwarmObject, sumCounts } from './swarm.ts'
+import type { Shortcuts } from './shortcuts.ts'
+import { interleave, rootKey, Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Batch, Writes } from './writes.ts'
 
 export interface KeeperOptions {
@@ -39,6 +50,8 @@ export interface KeeperOptions {
   readonly cachesAll?: boolean
   /** The peers of one public address that this gateway keeps in a swarm: the latest. Default: all. */
   readonly peersPerAddress?: number
+  /** Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all. */
+  readonly checksumOf?: Shortcuts['checksumOf']
   /** Called with each get and put that fails. */
   readonly onError?: (error: BittorrentError) => void
   /** Beginning of the objects' keys. Default: `bittorrent/`. */
@@ -71,6 +84,8 @@ export class SwarmKeeper implements Swarms {
   readonly #writes: Writes<SwarmObject>
   readonly #backlog: Backlog
   readonly #reads: ObjectReads
+  readonly #checksumOf: KeeperOptions['checksumOf']
+  readonly #calmGets = new TokenBucket(CALM_RATE)
   /** The cached swarms by family and info-hash, the most recently used last. */
   readonly #swarms = new Map<string, Swarm>()
   /** Number of peers in all cached swarms. */
@@ -88,6 +103,7 @@ export class SwarmKeeper implements Swarms {
       return error
     }
     this.#prefix = prefix
+    this.#checksumOf = options.checksumOf
     this.#node = node
     this.#code = code
     this.#wall = now ?? wallMs
@@ -100,6 +116,7 @@ export class SwarmKeeper implements Swarms {
       now: steady,
       update: this.#update.bind(this),
       failure: this.#failure,
+      checksumOf: options.checksumOf,
       cachesAll: options.cachesAll === true
     })
   }
@@ -133,6 +150,11 @@ export class SwarmKeeper implements Swarms {
       }
       throw error
     }
+  }
+
+  /** The announcements that `announce` makes for one object share a put. */
+  together(announce: () => void): void {
+    this.#writes.together(announce)
   }
 
   /** Whether later ports of its address have taken the peer's place while it waited. */
@@ -169,6 +191,11 @@ export class SwarmKeeper implements Swarms {
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
+    const cached = this.#swarms.get(swarmName(infoHash, want.family))
+    if (this.#skipsGet(cached, infoHash, want.family)) {
+      if (cached === undefined) return []
+      cached.root.viewedAt = this.#now()
+    }
     const swarm = this.#swarm(infoHash, want.family)
     if (this.#isPerClient) return this.#askFor(swarm, requester, want)
     const age = this.#now() - swarm.root.viewedAt
@@ -238,6 +265,20 @@ export class SwarmKeeper implements Swarms {
   async settle(): Promise<void> {
     this.#backlog.stop()
     await this.#writes.settle()
+  }
+
+  /** Whether a get is due, but the node's own copy shows that it would bring no news. That copy may lag, so a calm gateway still asks. */
+  #skipsGet(swarm: Swarm | undefined, infoHash: Uint8Array, family: Family): boolean {
+    if (this.#checksumOf === undefined) return false
+    const now = this.#now()
+    if (swarm !== undefined) {
+      const isDue = now - swarm.root.viewedAt > VIEW_MS && swarm.refreshing === undefined
+      // Each get of a large swarm returns other peers.
+      if (!isDue || swarm.cached >= VIEW_PEERS || swarm.root.branches.length > 0) return false
+    }
+    if (this.#calmGets.take(now)) return false
+    const checksum = this.#checksumOf(rootKey(this.#prefix, infoHash, family))
+    return checksum !== undefined && checksum === (swarm === undefined ? null : swarm.root.checksum)
   }
 
   /** Asks the root on behalf of one client, and one random branch of each level if the swarm has split. */
@@ -331,8 +372,7 @@ export class SwarmKeeper implements Swarms {
   }
 
   #swarm(infoHash: Uint8Array, family: Family): Swarm {
-    const name =
-      family + Buffer.from(infoHash.buffer, infoHash.byteOffset, infoHash.length).toString('latin1')
+    const name = swarmName(infoHash, family)
     const now = this.#now()
     const known = this.#swarms.get(name)
     // A busy swarm moves to the end of the map only once a second.

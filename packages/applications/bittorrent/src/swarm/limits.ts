@@ -15,6 +15,18 @@ export const MAX_PENDING = 50_000
 /** Time between two tries to store the announcements that an outage has held back. */
 export const BACKLOG_MS = 1_000
 
+/** Announcements that are put at once, and likewise gets that are not spared: ten a second, or a few percent of a core, and bursts of 200. */
+export const CALM_RATE = { size: 200, gain: 1, everyMs: 100 } as const
+/** The queue of write-behind.ts. */
+export const DEFERRED = {
+  /** Five minutes of puts at CALM_RATE. */
+  swarms: 3_000,
+  /** All may be of one swarm, and then have to fit among the pending ones. */
+  peers: MAX_PENDING / 2,
+  /** A peer stays in the ledger for this long after its put, until no view lacks it. */
+  overlapMs: 6_000
+} as const
+
 /** Time after which an object drops a peer that does not announce itself. */
 export const SILENT_MS = 45 * 60_000
 /** Completed downloads that are remembered for that time, so that each is counted once: about 200 bytes each. */

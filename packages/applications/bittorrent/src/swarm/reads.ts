@@ -12,11 +12,13 @@ import { BittorrentError, isOutage, type swarmError } from '../errors.ts'
 import { ownCopy, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
+import type { Shortcuts } from './shortcuts.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
 export interface ReadsParts {
   readonly node: Pick<HalleyNode, 'get'>
   readonly cachesAll: boolean
+  readonly checksumOf: Shortcuts['checksumOf'] | undefined
   readonly failure: typeof swarmError
   now(): number
   update(object: SwarmObject, view: View, askedAt: number): void
@@ -94,9 +96,11 @@ export class ObjectReads {
   async #read(object: SwarmObject, ip?: string): Promise<void> {
     const askedAt = this.#parts.now()
     object.askedAt = askedAt
+    const checksum = this.#parts.checksumOf?.(object.key)
     try {
       const view = await this.view(object, this.#parts.cachesAll ? ALL : SOME, ip)
       object.viewedAt = this.#parts.now()
+      object.checksum = checksum
       object.failed = undefined
       this.#parts.update(object, view, askedAt)
     } catch (error) {

@@ -21,6 +21,8 @@ export class SwarmObject {
   view: View = NOTHING
   /** When the view, which is the object's last answer, was read. */
   viewedAt = Number.NEGATIVE_INFINITY
+  /** That of the node's own copy when the view was read (shortcuts.ts). */
+  checksum: number | null | undefined = null
   /** When the last read began. */
   askedAt = Number.NEGATIVE_INFINITY
   failed: { readonly at: number; readonly error: unknown } | undefined
@@ -64,7 +66,7 @@ export class Swarm {
     this.name = name
     this.infoHash = Uint8Array.from(infoHash)
     this.family = family
-    this.root = new SwarmObject(`${prefix}${family}/${Buffer.from(infoHash).toString('hex')}`, this, 0)
+    this.root = new SwarmObject(rootKey(prefix, infoHash, family), this, 0)
   }
 
   /** Number of peers in memory. */
@@ -163,6 +165,10 @@ export class Swarm {
 }
 
 const NEAR_SHARE = 0.75
+
+export function rootKey(prefix: string, infoHash: Uint8Array, family: Family): string {
+  return `${prefix}${family}/${Buffer.from(infoHash).toString('hex')}`
+}
 
 export function sumCounts(all: readonly SwarmCounts[]): SwarmCounts {
   const sum = { seeds: 0, leechers: 0, completed: 0 }

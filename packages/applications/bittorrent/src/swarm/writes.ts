@@ -35,6 +35,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   readonly #queue: To[] = []
   #putting = 0
   #pending = 0
+  #isHeld = false
   /** The callers of `settle` that wait. */
   readonly #settling: (() => void)[] = []
 
@@ -69,6 +70,17 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     return batch.done.promise
   }
 
+  /** Begins no put until `add` has returned, so that its announcements share their batches. */
+  together(add: () => void): void {
+    this.#isHeld = true
+    try {
+      add()
+    } finally {
+      this.#isHeld = false
+      this.#next()
+    }
+  }
+
   #schedule(to: To): void {
     const { outbox } = to
     const first = outbox.batches[0]
@@ -87,7 +99,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   }
 
   #next(): void {
-    while (this.#putting < MAX_CONCURRENT_PUTS) {
+    while (!this.#isHeld && this.#putting < MAX_CONCURRENT_PUTS) {
       const to = this.#queue.shift()
       if (to === undefined) return
       this.#putting++

@@ -1,4 +1,4 @@
-// A store of swarms. The trackers have one, and the DHT may use another. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
+// A store of swarms. The trackers have one, and the DHT another for its deferred announcements. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
 // leecher otherwise. This class records announcements, and picks the peers for each answer.
 //
 // Every gateway has all swarms in memory, in tables that the ledger replicates (../ledger/ledger.ts); peers.ts draws their layout. A swarm
@@ -56,7 +56,7 @@ type Member = Endpoint | { readonly browser: Uint8Array }
  */
 const STORES = {
   trackers: { types: { peers: 1, completions: 2, downloads: 5, keys: 8, times: 15 }, maxPeers: 8_000_000 },
-  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14, times: 16 }, maxPeers: 2_000_000 }
+  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14, times: 16 }, maxPeers: 500_000 }
 } as const
 /** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
 const MAX_COMPLETION_COUNTS = 4_000_000
@@ -99,9 +99,13 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#completions = ledger.add(new Completions(this.index, types.completions))
   }
 
+  get isFull(): boolean {
+    return this.#peers.size >= this.#maxPeers
+  }
+
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   announce(infoHash: Uint8Array, member: Member, what: Announcement): Promise<void> {
-    if (this.#peers.size >= this.#maxPeers && this.#find(infoHash, member) === 0)
+    if (this.isFull && this.#find(infoHash, member) === 0)
       throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: this.#maxPeers })
     const change = () => {
       const row = this.#find(infoHash, member)
@@ -110,6 +114,16 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     }
     // A completed download adds to a count, so it is not soft state.
     return what.event === 'completed' ? this.#ledger.commit(change) : this.#ledger.commitSoft(change)
+  }
+
+  /** Adds a peer at once, and logs it later. */
+  announceBehind(infoHash: Uint8Array, peer: Endpoint, what: Announcement): void {
+    this.#ledger.commitBehind(() => this.#join(infoHash, this.#find(infoHash, peer), what))
+  }
+
+  /** Sets how much longer a peer stays, and logs that later. */
+  expireBehind(infoHash: Uint8Array, peer: Endpoint, lifetimeMs: number): void {
+    if (this.#isPresent(this.#find(infoHash, peer))) this.announceBehind(infoHash, peer, { lifetimeMs })
   }
 
   /** Announces a browser on its behalf, unless it has reconnected to another gateway. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */

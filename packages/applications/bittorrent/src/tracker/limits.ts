@@ -40,8 +40,17 @@ export const FULL_SCRAPE_COST = 100
 export const CONNECTION_MS = 2 * 3_600_000
 /** Maximum age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
 export const ROUND_TRIP_MS = 2_000
-/** Clients whose round-trip times are remembered, at 200 bytes each, and for how long; probes in flight, and how long each may take. */
-export const TIMING = { clients: 50_000, keptMs: 15 * 60_000, probes: 500, probeMs: 500 } as const
+export const TIMING = {
+  /** Clients whose round-trip times are remembered, at 200 bytes each, and for how long. */
+  clients: 50_000,
+  keptMs: 15 * 60_000,
+  /** Probes in flight, and how long each may take. */
+  probes: 500,
+  probeMs: 500,
+  /** Times that are taken of a new client, unless one is this short. */
+  samples: 3,
+  shortMs: 20
+} as const
 
 /** WebRTC offers of one announcement that are passed on. Clients send five or ten. */
 export const MAX_OFFERS = 20

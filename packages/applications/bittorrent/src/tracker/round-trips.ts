@@ -23,13 +23,22 @@ export class ClientTimes {
     const name = showEndpoint(client)
     let time = this.#times.get(name)
     if (time === undefined || this.#now() - time.at > TIMING.keptMs) {
-      if (sampleMs === undefined && !(mayProbe && client.port > 0 && this.#probes < TIMING.probes))
-        return undefined
-      time = { ms: sampleMs ?? this.#probe(client), at: this.#now() }
+      const canProbe = mayProbe && client.port > 0 && this.#probes < TIMING.probes
+      const ms = canProbe ? this.#shortest(client, sampleMs) : sampleMs
+      if (ms === undefined) return undefined
+      time = { ms, at: this.#now() }
       this.#times.set(name, time)
     }
     time.ms = Math.min(await time.ms, sampleMs ?? Number.POSITIVE_INFINITY)
     return Number.isFinite(time.ms) ? time.ms : undefined
+  }
+
+  /** A long time may be due to a pause of the gateway or the client, and so is measured again. */
+  async #shortest(client: Endpoint, sampleMs: number | undefined): Promise<number> {
+    const times = sampleMs === undefined ? [] : [sampleMs]
+    while (times.length < TIMING.samples && times.every((ms) => ms > TIMING.shortMs && Number.isFinite(ms)))
+      times.push(await this.#probe(client))
+    return Math.min(...times)
   }
 
   async #probe({ ip, port }: Endpoint): Promise<number> {

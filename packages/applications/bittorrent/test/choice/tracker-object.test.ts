@@ -59,6 +59,8 @@ test('a mistake is named before the object serves anybody', async () => {
 test('gateways with a tracker object', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
+  // On a busy machine, the first put times out while the node's sandbox starts.
+  await eventually(() => node.put('warm', { code: 'export default { onPut() {} }' }))
   await using gateway = await gatewayAt(node, { trackerObject: await example('hide-seeds'), proximity: true })
   const { ways, admin, notices } = gateway
   const expectAll = async (hash: Buffer, ports: number[], seed = false) => {

@@ -49,7 +49,6 @@ const SETTINGS = {
   private: '`true`: clients need a key',
   allowedOnly: '`true`: only the torrents of the allow list are served',
   joinDht: '`true`: the DHT serves the trackers’ swarms. Not with `private`',
-  dhtInMemory: '`true`: every gateway keeps the DHT’s swarms in memory, instead of an object for each',
   fullScrape: '`true`: a scrape without an info-hash lists all swarms'
 }
 const LIST = { list: '`allow` or `deny`' }

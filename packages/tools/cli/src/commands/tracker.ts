@@ -98,16 +98,11 @@ function addSet(parent: Command, terminal: Terminal): Command {
     .option('--private <on|off>', 'clients need a key', switchArgument)
     .option('--allowed-only <on|off>', 'serve only the torrents of the allow list', switchArgument)
     .option('--join-dht <on|off>', 'the DHT and the trackers serve the same swarms', switchArgument)
-    .option(
-      '--dht-in-memory <on|off>',
-      'keep the DHT’s swarms in every gateway’s memory, instead of an object for each',
-      switchArgument
-    )
     .option('--full-scrape <on|off>', 'a scrape without an info-hash lists all swarms', switchArgument)
     .examples('halley tracker set --interval 15m', 'halley tracker set --private on --allowed-only on')
     .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
-      const { interval, private: isPrivate, allowedOnly, joinDht, dhtInMemory, fullScrape } = options
-      const body = { interval, private: isPrivate, allowedOnly, joinDht, dhtInMemory, fullScrape }
+      const { interval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
+      const body = { interval, private: isPrivate, allowedOnly, joinDht, fullScrape }
       if (Object.values(body).every((value) => value === undefined))
         command.error('name a setting, such as --interval 15m')
       const settings = await request<Settings>(options, { method: 'POST', path: '/settings', body })
@@ -344,7 +339,6 @@ function settingRows(settings: Settings): [string, string][] {
     ['private', show(settings.private)],
     ['allowed-only', show(settings.allowedOnly)],
     ['join-dht', show(settings.joinDht)],
-    ['dht-in-memory', show(settings.dhtInMemory)],
     ['full-scrape', show(settings.fullScrape)]
   ]
 }

@@ -8,6 +8,7 @@ export interface BittorrentArguments {
   readonly bittorrentBootstrap?: readonly string[]
   readonly bittorrentProximity?: boolean
   readonly tracker?: readonly string[]
+  readonly trackerProximity?: boolean
   readonly trackerProxy?: readonly string[]
   readonly trackerObject?: string
   readonly pkarr?: string
@@ -27,14 +28,15 @@ export function withBittorrent(command: Command): Command {
       'Mainline node to join; repeatable (default: none, and only the other gateways of the network are contacted)',
       eachArgument(hostPort)
     )
-    .option(
-      '--bittorrent-proximity',
-      'offer DHT clients mostly near peers, and name only this network’s gateways to them; give it to all gateways'
-    )
+    .option('--bittorrent-proximity', 'offer DHT clients mostly near peers; give it to all gateways')
     .option(
       '--tracker <host:port>',
       'be a BitTorrent tracker at this address, by HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
       eachArgument(hostPort)
+    )
+    .option(
+      '--tracker-proximity',
+      'offer the clients of the UDP and HTTP trackers mostly near peers; give it to all gateways'
     )
     .option(
       '--tracker-proxy <address>',
@@ -69,8 +71,9 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
     return '--bittorrent-bootstrap needs --bittorrent'
   if (options.bittorrentProximity && bittorrent === undefined)
     return '--bittorrent-proximity needs --bittorrent'
-  if (options.bittorrentProximity && trackerObject !== undefined)
-    return '--bittorrent-proximity and --tracker-object both choose the peers that a client gets; use one of them. The object is told the round-trip times'
+  if (options.trackerProximity && tracker === undefined) return '--tracker-proximity needs --tracker'
+  if ((options.bittorrentProximity || options.trackerProximity) && trackerObject !== undefined)
+    return `--${options.trackerProximity ? 'tracker' : 'bittorrent'}-proximity and --tracker-object both choose the peers that a client gets; use one of them. The object is told the round-trip times`
   if (trackerObject !== undefined && bittorrent === undefined && tracker === undefined)
     return '--tracker-object needs --bittorrent or --tracker'
   if ((announceRate ?? announceRateAll) !== undefined && bittorrent === undefined && tracker === undefined)
@@ -93,6 +96,7 @@ export async function bittorrentOptions(
     bootstrap,
     proximity,
     tracker,
+    trackerProximity: options.trackerProximity || undefined,
     trackerProxies,
     pkarr,
     rates,

@@ -1,0 +1,39 @@
+// Says which shortcuts a busy gateway may take around the objects of the DHT's swarms. That depends on its network.
+import { steadyMs } from '@halley/clock'
+import { FORMS } from '@halley/model'
+import type { HalleyNode } from 'halley'
+import { copyChecksum } from 'halley/copy-checksums'
+import { VIEW_MS } from './limits.ts'
+
+export interface Shortcuts {
+  /** Whether announcements may wait in the ledger (write-behind.ts). Gateways of earlier releases would not find them there. */
+  mayDefer(): boolean
+  /** Changes with the object. Null if the object does not exist, and undefined if only a get can tell. */
+  checksumOf(key: string): number | null | undefined
+}
+
+export function shortcutsOf(node: HalleyNode): Shortcuts {
+  let facts: ReturnType<typeof factsOf> | undefined
+  const current = () => {
+    if (facts === undefined || steadyMs() - facts.at > VIEW_MS) facts = factsOf(node)
+    return facts
+  }
+  return {
+    mayDefer: () => current().isUpgraded,
+    checksumOf(key) {
+      const { getsWrites, holdsAll } = current()
+      const checksum = getsWrites ? copyChecksum(node, key) : undefined
+      return checksum === null && !holdsAll ? undefined : checksum
+    }
+  }
+}
+
+function factsOf(node: HalleyNode) {
+  const { programs, quorum, role, copies } = node.status()
+  return {
+    at: steadyMs(),
+    isUpgraded: programs.readByAll >= FORMS.release06,
+    getsWrites: role === undefined && copies?.refusing === undefined,
+    holdsAll: node.peers().filter(({ visitor }) => !visitor).length < quorum.n
+  }
+}

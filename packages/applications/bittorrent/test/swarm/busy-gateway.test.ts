@@ -1,0 +1,108 @@
+// The shortcuts of a busy gateway: deferred puts, and skipped gets. Its budgets never refill here, because the test's clock stands still.
+import '../../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { createNode } from 'halley'
+import { until } from '../../../../../test/support/wait.ts'
+import { type KeeperNode, SwarmKeeper } from '../../src/swarm/keeper.ts'
+import { CALM_RATE, DEFERRED, VIEW_STALE_MS } from '../../src/swarm/limits.ts'
+import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
+import { WriteBehind } from '../../src/swarm/write-behind.ts'
+import { MemoryNetwork } from '../table/memory-network.ts'
+import { code, HASH, KEY, names, peer, REQUESTER } from './keepers.ts'
+
+const WANT = { max: 50, family: 4 } as const
+const hash = (at: number) => Buffer.from(at.toString(16).padStart(40, '0'), 'hex')
+
+/** A gateway that has used up its puts. Its objects take all announcements, and offer nobody. */
+async function busyGateway(t: TestContext, network: MemoryNetwork, id: string, mayDefer = true) {
+  const puts: [key: string, peers: number][] = []
+  const node = {
+    put: async (key: string, { value }: { value: { news: { peers: Uint8Array } } }) =>
+      puts.push([key, value.news.peers.length / 16]),
+    get: async () => ({ found: false }),
+    coordinates: () => undefined
+  }
+  const gateway = network.gateway(id)
+  const keeper = new SwarmKeeper(node as unknown as KeeperNode, { code })
+  const swarms = new WriteBehind({
+    ...gateway,
+    keeper,
+    mayDefer: () => mayDefer,
+    now: () => 0,
+    onFailure: assert.ifError
+  })
+  t.after(() => swarms.stop())
+  for (let at = 0; at < CALM_RATE.size; at++) await swarms.announce(hash(1e6 + at), peer(0), {})
+  assert.equal(puts.splice(0).length, CALM_RATE.size)
+  const offered = async () => names(await swarms.peers(HASH, REQUESTER, WANT))
+  return { ...gateway, swarms, puts, offered }
+}
+
+test('deferred announcements are offered at once, share a put, and then leave the ledger', async (t) => {
+  const network = new MemoryNetwork(t)
+  const { swarms, puts, offered, table, ledger } = await busyGateway(t, network, 'a')
+  const peers = [1, 2, 3].map(peer)
+  await swarms.announce(hash(1), peer(1), {})
+  for (const one of peers) await swarms.announce(HASH, one, {})
+  swarms.dropRefused((infoHash) => HASH.equals(infoHash))
+  assert.deepEqual([await offered(), puts], [names(peers), []])
+  await until(() => puts.length > 0, 'the put')
+  assert.deepEqual([await offered(), puts], [names(peers), [[KEY, 3]]])
+  network.now += DEFERRED.overlapMs
+  ledger.expire()
+  assert.deepEqual(table.peers(HASH, REQUESTER, WANT), [])
+})
+
+test('an announcement that never reaches its object is offered elsewhere, also if it came during an outage', async (t) => {
+  const network = new MemoryNetwork(t)
+  const [here, there] = [await busyGateway(t, network, 'a'), await busyGateway(t, network, 'b')]
+  const countThere = async () =>
+    there.ledger
+      .commit()
+      .then(there.offered)
+      .then(({ length }) => length)
+  network.fails = () => true
+  await here.swarms.announce(HASH, peer(1), {})
+  here.swarms.stop()
+  await assert.rejects(here.ledger.commit())
+  network.fails = () => false
+  await here.swarms.announce(HASH, peer(2), {})
+  await until(async () => (await countThere()) === 2, 'the log to be written')
+  for (let port = 1; port <= 100; port++) await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
+  await here.ledger.stop()
+  assert.deepEqual([await countThere(), here.puts], [2 + 4, []])
+})
+
+test('announcements are put at once if the queue is full, or beside an earlier release', async (t) => {
+  const network = new MemoryNetwork(t)
+  const [mixed, full] = [await busyGateway(t, network, 'a', false), await busyGateway(t, network, 'b')]
+  for (let at = 0; at < DEFERRED.swarms; at++) await full.swarms.announce(hash(at), peer(1), {})
+  for (const { swarms, puts } of [full, mixed]) {
+    await swarms.announce(HASH, peer(1), {})
+    assert.deepEqual(puts, [[KEY, 1]])
+  }
+})
+
+test('unknown and unchanged swarms cost no get, but what a program has put is found', async (t) => {
+  const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
+  t.after(() => node.stop())
+  const { mock } = t.mock.method(node, 'get')
+  let [now, unknown] = [0, 0]
+  const keeper = new SwarmKeeper(node, { code, steady: () => now, checksumOf: shortcutsOf(node).checksumOf })
+  const program = new SwarmKeeper(node, { code })
+  const peersAndGets = async () => {
+    now += VIEW_STALE_MS + 1
+    for (let at = 0; at < CALM_RATE.size; at++) await keeper.peers(hash(unknown++), REQUESTER, WANT)
+    mock.resetCalls()
+    return [(await keeper.peers(HASH, REQUESTER, WANT)).length, mock.callCount()]
+  }
+  assert.deepEqual(await peersAndGets(), [0, 0])
+  for (const count of [1, 2]) {
+    await program.announce(HASH, peer(count), {})
+    assert.deepEqual(await peersAndGets(), [count, 1])
+    assert.deepEqual(await peersAndGets(), [count, 0])
+  }
+  t.mock.method(node, 'peers', () => [{ id: 'another home' }])
+  assert.equal(shortcutsOf(node).checksumOf('unknown'), undefined)
+})
