@@ -50,7 +50,7 @@ async function startNodes(t: TestContext, count: number, ...options: string[]): 
 }
 
 /** A page on which everything is an error that a browser complains of, and each request to another host. */
-async function openConsole(t: TestContext, node: string): Promise<Page> {
+async function openConsole(t: TestContext, node: string, hash = '#objects'): Promise<Page> {
   const page = await browser!.newPage({ viewport: { width: 1280, height: 800 } })
   const faults: string[] = []
   // The browser reports each answer that is an error. The page shows those itself.
@@ -67,7 +67,7 @@ async function openConsole(t: TestContext, node: string): Promise<Page> {
     if (!request.url().startsWith(`${node}/`)) faults.push(`asked ${request.url()}`)
   })
   t.after(() => assert.deepEqual(faults, []))
-  assert.equal((await page.goto(`${node}/console`))?.status(), 200, 'the console is built')
+  assert.equal((await page.goto(`${node}/console${hash}`))?.status(), 200, 'the console is built')
   return page
 }
 
@@ -97,7 +97,8 @@ const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
 test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
   const words = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--tracker', '127.0.0.1:0']
   const { http, bittorrent } = await startNode(t, '--n', '1', '--r', '1', '--w', '1', ...words)
-  const page = await openConsole(t, http)
+  const page = await openConsole(t, http, '')
+  await page.getByRole('heading', { name: 'Key space' }).waitFor()
   await page.getByRole('link', { name: 'Tracker', exact: true }).click()
   await page.getByText('No swarm has peers.').waitFor()
   for (const [at, hash] of [...'abb'].entries())
@@ -227,10 +228,10 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     })
   })
 
-  await t.test('the figures of the last hour are drawn', async () => {
-    await page.getByRole('link', { name: 'Figures', exact: true }).click()
+  await t.test('the metrics of the last hour are drawn', async () => {
+    await page.getByRole('link', { name: 'Metrics', exact: true }).click()
     await page.locator('.chart canvas').nth(5).waitFor()
-    await page.getByRole('heading', { name: 'Requests for objects' }).waitFor()
+    await page.getByRole('heading', { name: 'Request rate' }).waitFor()
   })
 
   await t.test('a simulated network splits and heals in the page', async () => {

@@ -7,7 +7,7 @@ const STATES = { serving: 'serving', forming: 'forming', electing: 'electing', l
 export function Groups({ groups }: { readonly groups: readonly GroupView[] }) {
   const serving = groups.filter(({ state }) => state === 'serving').length
   return (
-    <Card title="Groups of ordered objects" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>
+    <Card title="Raft groups" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>
       <WideTable heads={['Group', 'State', 'Leader', 'Other members']}>
         {groups.map(({ group, state, leader, members }) => (
           <Row key={group} head={group}>

@@ -5,9 +5,9 @@ import { ActAs } from './acting.tsx'
 import { findAccess, hasToken, may, read, setToken } from './api.ts'
 import { Code } from './code.tsx'
 import { Button, Form, Submit } from './controls.tsx'
-import { Figures } from './figures.tsx'
 import { linkTo, useLoaded, useRead, useRoute } from './hooks.ts'
 import { bareKey } from './keys.ts'
+import { Metrics } from './metrics.tsx'
 import { Network } from './network.tsx'
 import { Objects } from './objects.tsx'
 import { Problem } from './parts.tsx'
@@ -17,12 +17,12 @@ import { Tracker } from './tracker.tsx'
 import 'uplot/dist/uPlot.min.css'
 import './style.css'
 
-/** In the order of the menu, with the right that each needs. */
+/** In the order of the menu, with the right that each needs. The console opens on the first that the user may see. */
 const SECTIONS = {
-  objects: { title: 'Objects', right: 'read', View: Objects },
   network: { title: 'Network', right: 'monitor', View: Network },
+  objects: { title: 'Objects', right: 'read', View: Objects },
   code: { title: 'Code', right: 'none', View: Code },
-  figures: { title: 'Figures', right: 'monitor', View: Figures },
+  figures: { title: 'Metrics', right: 'monitor', View: Metrics },
   tracker: { title: 'Tracker', right: 'monitor', View: Tracker },
   play: { title: 'Play', right: 'none', View: Play }
 } as const
@@ -54,7 +54,7 @@ function Console() {
   return (
     <>
       <header class="top">
-        <a class="brand" href="#objects">
+        <a class="brand" href="#network">
           Halley
         </a>
         <nav aria-label="Sections">

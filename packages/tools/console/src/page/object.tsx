@@ -168,7 +168,7 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
   return (
     <>
       <Copies inspection={inspection} name={name} access={access} />
-      <Card title="Facts">
+      <Card title="Metadata">
         <dl>
           <dt>Written</dt>
           <dd title={new Date(latest.writtenAt).toISOString()}>{relative(latest.writtenAt)}</dd>
@@ -490,10 +490,16 @@ function Budgets({ spent }: { readonly spent: Json }) {
   const seconds = (micros: number) => `${grouped(micros / 1_000)} ms`
   return (
     <Card title="Budget of the last minute">
-      <Meter label="CPU" used={cpuMicros.spent} allowed={cpuMicros.allowed} show={seconds} />
-      <Meter label="Sent" used={sent.spent} allowed={sent.allowed} show={bytes} />
+      {cpuMicros.allowed === 0 ? (
+        <p class="quiet">Deployed code has no budget for CPU or traffic.</p>
+      ) : (
+        <>
+          <Meter label="CPU" used={cpuMicros.spent} allowed={cpuMicros.allowed} show={seconds} />
+          <Meter label="Sent" used={sent.spent} allowed={sent.allowed} show={bytes} />
+        </>
+      )}
       <Meter label="Requests" used={operations.allowed - operations.left} allowed={operations.allowed} />
-      <Meter label="Disk of the owner" used={storage.ownerBytes} allowed={storage.allowed} show={bytes} />
+      <Meter label="Owner’s storage" used={storage.ownerBytes} allowed={storage.allowed} show={bytes} />
     </Card>
   )
 }

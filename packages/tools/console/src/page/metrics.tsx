@@ -1,4 +1,4 @@
-// The console's Figures section: charts of the node's metrics over the last hour.
+// The console's Metrics section: charts of the node's metrics over the last hour.
 import { useEffect } from 'preact/hooks'
 import type { Columns } from './chart.ts'
 import { useRead, useWidget } from './hooks.ts'
@@ -20,19 +20,19 @@ const percent = (figure: number) => `${short(100 * figure)} %`
 const millis = (figure: number) => `${short(figure)} ms`
 
 const CHARTS: readonly ChartSpec[] = [
-  { title: 'Requests for objects', show: rate, lines: { requests: 'all', failed: 'not served' } },
-  { title: 'Time to the answer', show: millis, lines: { medianMs: 'half of them', slowMs: '99 %' } },
-  { title: 'Runs of handlers', show: rate, lines: { runs: 'runs' } },
+  { title: 'Request rate', show: rate, lines: { requests: 'all', failed: 'failed' } },
+  { title: 'Latency', show: millis, lines: { medianMs: 'p50', slowMs: 'p99' } },
+  { title: 'Handler invocations', show: rate, lines: { runs: 'invocations' } },
   {
-    title: 'Processor, of one core',
+    title: 'CPU (100 % is one core)',
     show: percent,
-    lines: { cpuShare: 'the node', handlerShare: 'handlers' }
+    lines: { cpuShare: 'node', handlerShare: 'handlers' }
   },
-  { title: 'Memory', show: bytes, lines: { memoryBytes: 'the process' } },
-  { title: 'Disk', show: bytes, lines: { databaseBytes: 'the database' } }
+  { title: 'Memory', show: bytes, lines: { memoryBytes: 'process' } },
+  { title: 'Disk', show: bytes, lines: { databaseBytes: 'database' } }
 ]
 
-export function Figures() {
+export function Metrics() {
   const { value, error } = useRead<Columns>('/v1/figures', REFRESH_MS)
   const count = value?.at?.length ?? 0
   return (
@@ -40,7 +40,7 @@ export function Figures() {
       <h1>The last hour of this node</h1>
       <Problem error={error} />
       {value !== undefined && count < 2 && (
-        <p class="empty">The node has just started. The first figures come in half a minute.</p>
+        <p class="empty">The node has just started. The first samples come in half a minute.</p>
       )}
       {value !== undefined && count >= 2 && (
         <div class="charts">
@@ -66,7 +66,7 @@ function Chart({ drawn, columns }: { readonly drawn: ChartSpec; readonly columns
   const [first = ''] = Object.keys(lines)
   const now = columns[first]?.at(-1)
   return (
-    <Card title={title} aside={<strong>{now == null ? 'none now' : show(now)}</strong>}>
+    <Card title={title} aside={<strong>{now == null ? 'no data' : show(now)}</strong>}>
       <div ref={place} class="chart" />
     </Card>
   )
