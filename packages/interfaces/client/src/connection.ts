@@ -11,6 +11,7 @@
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
+import { Diagnosis } from './diagnosis.ts'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
 import { type Channel, Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
@@ -119,6 +120,7 @@ export class Connection implements Transport {
   /** No connection is opened before this time. Like `nextMs`, `sentMs` and `endMs` of a request, it is a reading of the monotonic clock. */
   #connectMs = 0
   #lastError: HalleyError | undefined
+  readonly #diagnosis = new Diagnosis()
   #timer: ReturnType<typeof setInterval> | undefined
   isClosed = false
 
@@ -180,6 +182,7 @@ export class Connection implements Transport {
 
   close(): void {
     this.isClosed = true
+    this.#diagnosis.clear()
     for (const request of this.#waiting) request.done(withOutcome(request, clientClosed()))
     this.#waiting.clear()
     for (const link of this.#links) {
@@ -222,10 +225,17 @@ export class Connection implements Transport {
   }
 
   #connect(): void {
-    const link: Link<Request> = new Link(this.#nodes[this.#at] as string, this.#token, {
-      opened: () => this.#sendWaiting(steadyMs()),
+    const node = this.#nodes[this.#at] as string
+    const link: Link<Request> = new Link(node, this.#token, {
+      opened: () => {
+        this.#diagnosis.clear()
+        this.#sendWaiting(steadyMs())
+      },
       answered: (request, reply) => this.#answered(link, request, reply),
-      closed: (error, isFinal) => this.#closed(link, error, isFinal)
+      closed: (error, isFinal) => {
+        if (!link.hasOpened && !this.isClosed) this.#diagnosis.failed(node)
+        this.#closed(link, this.#diagnosis.explain(node, error), isFinal)
+      }
     })
     this.#links.add(link)
     this.#link = link
@@ -339,7 +349,12 @@ export class Connection implements Transport {
   #unreachable(): HalleyError {
     const nodes = this.#nodes.join(', ')
     const why = this.#lastError === undefined ? '' : `: ${this.#lastError.message}`
-    return new HalleyError('NODE_UNREACHABLE', `no node answers at ${nodes}${why}`, { node: nodes })
+    return new HalleyError(
+      'NODE_UNREACHABLE',
+      `no node answers at ${nodes}${why}`,
+      { node: nodes },
+      this.#lastError?.cause
+    )
   }
 }
 
@@ -362,7 +377,7 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
 function lastError(request: Request, error: HalleyError): HalleyError {
   const { http, mayHaveRun } = request
   if (mayHaveRun && http.method !== 'GET') return unknownOutcome(http)
-  return withOutcome(request, new HalleyError(error.code, error.message, error.details))
+  return withOutcome(request, new HalleyError(error.code, error.message, error.details, error.cause))
 }
 
 /** Marks the error with an unknown outcome if an attempt may have taken effect. */

@@ -73,8 +73,8 @@ export class HalleyError extends Error {
   /** The numbers and names in the message, for programs. */
   readonly details: Details
 
-  constructor(code: string, message: string, details: Details = {}) {
-    super(message)
+  constructor(code: string, message: string, details: Details = {}, cause?: unknown) {
+    super(message, cause === undefined ? undefined : { cause })
     this.name = 'HalleyError'
     this.code = code
     this.details = details

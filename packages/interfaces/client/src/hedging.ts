@@ -384,8 +384,8 @@ function ownError(reply: Reply): HalleyError | undefined {
 /** The error of a request that reached no node. @param failure why an earlier call on the same instance has failed, if one has */
 function unsent(failure: HalleyError | undefined): HalleyError {
   if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
-  const { code, message } = failure
-  return new HalleyError(code, `the call was not sent, because an earlier one failed: ${message}`)
+  const { code, message, cause } = failure
+  return new HalleyError(code, `the call was not sent, because an earlier one failed: ${message}`, {}, cause)
 }
 
 function isLeaderless(reply: Reply): boolean {

@@ -69,6 +69,7 @@ const CONGESTED_BYTES = 256 * 1024
 
 export class Link<Request extends LinkRequestOptions> {
   isOpen = false
+  hasOpened = false
   /** False once the node has refused the id of a request: it runs an earlier version. */
   takesIds = true
   /** Requests without an answer, by their ids. */
@@ -101,6 +102,7 @@ export class Link<Request extends LinkRequestOptions> {
     this.#socket = socket
     socket.onopen = () => {
       this.isOpen = true
+      this.hasOpened = true
       this.#lastReceivedMs = steadyMs()
       if (token !== undefined) socket.send(JSON.stringify({ token }))
       events.opened()
