@@ -8,7 +8,6 @@
 import {
   Command,
   clientVariableWarnings,
-  columns,
   ENVIRONMENT,
   explain,
   isFromMethod,
@@ -132,7 +131,8 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
     .version(manifest.version)
     .addHelpText(
       'after',
-      `\nEnvironment:\n${columns(Object.entries(ENVIRONMENT))}\n\nBegin with:\n  $ halley demo`
+      (): string =>
+        `\nEnvironment:\n${program.createHelp().list(Object.entries(ENVIRONMENT))}\n\nBegin with:\n  $ halley demo`
     )
     .exitOverride()
     .configureOutput({

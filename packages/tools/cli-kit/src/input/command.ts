@@ -8,6 +8,7 @@ import { Command as BaseCommand, InvalidArgumentError, Option } from 'commander'
 import { getJson, type Target } from '../gateway/ask.ts'
 import { failoverOf, oneNode } from '../gateway/failover.ts'
 import { findOwnerKey, OWNER_FILE } from '../gateway/owner.ts'
+import { FittedHelp } from '../output/help.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { withSettings } from '../settings/settings.ts'
 import { integerArgument, jsonArgument, nodeArgument, tokenArgument } from './arguments.ts'
@@ -41,10 +42,17 @@ export class Command extends BaseCommand {
     return new Command(name)
   }
 
+  override createHelp(): FittedHelp {
+    return new FittedHelp()
+  }
+
   /** Adds examples to the help. */
   examples(...lines: string[]): this {
     const title = lines.length === 1 ? 'Example' : 'Examples'
-    return this.addHelpText('after', `\n${title}:\n${lines.map((line) => `  $ ${line}`).join('\n')}`)
+    return this.addHelpText(
+      'after',
+      () => `\n${title}:\n${lines.map((line) => this.createHelp().example(line)).join('\n')}`
+    )
   }
 
   /** Adds an option whose value is an integer. @param unset its default, for the description */

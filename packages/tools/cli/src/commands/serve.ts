@@ -1,14 +1,7 @@
 // halley serve NAME: runs one of the applications of packages/applications/servers on a node that has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
-import {
-  CliError,
-  type Command,
-  columns,
-  type HostPort,
-  hostPortArgument,
-  type Terminal
-} from '@halley/cli-kit'
+import { CliError, type Command, type HostPort, hostPortArgument, type Terminal } from '@halley/cli-kit'
 import { Argument } from 'commander'
 import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
 
@@ -56,7 +49,9 @@ export function addServe(program: Command, terminal: Terminal): void {
     command.options.find(({ long }) => long === '--users')?.hideHelp(application.lacks === 'users')
     const rows = helpOf(application)
     own =
-      rows.length === 0 ? `\n${name} has no options of its own.` : `\nOptions of ${name}:\n${columns(rows)}`
+      rows.length === 0
+        ? `\n${name} has no options of its own.`
+        : `\nOptions of ${name}:\n${command.createHelp().list(rows)}`
   })
   command.examples(
     'halley serve archive --address 127.0.0.1:8000 --n 1 --append-only',

@@ -78,12 +78,28 @@ export async function serveApp(
       ['node', gateway.url],
       ['console', `${gateway.url}/console`]
     ])
-    const text = `${addresses}\nEach save takes effect at once. Ctrl-C stops${data ? '' : ', and forgets the state'}.`
+    const text = [
+      addresses,
+      ...portNotes(options, port, gateway.url),
+      `Each save takes effect at once. Ctrl-C stops${data ? '' : ', and forgets the state'}.`
+    ].join('\n')
     report({ event: 'started', text, node: gateway.url, page: `http://${HOST}:${port}` })
     await stopped
   } finally {
     for (const close of closers) await close()
   }
+}
+
+/** Says which of the usual ports were taken. Commands and clients would otherwise talk to the program that has them. */
+function portNotes({ port, nodePort }: AppOptions, pagePort: number, node: string): string[] {
+  const notes: string[] = []
+  if (port === undefined && pagePort !== PAGE_PORT)
+    notes.push(`Port ${PAGE_PORT} is taken, so the page is on ${pagePort}.`)
+  if (nodePort === undefined && !node.endsWith(`:${NODE_PORT}`))
+    notes.push(
+      `Port ${NODE_PORT} is taken, so give your clients this node's address, and commands --node ${node}`
+    )
+  return notes
 }
 
 function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): Promise<Gateway> {
