@@ -62,7 +62,7 @@ import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
-import { checkGuards } from './guards.ts'
+import { checkGuards, checkHandlers } from './guards.ts'
 import type {
   CallOptions,
   CallResult,
@@ -135,6 +135,9 @@ export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
 type Success = Exclude<ClientResponse, FailedResponse>
 
+/** @param isDeployed the coordinator reports that the object has no budget. One of 0.5.0 never does */
+type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
+
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 /**
@@ -162,7 +165,7 @@ export class Client {
   readonly #self: string
   readonly #quorum: Quorum
   readonly #limits: ObjectLimits
-  readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
+  readonly #limitsOf: LimitsOf | undefined
   readonly #checkHold: ((key: Key) => void) | undefined
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
@@ -172,7 +175,7 @@ export class Client {
   /**
    * @param quorum N, R and W for puts that name only some of them
    * @param inSpace maps a key into this client's key space: always-writable (the default) or ordered
-   * @param instanceLimits the limits that `inspect` shows for a key, if it belongs to a deployed class
+   * @param limitsOf the limits that `inspect` shows for deployed code
    * @param checkHold throws while an undo holds the class of the key
    */
   constructor(
@@ -183,11 +186,11 @@ export class Client {
     limits: ObjectLimits = OBJECT_LIMITS,
     inSpace = (key: Key): Key => key,
     signIn: SignIn = NO_PROVIDER,
-    instanceLimits?: (key: Key) => ObjectLimits | undefined,
+    limitsOf?: LimitsOf,
     checkHold?: (key: Key) => void
   ) {
     this.#checkHold = checkHold
-    this.#instanceLimits = instanceLimits
+    this.#limitsOf = limitsOf
     this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
     this.#limits = limits
@@ -241,6 +244,7 @@ export class Client {
     if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
       throw invalidRequest('an update changes an object that is there; it cannot ask for none')
     if (code !== undefined) checkCode(code, this.#limits)
+    checkHandlers(options)
     if (signature !== undefined) checkSignature(code, signature)
     if (code !== undefined && value !== undefined && !isPlainObject(value))
       throw invalidRequest(
@@ -443,7 +447,7 @@ export class Client {
       quorum,
       spent,
       ...defined({ outbox }),
-      limits: this.#instanceLimits?.(this.#key(key)) ?? this.#limits,
+      limits: this.#limitsOf?.(this.#key(key), spent.cpuMicros.allowed === 0) ?? this.#limits,
       ...encodedContext(this.#key(key), context)
     }
   }

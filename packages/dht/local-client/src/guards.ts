@@ -1,7 +1,8 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
-import { conditionWarnings, warnOnce } from '@halley/model/spelling'
+import { codeWarnings, conditionWarnings, warnOnce } from '@halley/model/spelling'
 import { invalidRequest } from './errors.ts'
+import type { PutOptions } from './options.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
@@ -30,6 +31,11 @@ const HARMLESS = new Set([
 ])
 
 const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
+
+/** A misspelled handler guards nothing. A request with an address is a remote client's, which the gateway warns in its response. */
+export function checkHandlers({ code, address }: PutOptions): void {
+  if (address === undefined) warn(codeWarnings(code))
+}
 
 /**
  * @param lacking the guards that the calling method does not support. `user` is always refused: only `halley-dht/client` signs requests.

@@ -225,7 +225,7 @@ export type Inspection = Omit<InspectResponse, 'ok' | 'op' | 'context' | 'usage'
   readonly context: string
   /** For an ordered object: see GetResult. */
   readonly revision?: number
-  /** The limits of the node that was asked. */
+  /** The limits of this object at the node that was asked. */
   readonly limits?: ObjectLimits
 }
 

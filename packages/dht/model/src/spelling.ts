@@ -1,4 +1,4 @@
-// Finds misspelled options, and suggests the name that was meant. They cause warnings, not errors, because earlier releases of Halley accepted them.
+// Finds misspelled options and handlers, and suggests the name that was meant. They cause warnings, not errors, because earlier releases of Halley accepted them.
 //
 // This file imports nothing, because the client for browsers uses it.
 
@@ -32,6 +32,52 @@ export function conditionWarnings(name: string): string[] {
   const meant = /^(if|dr|id)/i.test(name) && CONDITIONS.find((condition) => isNearMiss(name, condition))
   if (!meant || meant === name) return []
   return [`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`]
+}
+
+export const HANDLERS = [
+  'onPut',
+  'onUpdate',
+  'onGet',
+  'onTimer',
+  'onMerge',
+  'onDelete',
+  'onUpgrade',
+  'onMessage',
+  'onAnswer',
+  'selectReplicas'
+]
+
+/** A warning if a method of an object is named like a handler, but is none. */
+export function handlerWarnings(name: string): string[] {
+  const stem = (text: string): string => plain(text).replace(/s$/, '')
+  const meant = HANDLERS.find((handler) => stem(handler) === stem(name))
+  if (meant === name || !(meant || /^on[A-Z]/.test(name) || resembledHandler(name))) return []
+  const instead = meant ? `the handler is called ${meant}` : `the handlers are ${HANDLERS.join(', ')}`
+  return [`${name} is not a handler, and never runs by itself: ${instead}`]
+}
+
+/** `name(…) {`, or `name:` and a function. All repetitions are bounded, because the code may be a stranger's. */
+const METHOD =
+  /[\s,{]((?:on|select)\w{2,12}) ?(?:\([^()]{0,200}\) ?\{|: ?(?:async\b|function\b|\(|\w{1,40} ?=>))/gi
+
+/** Larger code is mostly packages. */
+const CHECKED_CHARACTERS = 64 * 1024
+
+/**
+ * The misspelled handlers in the text of an object, for clients and nodes, which load no parser. The text does not show whose method a name is.
+ * So it counts only if it resembles a handler that the code lacks.
+ */
+export function codeWarnings(code: unknown): string[] {
+  if (typeof code !== 'string' || code.length > CHECKED_CHARACTERS) return []
+  const names = new Set(Array.from(code.matchAll(METHOD), ([, name = '']) => name))
+  return [...names].slice(0, MAX_WARNINGS).flatMap((name) => {
+    const handler = resembledHandler(name)
+    return handler === undefined || names.has(handler) ? [] : handlerWarnings(name)
+  })
+}
+
+function resembledHandler(name: string): string | undefined {
+  return /^(?:on|select)/i.test(name) ? HANDLERS.find((handler) => isNearMiss(name, handler)) : undefined
 }
 
 /** A security option, such as `secret`, that is not set. */

@@ -17,6 +17,7 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
+import { isTrusted } from './budgets/trust.ts'
 import type { Chains } from './chains.ts'
 import { ownerOf, type Turn } from './turn.ts'
 
@@ -68,14 +69,19 @@ export interface OwnerStorage {
 
 const NO_ROOM: OwnerStorage = { ownerBytes: 0, allowed: 0 }
 
+/** Deployed code has no budgets of CPU and bytes. An allowance of 0 says so, which no operator can set. */
+const NONE = { spent: 0, allowed: 0, penalty: 1, waitMs: 0 }
+const NO_BUDGETS = { cpuMicros: NONE, bytes: NONE, ownerCpuMicros: NONE, ownerBytes: NONE }
+
 interface Accounts {
   readonly spending: Spending
   readonly chains: Chains
+  readonly options: { readonly isPrivate?: boolean }
   readonly room?: ((owner: NodeId) => OwnerStorage) | undefined
 }
 
 export function budgetUsageOf(
-  { spending, chains, room = () => NO_ROOM }: Accounts,
+  { spending, chains, options, room = () => NO_ROOM }: Accounts,
   { record, local, attachments }: Pick<ReadObject, 'record' | 'local' | 'attachments'>,
   turn: Pick<Turn, 'caller' | 'request'>,
   now: Millis
@@ -86,5 +92,11 @@ export function budgetUsageOf(
     attachments?.totals(ROWS_TABLE).bytes ?? 0
   )
   const storage = { objectBytes, ...room(record.siblings.at(-1)?.owner ?? turn.caller.id) }
-  return { ...spending.of(spender, now), ...chains.operationsOf(spender, now), storage }
+  const facts = { request: turn.request, live: record.siblings, options }
+  const isDeployed = record.siblings.some(({ code }) => isTrusted(facts, code?.source))
+  return {
+    ...(isDeployed ? NO_BUDGETS : spending.of(spender, now)),
+    ...chains.operationsOf(spender, now),
+    storage
+  }
 }

@@ -243,7 +243,7 @@ export class Objects {
     this.#now = now
     const { request } = turn
     if (request.op === 'inspect') {
-      const accounts = { spending: this.spending, chains: this.#chains, room: this.#init.room }
+      const accounts = { ...this.#init, spending: this.spending, chains: this.#chains }
       const spent = budgetUsageOf(accounts, object, turn, now)
       return this.#end(turn, inspection(object, this.#init.self, spent), false)
     }

@@ -7,7 +7,7 @@ import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
-import { checkGuards, checkKey, checkText } from './limits.ts'
+import { checkCode, checkGuards, checkKey } from './limits.ts'
 import type {
   Change,
   DeleteOptions,
@@ -181,7 +181,7 @@ export class KeySpace {
       deploy: ['POST', this.#pathOf(key, {}, '/code')],
       rehearse: ['POST', this.#pathOf(key, { dryRun: 'true' }, '/code')]
     }[over ?? 'put'] as [HttpRequest['method'], string]
-    if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
+    if (typeof code === 'string') checkCode(code)
     const value = given === undefined ? undefined : toJson(given, 'the value')
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
     const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }

@@ -1,6 +1,6 @@
 // Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import { conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { codeWarnings, conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 
 const warn = warnOnce((line) => console.warn(line))
@@ -68,6 +68,12 @@ export function checkGuards(options: object, op: keyof typeof GUARDS): void {
     if (like.test(name)) throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
     warn(conditionWarnings(name))
   }
+}
+
+/** @throws HalleyError CODE_TOO_LARGE */
+export function checkCode(code: string): void {
+  checkText(code, 'code', 'CODE_TOO_LARGE')
+  warn(codeWarnings(code))
 }
 
 /** Other unknown options are not refused, because earlier releases of Halley accepted them. */

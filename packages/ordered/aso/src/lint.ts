@@ -4,6 +4,7 @@
 // that a helper changes through its parameter. So they only warn, and never refuse code.
 import type { Node } from '@babel/types'
 import { hasIntl } from '@halley/model'
+import { handlerWarnings } from '@halley/model/spelling'
 import { nameOf, Scopes } from './syntax/scopes.ts'
 import {
   childrenOf,
@@ -167,34 +168,13 @@ function methodCall(node: Node): { object: Node; method: string; operands: reado
   return { object: node.callee.object, method, operands: node.arguments }
 }
 
-export const HANDLERS = [
-  'onPut',
-  'onUpdate',
-  'onGet',
-  'onTimer',
-  'onMerge',
-  'onDelete',
-  'onUpgrade',
-  'onMessage',
-  'onAnswer',
-  'selectReplicas'
-]
-
 /** Functions whose names look like that of a handler, but are not. */
 function misnamed(module: ObjectModule, handlers: readonly string[]): Finding[] {
   const { members } = module
   const functions = [...members].flatMap(([name, member]) => (isFunction(module.resolve(member)) ? name : []))
-  const plain = (name: string) => name.toLowerCase().replace(/_|s$/g, '')
-  return [...handlers, ...functions].flatMap((name) => {
-    const intended = HANDLERS.find((known) => plain(known) === plain(name))
-    if (intended === name || (intended === undefined && !/^on[A-Z]/.test(name))) return []
-    const instead =
-      intended === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${intended}`
-    return {
-      message: `${name} is not a handler, and never runs by itself: ${instead}`,
-      at: members.get(name)
-    }
-  })
+  return [...handlers, ...functions].flatMap((name) =>
+    handlerWarnings(name).map((message) => ({ message, at: members.get(name) }))
+  )
 }
 
 /** Changes that handlers make to variables of the module, or of a function that ran while the module was loaded. */

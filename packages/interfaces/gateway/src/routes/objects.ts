@@ -11,6 +11,7 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
+import { codeWarnings } from '@halley/model/spelling'
 import {
   type GetResult,
   type HalleyNode,
@@ -85,6 +86,7 @@ const WRITTEN = {
 const AFTER_PUT = {
   code: 'SHA-256 of the code that the object has now; absent if it has none',
   codeKept: '`true` if code was sent and the object has kept its former code',
+  warnings: 'if handlers of the code seem to be misspelt: the `message` of each',
   concurrent: 'names of all versions that are there now, if there are several',
   signed: 'for code with a signature: whether the node that stored it accepts the operator’s key'
 }
@@ -225,9 +227,9 @@ const INSPECT: RouteDescription = {
     replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent:
-      'how much of their budgets the object and its owner have used ([objects.md](../build/objects.md#budgets))',
+      'how much of their budgets the object and its owner have used ([objects.md](../build/objects.md#budgets)). Deployed code has none for CPU and bytes, so their `allowed` is 0',
     limits:
-      'of the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+      'of this object at the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
     outbox:
       'if [messages or webhooks](../build/outbox.md) of the object wait or have failed: `size`, the first 20 `waiting` and the last 20 `failed`. Of each: `id`, `kind`, `to`, `method`, `sentAt`, `attempts`, `isAnswered` and `error`',
     revision: REVISION,
@@ -313,12 +315,17 @@ async function put(store: ObjectStore, call: Call): Promise<Answer> {
     : await store.put(key, value === undefined ? options : { ...options, value })
   // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
-  return writeAnswer(call, written, tagged(written, tag))
+  return writeAnswer(call, withWarnings(written, options), tagged(written, tag))
 }
 
 async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
-  const written = await store.deploy(readKey(call), { ...readDeploy(call), signal: call.signal() })
-  return writeAnswer(call, written)
+  const [key, options] = [readKey(call), { ...readDeploy(call), signal: call.signal() }]
+  return writeAnswer(call, withWarnings(await store.deploy(key, options), options))
+}
+
+function withWarnings(written: WriteResult, { code }: { readonly code?: string }) {
+  const warnings = codeWarnings(code).map((message) => ({ message }))
+  return warnings.length === 0 ? written : { ...written, warnings }
 }
 
 async function get(store: ObjectStore, call: Call): Promise<Answer> {

@@ -12,11 +12,13 @@ import { every, steadyMs, wallMs } from '@halley/clock'
 import { Client, Logs, Operators, publicError } from '@halley/local-client'
 import {
   actorOfStart,
+  classLimitsOf,
   defined,
   deployedSandboxLimits,
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
+  lowerLimits,
   MEETING_MS,
   mayExport,
   orderedKey,
@@ -232,7 +234,11 @@ function createClients(
   stopping: AbortSignal
 ) {
   const deployedLimits = () => (trust.isPrivate ? settings.deployedLimits : undefined)
-  const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits()
+  const limitsOf = (key: Key, isDeployed = false) => {
+    const [limits, version] = [deployedLimits(), classes().catalog.classOf(key)]
+    if (version === undefined) return isDeployed ? limits : undefined
+    return limits && lowerLimits(limits, classLimitsOf(classes().sources.peek(version.hash) ?? ''))
+  }
   const clientWith = (mark?: (key: Key) => Key): Client =>
     new Client(
       driver,
@@ -242,7 +248,7 @@ function createClients(
       settings.limits,
       mark,
       provider,
-      instanceLimits,
+      limitsOf,
       (key) => classes().catalog.checkHold(key)
     )
   const client = clientWith()

@@ -4,10 +4,10 @@
 // from, or in its declarations (compiled.ts).
 
 import type { Class, ClassMethod, Node } from '@babel/types'
+import { HANDLERS } from '@halley/model/spelling'
 import type { Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript, packageOf } from '../files.ts'
-import { HANDLERS } from '../lint.ts'
 import { keyOf } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
 import { isCompiled, originalsOf } from './compiled.ts'

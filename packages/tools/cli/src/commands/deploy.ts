@@ -32,14 +32,12 @@ import {
   addRelease,
   apply,
   buildPage,
-  check,
   codeFilesOf,
   compileAll,
   currentOf,
   type Deployed,
   dryRun,
   leftOutOf,
-  messagesIn,
   ownerOf,
   plan,
   releasesAt,
@@ -47,8 +45,8 @@ import {
   SAMPLE,
   settingsOf,
   showPage,
-  showWarning,
-  upload
+  upload,
+  warnAbout
 } from '@halley/project'
 import type { ClassView } from 'halley'
 import { showWritten, warnOfSends } from './write.ts'
@@ -269,15 +267,12 @@ async function deployObject(deploy: Deploy, key: string, file: string, code: str
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
   warnOfSends(code, options, terminal)
-  const warnings = await check(code)
-  if (!options.json) for (const line of showWarnings(messagesIn(code))) terminal.err(line)
-  if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
+  const noted = await warnAbout(file, code, options, terminal)
   const path = isDryRun ? '/code?dryRun=true' : '/code'
   const request = { method: 'POST', path, body: { code, signature }, pin, update } as const
   const reply = await askObject(options, key, request)
   const { body, context } = reply
-  if (options.json)
-    terminal.out(JSON.stringify({ ...body, context, ...(warnings.length === 0 ? {} : { warnings }) }))
+  if (options.json) terminal.out(JSON.stringify({ ...body, context, ...noted }))
   else if (isDryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
   else {
     const isNew = (body.versions as string[]).length > 0

@@ -42,7 +42,13 @@ export interface Inspected
   /** Added by the command, if clients have joined the instance. */
   readonly room?: ConnectionsPage
   /** `valueBytes` is absent at nodes of earlier versions. */
-  readonly limits: { readonly stateBytes: number; readonly valueBytes?: number; readonly siblings: number }
+  readonly limits: {
+    readonly instructions?: number
+    readonly memoryBytes?: number
+    readonly stateBytes: number
+    readonly valueBytes?: number
+    readonly siblings: number
+  }
 }
 
 export function addInspect(program: Command, terminal: Terminal): void {
@@ -102,6 +108,7 @@ function show(
     columns(replicas.map((replica) => [replica.node, replica.role, showVersions(replica)])),
     aligned([
       ['answered by', coordinator],
+      ['each event', showEventLimits(versions, limits)],
       ['used there', showBudget(spent.cpuMicros, 'µs of CPU')],
       ['and sent', showBudget(spent.bytes, 'bytes')],
       ['its owner used', showBudget(spent.ownerCpuMicros, 'µs of CPU')],
@@ -111,6 +118,15 @@ function show(
       ['nearest limit', nearestLimit(sharesOf({ versions, spent, limits }))]
     ])
   ].join('\n')
+}
+
+function showEventLimits(
+  versions: Inspected['versions'],
+  { instructions, memoryBytes }: Inspected['limits']
+) {
+  if (!instructions || !memoryBytes || versions.every(({ codeHash }) => codeHash === undefined))
+    return undefined
+  return `at most ${grouped(instructions)} instructions and ${grouped(memoryBytes)} bytes of memory`
 }
 
 function showRun(key: string): string {
@@ -146,7 +162,11 @@ function showVersions({ role, versions }: Inspected['replicas'][number]): string
   return versions.length === 0 ? 'holds nothing' : versions.join(', ')
 }
 
-function showBudget({ spent, allowed, penalty, waitMs }: BudgetUsage['bytes'], unit: string): string {
+function showBudget(
+  { spent, allowed, penalty, waitMs }: BudgetUsage['bytes'],
+  unit: string
+): string | undefined {
+  if (allowed === 0) return undefined
   const less =
     penalty === 1 ? '' : ` (reduced to ${penalty === 2 ? 'a half' : `1/${penalty}`}, because it was exceeded)`
   const wait = waitMs === 0 ? '' : `; refused for another ${Math.ceil(waitMs / 1_000)} s`

@@ -32,6 +32,7 @@ import {
   TUNING_OPTIONS,
   trimPasted
 } from '@halley/model'
+import { warnAbout } from '@halley/project'
 import { Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'
 import {
@@ -252,6 +253,7 @@ export async function start(
       logForm: options.log ?? (json ? 'json' : 'text')
     }
     const bittorrent = await bittorrentOptions(options)
+    await warnAbout(options.trackerObject, bittorrent?.trackerObject, options, terminal)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
     const more = defined({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
     await runNode({ ...chosen, ...more }, stop, terminal)

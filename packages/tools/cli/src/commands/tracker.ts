@@ -25,6 +25,7 @@ import {
   withQuery
 } from '@halley/cli-kit'
 import { ModelError, showDuration, trimPasted, unlessInvalid } from '@halley/model'
+import { warnAbout } from '@halley/project'
 import { Argument, InvalidArgumentError } from 'commander'
 
 /** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
@@ -127,7 +128,8 @@ function addDeploy(parent: Command, terminal: Terminal): Command {
           ? ({ method: 'DELETE' } as const)
           : ({ method: 'PUT', body: { code: await readCode(file) } } as const)
       const { object } = await request<Pick<Overview, 'object'>>(options, { ...change, path: '/object' })
-      if (options.json) return terminal.out(JSON.stringify({ object }))
+      const noted = await warnAbout(file, change.body?.code, options, terminal)
+      if (options.json) return terminal.out(JSON.stringify({ object, ...noted }))
       terminal.out(
         object === undefined
           ? 'no tracker object is deployed'

@@ -35,6 +35,7 @@ import {
   withQuery
 } from '@halley/cli-kit'
 import { parseJson, type Quorum, toJson, trimPasted, type Usage, type Value } from '@halley/model'
+import { warnAbout } from '@halley/project'
 import { Option } from 'commander'
 
 /** The flags that `put` and `set` share. */
@@ -101,7 +102,9 @@ export function addPut(program: Command, terminal: Terminal): void {
       const body = await bodyOf(options)
       warnOfSends(body.code, options, terminal)
       const reply = await askObject(options, key, { method: 'PUT', path, body, context, pin, update })
-      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      const noted = await warnAbout(options.code, body.code, options, terminal)
+      if (options.json)
+        return terminal.out(JSON.stringify({ ...reply.body, context: reply.context, ...noted }))
       terminal.out(showWritten(key, reply, { file: options.code }))
     })
 }

@@ -1,14 +1,29 @@
 // Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
 import { dirname, join } from 'node:path'
-import { printableLine } from '@halley/cli-kit'
+import { printableLine, showWarnings, type Terminal } from '@halley/cli-kit'
 import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import type { Sandbox } from '@halley/sandbox'
 import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
+import { messagesIn } from '../deploy/remote.ts'
 
 /** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
 export async function check(code: string): Promise<Warning[]> {
   const outcome = await load(code)
   return outcome.ok ? warningsAbout(code, outcome) : []
+}
+
+/** Prints the warnings about the code that a command stores, if any. With `--json`, the command adds the result to its output instead. */
+export async function warnAbout(
+  file: string | undefined,
+  code: string | undefined,
+  { json }: { readonly json?: boolean | undefined },
+  terminal: Terminal
+): Promise<{ warnings?: Warning[] }> {
+  if (file === undefined || code === undefined) return {}
+  const warnings = await check(code)
+  const notes = warnings.map((warning) => `note: ${showWarning(file, warning)}`)
+  if (!json) for (const line of [...showWarnings(messagesIn(code)), ...notes]) terminal.err(line)
+  return warnings.length === 0 ? {} : { warnings }
 }
 
 /** Loads the code with the highest limits, so that it fails only if every node would refuse it. */

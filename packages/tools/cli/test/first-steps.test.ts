@@ -1,0 +1,96 @@
+// What a new user meets first: the help, the warnings about a misspelt handler, the limits of an object, and a port that is taken.
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createClient } from '@halley/client'
+import { startGateway } from '@halley/gateway'
+import type { Command } from 'commander'
+import { startNode } from '../../../../test/libp2p/nodes.ts'
+import { classCode } from '../../../../test/support/class-code.ts'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { createProgram } from '../src/program.ts'
+import { captured, running } from './captured.ts'
+
+test('the help of every command fits 80 columns', async () => {
+  const below = ({ commands }: Command): string[][] =>
+    commands.flatMap((command) => [[], ...below(command)].map((words) => [command.name(), ...words]))
+  const program = createProgram({ out: assert.fail, err: assert.fail, colour: false }, [])
+  const lines: string[] = []
+  for (const words of [[], ['serve', 'web-cache'], ...below(program)]) {
+    const { out } = await captured(...words, '--help')
+    assert.match(out, /^Usage: /)
+    lines.push(...out.split('\n'))
+  }
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80),
+    []
+  )
+})
+
+test('a node', async (t) => {
+  const node = await startNode(t, { n: 1 })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const ask = (...words: string[]) => captured(...words, '--node', gateway.url)
+
+  await t.test('warns of a misspelt handler, however the code is stored', async (t) => {
+    const printed = t.mock.method(console, 'warn', () => {}).mock
+    const codeWith = (name: string) => `export default { onset: 1, ${name}() { return false } }`
+    const file = join(temporaryFolder(t), 'note.aso.js')
+    await writeFile(file, codeWith('onget'))
+    const [put, deploy] = [await ask('put', 'a', '--code', file), await ask('deploy', 'b', file)]
+    assert.match(put.err, /note\.aso\.js:1:\d+: onget is not a handler/)
+    assert.deepEqual([put.code, put.err], [0, deploy.err])
+    const response = await fetch(`${gateway.url}/v1/objects/c`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ code: codeWith('OnPut') })
+    })
+    assert.match(await response.text(), /"warnings":\[\{"message":"OnPut is not a handler/)
+
+    const client = createClient({ nodes: [gateway.url], timeoutMs: 60_000 })
+    t.after(() => client.close())
+    await client.put('d', { code: codeWith('onUdpate') })
+    await node.put('e', { code: codeWith('on_delete') })
+    await node.deploy('f', { code: codeWith('ondelte') })
+    for (const name of ['onDelete', 'online']) await node.put(name, { code: codeWith(name) })
+    const names = printed.calls.map(({ arguments: [line] }) => line.split(' ')[1])
+    assert.deepEqual(names, ['onUdpate', 'on_delete', 'ondelte'])
+  })
+
+  await t.test('shows the limits and budgets that apply to each object', async () => {
+    const code = 'export default { onGet: () => 1 }'
+    await node.put('put', { code })
+    assert.match((await ask('inspect', 'put')).out, /of 102,400 bytes.* 100,000 instructions.*µs of CPU/s)
+    await node.deploy('deployed', { code })
+    await node.ordered.deploy('deployed', { code })
+    for (const flags of [[], ['--ordered']]) {
+      const { out } = await ask('inspect', 'deployed', ...flags)
+      assert.match(out, /of 1,048,576 bytes.* 200,000,000 instructions/s)
+      assert.doesNotMatch(out, /CPU/)
+    }
+    const small = `import { limits } from 'halley-dht/object'
+      export default class Small { static limits = limits({ stateBytes: 4096 }); n = 0; add() { this.n++ } }`
+    await node.classes.deploy('small', { code: await classCode(small) })
+    await node.object<{ add(): void }>('small', 'a').add()
+    assert.match((await ask('inspect', 'small/a', '--ordered')).out, /of 4,096 bytes/)
+  })
+})
+
+test('dev says that its usual ports are taken [release]', async (t) => {
+  for (const port of [7070, 7080]) {
+    const server = createServer()
+    t.after(() => server.close())
+    // If listening fails, another program has taken the port.
+    await new Promise((resolve) =>
+      server.once('error', resolve).once('listening', resolve).listen(port, '127.0.0.1')
+    )
+  }
+  const folder = temporaryFolder(t)
+  await writeFile(join(folder, 'index.html'), '<h1>Page</h1>')
+  const dev = running(t, ['dev', folder])
+  const [text = '', node] = await dev.matches(/node +(\S+)\n.*Each save/s)
+  assert.match(text, new RegExp(`7080 is taken.*\\n.*7070 is taken.* --node ${node}\\n`))
+})
