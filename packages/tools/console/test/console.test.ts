@@ -99,6 +99,7 @@ test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 5
   const { http, bittorrent } = await startNode(t, '--n', '1', '--r', '1', '--w', '1', ...words)
   const page = await openConsole(t, http, '')
   await page.getByRole('heading', { name: 'Key space' }).waitFor()
+  await shoot(page, 'opening')
   await page.getByRole('link', { name: 'Tracker', exact: true }).click()
   await page.getByText('No swarm has peers.').waitFor()
   for (const [at, hash] of [...'abb'].entries())
