@@ -1,8 +1,8 @@
 // The part of `node.classes` that a deploy needs (deploy.ts), for a node that is reached over HTTP.
 
 import { ask, type ClassList, classPath, getJson, type Target, withQuery } from '@halley/cli-kit'
-import { warningsIn } from '@halley/model'
 import type { ClassView, TriedUpgrade } from 'halley'
+import { messagesIn } from '../trial/warnings.ts'
 import type { Cluster } from './deploy.ts'
 
 /** The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its limits allow. */
@@ -23,9 +23,4 @@ export function remoteClasses(target: Target): Cluster {
       return (await ask<TriedUpgrade>(target, { method: 'POST', ...request })).body
     }
   }
-}
-
-/** The warnings that the bundler has left in the code. */
-export function messagesIn(code: string): string[] {
-  return warningsIn(code).map(({ message }) => message)
 }

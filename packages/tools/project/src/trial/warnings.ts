@@ -1,10 +1,9 @@
 // Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
 import { dirname, join } from 'node:path'
 import { printableLine, showWarnings, type Terminal } from '@halley/cli-kit'
-import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import { HIGHEST_OBJECT_LIMITS, warningsIn } from '@halley/model'
 import type { Sandbox } from '@halley/sandbox'
 import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
-import { messagesIn } from '../deploy/remote.ts'
 
 /** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
 export async function check(code: string): Promise<Warning[]> {
@@ -24,6 +23,11 @@ export async function warnAbout(
   const notes = warnings.map((warning) => `note: ${showWarning(file, warning)}`)
   if (!json) for (const line of [...showWarnings(messagesIn(code)), ...notes]) terminal.err(line)
   return warnings.length === 0 ? {} : { warnings }
+}
+
+/** The warnings that the bundler has left in the code. */
+export function messagesIn(code: string): string[] {
+  return warningsIn(code).map(({ message }) => message)
 }
 
 /** Loads the code with the highest limits, so that it fails only if every node would refuse it. */
