@@ -1,5 +1,6 @@
 // Lets a chooser decide which peers each client is offered. The swarms stay in their store, which supplies the candidates. So one chooser
 // serves the DHT and the trackers, needs no quorum, and can be replaced while the swarms live on.
+import { randomInt } from 'node:crypto'
 import type { TrackerClient } from '@halley/aso'
 import type { LruMap } from '@halley/model'
 import { compactOf, type Endpoint, holderOf, isLocal, showEndpoint } from '../addresses.ts'
@@ -19,6 +20,8 @@ export interface Chooser extends Pick<Swarms, 'timing'> {
 const CANDIDATES = 1_000
 /** Candidates at one public address, which may be a NAT. A host that a chooser prefers could otherwise fill the answers with its ports. */
 export const PEERS_PER_ADDRESS = 4
+/** The first peers of an address are always candidates, because a table lists its latest seed and leecher first. */
+const ALWAYS_KEPT = 2
 
 /** @param times keeps the peers' round-trip times, for a store that does not */
 export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<string, number>): Swarms {
@@ -77,14 +80,14 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
-/** Leaves out the client itself, and the excess peers of each public address. */
+/** Leaves out the client itself, and the excess peers of each public address. Those are drawn anew each time, so that none stays hidden. */
 export function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[] {
-  const counts = new Map<string, number>()
-  return peers.filter(({ ip, port }) => {
-    if (ip === client.ip && port === client.port) return false
-    const holder = holderOf(ip)
-    const count = (counts.get(holder) ?? 0) + 1
-    counts.set(holder, count)
-    return count <= PEERS_PER_ADDRESS || isLocal(ip)
-  })
+  const others = peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port)
+  const excess = new Set<SwarmPeer>()
+  for (const group of Map.groupBy(others, ({ ip }) => holderOf(ip)).values()) {
+    if (group.length <= PEERS_PER_ADDRESS || isLocal(group[0]!.ip)) continue
+    while (group.length > PEERS_PER_ADDRESS)
+      excess.add(group.splice(randomInt(ALWAYS_KEPT, group.length), 1)[0]!)
+  }
+  return others.filter((peer) => !excess.has(peer))
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
+import { chosenSwarms } from '../../src/choice/chooser.ts'
 import { type KeeperNode, SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { CALM_RATE, DEFERRED, VIEW_STALE_MS } from '../../src/swarm/limits.ts'
 import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
@@ -36,7 +37,7 @@ async function busyGateway(t: TestContext, network: MemoryNetwork, id: string, m
   for (let at = 0; at < CALM_RATE.size; at++) await swarms.announce(hash(1e6 + at), peer(0), {})
   assert.equal(puts.splice(0).length, CALM_RATE.size)
   const offered = async () => names(await swarms.peers(HASH, REQUESTER, WANT))
-  return { ...gateway, swarms, puts, offered }
+  return { ...gateway, keeper, swarms, puts, offered }
 }
 
 test('deferred announcements are offered at once, share a put, and then leave the ledger', async (t) => {
@@ -72,6 +73,16 @@ test('an announcement that never reaches its object is offered elsewhere, also i
   for (let port = 1; port <= 100; port++) await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
   await here.ledger.stop()
   assert.deepEqual([await countThere(), here.puts], [2 + 4, []])
+})
+
+test('a chooser sees a deferred peer whose address has four stored ones', async (t) => {
+  const { keeper, swarms } = await busyGateway(t, new MemoryNetwork(t), 'a')
+  const at = (port: number) => ({ ip: '203.0.113.1', port, seed: false })
+  t.mock.method(keeper, 'peers', () => [1, 2, 3, 4].map(at))
+  await swarms.announce(HASH, at(5), {})
+  const chosen = chosenSwarms(swarms, { choose: (_hash, _client, candidates) => candidates })
+  const answers = await Promise.all(Array.from({ length: 50 }, () => chosen.peers(HASH, REQUESTER, WANT)))
+  assert.equal(new Set(names(answers.flat())).size, 5)
 })
 
 test('announcements are put at once if the queue is full, or beside an earlier release', async (t) => {
