@@ -46,6 +46,14 @@ const FORMS = [
   '\uFEFFNode;Start;End\r\na;01.02.2024 23:00;\r\nb;01.02.2024 23:30;02.02.2024 00:30\r\n',
   'node,start,end\na,1/12/24 11:00 PM,\nb,1/12/24 11:30 PM,1/13/24 12:30 AM',
   'node,start,end\na,12/01/2024 23:00,\nb,12/01/2024 23:30,13/01/2024 00:30',
+  'node,start,end\na,31-Mar-24 23:00,\nb,31 MAR 2024 23:30,"April 1, 2024 12:30 AM"',
+  'a,2024-03-01T00:00:00Z,0001-01-01T00:00:00Z\nb,2024-03-01T00:30:00Z,2024-03-01T01:30:00Z',
+  'node,start,end,isUp\na,0,900,True\nb,1800,5400,False',
+  'node,start,duration,censored\na,0,0,1\nb,1800,3600,0',
+  'node,open,close\na,0,\nb,1800,5400\nc,1,1',
+  ',seen,seen\n,min,max\npeer,,\na,0,\nb,1800,5400',
+  ',end,start\n,max,min\npeer,,\na,,0\nb,5400,1800',
+  'node,min,max\na,0,\nb,1800,5400',
   `id,peer_id,first_successful_visit,last_successful_visit,first_failed_visit,state,uptime
 1,7,2024-03-01 00:00:00.25+00,2024-03-01 02:00:00+00,,open,"[""2024-03-01"",)"
 2,8,2024-03-01 00:30:00.25+00,2024-03-01 01:30:00.25+00,2024-03-01 01:40:00+00,closed,`
@@ -70,6 +78,7 @@ it('refuses what it would have to guess, and names the cause', (t) => {
     ['node,duration,end\na,5,20', /which of the columns/],
     ['node,time,event\na,5,join', /'join' is not a time/],
     ['a,0,9\n,5,20', /names no node/],
+    ['a,1.71033E+12,\nb,1.71033E+12,1.71034E+12', /rounded Unix times/],
     ['node,start,end', /has no sessions/]
   ] as const)
     assert.throws(() => read(text), cause, text)

@@ -4,11 +4,24 @@
 const DATE =
   /^(\d{4}|\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d?)(?:(?:T|,? +)(\d\d?):(\d\d)(?::(\d\d(?:[.,]\d+)?))? *([AP]M)? *(?:([+-])(\d\d):?(\d\d)?)? *(?:Z|UTC|GMT)?)?$/i
 const CLOCK = /^(?:(\d+) days?,? +)?(\d+):([0-5]\d):([0-5]\d(?:[.,]\d+)?)$/
+const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']
+const NAMED_MONTH = /^(?:(\d\d?)[- ]([a-z]{3,9})|([a-z]{3,9}) (\d\d?),?)[- ](?=\d\d)/i
 
 export type DateOrder = 'day first' | 'month first'
 
 export function isDate(cell: string): boolean {
-  return DATE.test(cell)
+  return DATE.test(withNumericMonth(cell))
+}
+
+/** `13-Mar-2024` and `March 13, 2024` become `13.3.2024`. */
+function withNumericMonth(cell: string): string {
+  return cell.replace(
+    NAMED_MONTH,
+    (whole, day?: string, name?: string, firstName?: string, laterDay?: string) => {
+      const month = MONTHS.findIndex((one) => (name ?? firstName)?.toLowerCase().startsWith(one))
+      return month < 0 ? whole : `${day ?? laterDay}.${month + 1}.`
+    }
+  )
 }
 
 /**
@@ -16,7 +29,8 @@ export function isDate(cell: string): boolean {
  * @param order applies to `1/2/2024`; `2024/2/1` and `1.2.2024` have only one meaning
  */
 export function readDate(cell: string, order: DateOrder): number {
-  const [, a = '', mark, b, c, hours = 0, minutes = 0, seconds, half, sign, ...offset] = DATE.exec(cell) ?? []
+  const [, a = '', mark, b, c, hours = 0, minutes = 0, seconds, half, sign, ...offset] =
+    DATE.exec(withNumericMonth(cell)) ?? []
   const parts = a.length === 4 ? [a, b, c] : mark === '.' || order === 'day first' ? [c, b, a] : [c, a, b]
   const [year, month, day] = parts.map(Number) as [number, number, number]
   const hour = half === undefined ? Number(hours) : (Number(hours) % 12) + (/p/i.test(half) ? 12 : 0)

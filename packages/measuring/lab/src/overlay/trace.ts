@@ -31,6 +31,13 @@ const NAMES = {
   duration: [/\b(?:dur|duration|length|len|lifetime|uptime|elapsed)\b/]
 }
 const OPEN = /^(?:open|ongoing|pending)$/i
+/** The names of columns that say yes for a session whose end was not seen. */
+const OPEN_FLAG = /^(?:(?:is|still) up|(?:is |still |right )?(?:open|ongoing|censored))$/
+const YES = /^(?:t|true|y|yes|1(?:\.0)?)$/i
+/** Go writes this date for a time that was never set. */
+const ZERO_DATE = /^0001-01-01/
+/** A spreadsheet saves a long number as it shows it, with six digits at most. */
+const ROUNDED = /^\d(?:\.\d{1,5})?E\+\d\d$/
 /** Ten years. No experiment lasts as long, so a trace that begins later has dates or Unix times. */
 const ABSOLUTE_MS = 3.15e11
 
@@ -55,19 +62,21 @@ export function readTrace(path: string): Session[][] {
     throw new RangeError(
       `${path} has dates that may begin with the day or the month: write them as 2024-12-31`
     )
-  const unitAt = (column: number) => unitOf(header[column] ?? '', titles, ALL_UNITS, path)
+  // Beside a `max`, `min` is the minimum, and not a unit.
+  const hasExtremes = /\bmax$/.test(wordsOf(header[end] ?? ''))
+  const names = hasExtremes ? header.map((name) => name.replace(/(?:min|max)$/i, '')) : header
+  const unitAt = (column: number) => unitOf(names[column] ?? '', titles, ALL_UNITS, path)
   const first = rows[0]?.cells[start] ?? ''
   const startUnit = unitAt(start) ?? (isDuration ? undefined : unitAt(end)) ?? unnamedUnit(Number(first))
   const endUnit = unitAt(end) ?? (isDuration ? (unitAt(start) ?? 1_000) : startUnit)
-  // Crawlers mark a session as open, and give their last visit as its end.
-  const state = header.findIndex((name) => /^(?:state|status)$/i.test(name))
+  const isMarkedOpen = openMarkOf(header, [start, end])
   const hasDates = isDate(first)
   const nodes = new Map<string, Session[]>()
   let earliest = Number.POSITIVE_INFINITY
   for (const { number, cells } of rows) {
     const name = node === undefined ? String(number) : cells[node]
     const [came = '', left = ''] = [cells[start], cells[end]]
-    const isOpen = isOpenEnd(left) || OPEN.test(cells[state] ?? '')
+    const isOpen = isOpenEnd(left) || isMarkedOpen(cells)
     const from = msOf(came, startUnit, order)
     const to = isOpen ? Number.POSITIVE_INFINITY : msOf(left, endUnit, order) + (isDuration ? from : 0)
     const refuse = (why: string) =>
@@ -84,10 +93,19 @@ export function readTrace(path: string): Session[][] {
     earliest = Math.min(earliest, from)
   }
   if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
+  if (earliest > ABSOLUTE_MS && rows.every(({ cells }) => ROUNDED.test(cells[start] ?? '')))
+    throw new RangeError(`${path} has rounded Unix times, such as ${first}: save them with all their digits`)
   const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
   return [...nodes.values()].map((sessions) =>
     merged(sessions).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
   )
+}
+
+/** Crawlers mark a session as open, and give their last visit as its end. @param times the columns that cannot be the mark */
+function openMarkOf(header: readonly string[], times: readonly number[]): (cells: Line['cells']) => boolean {
+  const state = header.findIndex((name) => /^(?:state|status)$/i.test(name))
+  const flag = header.findIndex((name, at) => !times.includes(at) && OPEN_FLAG.test(wordsOf(name)))
+  return (cells) => OPEN.test(cells[state] ?? '') || YES.test(cells[flag] ?? '')
 }
 
 function noTime(cell: string): string {
@@ -99,6 +117,16 @@ function splitHeader({ lines, titles, comment }: Table) {
   const isCommented = comment.length === cells.length && comment.some(isStart) && comment.some(isEnd)
   // NumPy writes the header as a comment.
   if (isCommented && cells.some(isTime)) return { header: comment, rows: lines, titles: titles.slice(0, -1) }
+  // After `groupby().agg()`, pandas writes two rows of names, and then the name of the index in a row of its own.
+  const [lower = [], [index, ...blanks] = []] = rest.slice(0, 2).map((row) => row.cells)
+  if (cells[0] === '' && lower[0] === '' && index && !blanks.some(Boolean)) {
+    // The function comes first, because a unit ends a name.
+    return {
+      header: cells.map((name, at) => (at === 0 ? index : `${lower[at]} ${name}`)),
+      rows: rest.slice(2),
+      titles
+    }
+  }
   // pandas numbers the columns that have no names.
   if (!cells.slice(1, 3).some(isTime) || cells.join() === ',0,1,2') {
     // R writes no cell above the numbers of its rows.
@@ -162,7 +190,7 @@ function isTime(cell = ''): boolean {
 }
 
 function isOpenEnd(cell = ''): boolean {
-  return MISSING.test(cell) || OPEN.test(cell)
+  return MISSING.test(cell) || OPEN.test(cell) || ZERO_DATE.test(cell)
 }
 
 /** Seconds, unless the number is so large that it can only be a Unix time in milliseconds, microseconds or nanoseconds. */
