@@ -139,3 +139,9 @@ it('saves each visit, and a graph in which a stranger’s text stays text', asyn
   assert.match(graph, /"agent">&[^<]+\uFFFD</)
   assert.equal(JSON.parse(file('manifest.json')).results['graph.graphml'], hash('sha256', graph))
 })
+
+it('keeps whole tables in the graph of a crawl that ends at its limit', async (t) => {
+  const { file } = await crawl(t, { a: [node('a', ['b', 'c'])] }, 1)
+  const graph = file('graph.graphml')
+  assert.deepEqual([graph.match(/<edge /g)?.length, graph.match(/"state">unknown/g)?.length], [2, 2])
+})

@@ -26,10 +26,13 @@ export function* graphOf(census: Census): Generator<string> {
     })
     yield `<node id="${node.id}">${data.join('')}</node>\n`
   }
-  for (const { id, answer } of census.values()) {
-    const known = answer?.neighbors?.filter((other) => census.has(other)) ?? []
-    yield known.map((other) => `<edge source="${id}" target="${other}"/>\n`).join('')
-  }
+  // Without the nodes beyond the crawl's limit, the tables that name them would look smaller than they are.
+  const named = new Set(census.values().flatMap(({ answer }) => answer?.neighbors ?? []))
+  for (const id of named)
+    if (!census.has(id))
+      yield `<node id="${id}"><data key="state">unknown</data><data key="outcome">STOPPED</data></node>\n`
+  for (const { id, answer } of census.values())
+    yield (answer?.neighbors ?? []).map((other) => `<edge source="${id}" target="${other}"/>\n`).join('')
   yield '</graph>\n</graphml>\n'
 }
 
