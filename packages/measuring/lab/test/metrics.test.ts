@@ -134,6 +134,10 @@ test('values are shown with their unit', () => {
   assert.equal(shownDifference('success', { mean: -0.5, within: 1.2 }), '-50 points (-100 to 70)')
   assert.equal(shownDifference('latency.p50', { mean: 20, within: 35 }), '+20 ± 35 ms')
   assert.equal(shown('success', 0.99998), '99.998 %')
+  assert.equal(shown('failed', 0.00002), '0.002 %')
+  assert.equal(shown('rows.skew.mean', -0.0000512), '-0.000051')
+  assert.equal(shown('rows.skew.mean', 0.00005, 0.000012), '0.00005 ± 0.000012')
+  assert.equal(shown('rows.skew.mean', 0.1 + 0.2 - 0.3), '0')
   assert.equal(unitOf('get.latency.p50'), 'ms')
 })
 

@@ -246,7 +246,8 @@ function formatted(
   // The interval determines the significant digits. 99.998 % must not be rounded to 100 %.
   const usual =
     factor === 100 ? (value > 0.999 ? 3 : 2) : Math.abs(figure) >= 100 ? 0 : Math.abs(figure) >= 10 ? 1 : 3
-  const digits = error === 0 ? usual : Math.min(3, Math.max(0, 1 - Math.floor(Math.log10(error))))
+  const needed = decimalsOf(Math.max(Math.abs(figure), error))
+  const digits = error === 0 ? Math.max(usual, needed) : Math.min(Math.max(3, needed + 1), decimalsOf(error))
   const text = (one: number, maximumFractionDigits = digits) =>
     one.toLocaleString('en-US', { maximumFractionDigits })
   const withUnit = (figures: string) => `${figures} ${unit}`.trimEnd()
@@ -259,6 +260,11 @@ function formatted(
     return withUnit(`${text(figure)} ± ${text(error)}`)
   const mean = text(figure, middle === from || middle === to ? Math.max(usual, digits) : digits)
   return `${withUnit(mean)} (${text(Math.max(from, figure - error))} to ${text(Math.min(to, figure + error))})`
+}
+
+/** The decimal places that show two significant digits, so that a small figure is not printed as 0. Beyond 12 are only rounding errors. */
+function decimalsOf(size: number): number {
+  return Math.min(12, Math.max(0, 1 - Math.floor(Math.log10(size))))
 }
 
 type Interval = [low: number, high: number]
