@@ -34,13 +34,11 @@ export class Neighbours {
   report(host: Host): readonly NodeId[] {
     const contacts = this.#overlay.contacts(host.id)
     const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
-    const neighbours = homes
-      .sort()
-      .map((id) => ({
-        ...this.#neighbours.of(id),
-        metAs: this.#overlay.metAs(host.id, id),
-        isOnlySighted: this.#overlay.hasOnlySighted(host.id, id)
-      }))
+    const neighbours = homes.sort().map((id) => ({
+      ...this.#neighbours.of(id),
+      metAs: this.#overlay.metAs(host.id, id),
+      isOnlySighted: this.#overlay.hasOnlySighted(host.id, id)
+    }))
     if (host.isUp)
       host.take({ type: 'placement.neighbours', neighbours, unmet: this.#overlay.unmet(host.id) })
     return contacts
