@@ -184,6 +184,16 @@ function testServices(start: Start): void {
     assert.deepEqual([...(await node.contentRouting.get(key))], [7])
   })
 
+  it('looks for a circuit relay while it is alone, and takes the first that it meets', async (t) => {
+    const node = await start(t, {
+      transports: [circuitRelayTransport()],
+      listen: ['/ip4/127.0.0.1/tcp/0', '/p2p-circuit']
+    })
+    const relay = await stock(t, { services: { relay: circuitRelayServer() } })
+    await node.dial(relay.getMultiaddrs())
+    await eventually(async () => assert.match(node.getMultiaddrs().join(), /p2p-circuit/))
+  })
+
   for (const role of ['relay', 'listener', 'dialler'])
     it(`is the ${role} of a circuit relay`, async (t) => {
       const as = (name: string): Start => (name === role ? start : stock)

@@ -80,3 +80,21 @@ it('nodes that are added at once all enter the table, without a dial or an entry
   assert.deepEqual(table.nearest(randomBytes(32), 999).sort(), peers.slice(1).map(String).sort())
   assert.deepEqual([host.getDialQueue(), await host.peerStore.all()], [[], []])
 })
+
+it('a search that finds nobody lets the event loop turn, because a random walk repeats it at once', async () => {
+  const [host, other] = [await start(), await start()]
+  const search = async () => {
+    const found: string[] = []
+    for await (const { id } of host.peerRouting.getClosestPeers(randomBytes(32))) found.push(id.toString())
+    return found
+  }
+  let turned = false
+  setTimeout(() => {
+    turned = true
+  })
+  assert.deepEqual([await search(), turned], [[], true])
+
+  await host.dial(other.getMultiaddrs())
+  await addTo(host, other)
+  assert.deepEqual(await search(), [other.peerId.toString()])
+})

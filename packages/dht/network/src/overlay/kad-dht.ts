@@ -1,6 +1,13 @@
 // Sets up kad-dht, libp2p's Kademlia implementation. It keeps the routing table (routing-table.ts), answers requests on streams, and serves
 // libp2p's `peerRouting`. It starts no lookups of its own. The package's README says why each private member is used.
-import { contentRoutingSymbol, NotFoundError, type PeerStore, peerDiscoverySymbol } from '@libp2p/interface'
+import {
+  contentRoutingSymbol,
+  NotFoundError,
+  type PeerRouting,
+  type PeerStore,
+  peerDiscoverySymbol,
+  peerRoutingSymbol
+} from '@libp2p/interface'
 import { type KadDHT, type KadDHTComponents, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
 import { usable } from '../addresses.ts'
 import { withHandler, withParts } from '../libp2p/components.ts'
@@ -17,6 +24,7 @@ import {
 } from '../protocol.ts'
 import { type AskNearest, askOnOpenStreams } from './find-node.ts'
 import { withCheckedRequests, withCheckedResponse } from './kad-streams.ts'
+import { withPauses } from './peer-routing.ts'
 import { type Buckets, RoutingTable } from './routing-table.ts'
 
 /** Concurrent streams to one peer. kad-dht opens one for each request, up to 64, but by default drops incoming ones beyond 32. */
@@ -78,7 +86,13 @@ export function overlayDht(tuning: NetworkTuning, directory: Directory): (compon
     const table: RoutingTable = new RoutingTable((dht as KadDHT & { routingTable: Buckets }).routingTable)
     parts.set(dht, { table, ask: askOnOpenStreams(components, directory.named, timeoutMs) })
     const hidden = { value: undefined }
-    return Object.defineProperties(dht, { [contentRoutingSymbol]: hidden, [peerDiscoverySymbol]: hidden })
+    return Object.defineProperties(dht, {
+      [contentRoutingSymbol]: hidden,
+      [peerDiscoverySymbol]: hidden,
+      [peerRoutingSymbol]: {
+        value: withPauses((dht as KadDHT & { [peerRoutingSymbol]: PeerRouting })[peerRoutingSymbol])
+      }
+    })
   }, withCheckedRequests)
 }
 
