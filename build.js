@@ -72,12 +72,6 @@ const FILES = [
   'packages/applications/servers/src'
 ]
 
-/** The package reads its one build of QuickJS directly, because `quickjs-emscripten` would install three more. */
-const READS_ENGINE = `import { readFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
-export const readInterpreter = () => readFile(createRequire(import.meta.url).resolve('@jitl/quickjs-wasmfile-release-sync/wasm'))
-`
-
 // npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
 // Only a checkout has this file.
 if (!existsSync(join(ROOT, 'tsconfig.build.json'))) process.exit()
@@ -99,7 +93,6 @@ if (isPacked()) {
     if (/^packages.measuring.lab.+\.js$/.test(name)) rmSync(join(DIST, name))
     else if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
   await includeYamux()
-  writeFileSync(join(DIST, 'sandbox/src/wasm/engine.js'), READS_ENGINE)
   run('packages/tools/cli/bin/bundle.js', join(DIST, 'program'), DIST)
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')

@@ -178,7 +178,7 @@ function checkFromTarball(terminal: Terminal, home: string, tarball: string): vo
 
 /** Users get no source maps, and no second copy of what the command has bundled. */
 function checkWeight(home: string): void {
-  const needless = [`${INSTALLED}/dist/**/*.map`, 'node_modules/{fastify,prom-client,quickjs-emscripten}']
+  const needless = [`${INSTALLED}/dist/**/*.map`, 'node_modules/{fastify,prom-client}']
   assert.deepEqual(globSync(needless, { cwd: home }), [])
   assert.match(readFileSync(join(home, INSTALLED, 'dist/program/LICENSES.txt'), 'utf8'), /^── fastify$/m)
 }
