@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { afterEach, type TestContext, test } from 'node:test'
+import { afterEach, describe, type TestContext, test } from 'node:test'
 import { ALWAYS_HOME } from '@halley/membership'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
 import { generateKeyPair } from '@libp2p/crypto/keys'
@@ -19,8 +19,6 @@ import { nearest } from '../src/overlay/nearest.ts'
 import type { Network } from '../src/port.ts'
 import { Recorder } from './recorder.ts'
 import { startNode, stopAll, type Tuning } from './world.ts'
-
-afterEach(stopAll)
 
 const CLUSTER = {
   kept: { id: 'one', former: [], isShared: true },
@@ -76,61 +74,66 @@ const idsOf = (...nodes: Network[]) =>
     20
   )
 
-for (const [name, secrets] of [
-  ['without a secret', []],
-  ['with a secret', ['open sesame']]
-] as const)
-  test(`a lookup ${name} dials nobody, and the first frame dials its receiver`, async () => {
-    const options = { cluster: { ...CLUSTER, secrets } }
-    const [atHome, atVisitor] = [new Recorder(), new Recorder()]
-    const first = await start(undefined, options)
-    const homes = [await start(first, options, atHome), await start(first, options)]
-    const visitor = await visit(first, homes, options, atVisitor)
-    assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, ...homes))
-    assert.equal(visitor.peers().filter(({ idle }) => idle).length, 2)
-    assert.ok(visitor.neighbours().every(({ metAs }) => metAs === 'empty'))
-    visitor.send(homes[0]!.self, Buffer.from('hello'))
-    await until(() => atHome.texts().includes('hello'))
-    assert.deepEqual([...atVisitor.connected], [first.self, homes[0]!.self])
+// Outside a suite, the hook would stop the nodes of the other files in this process.
+describe('among real nodes', () => {
+  afterEach(stopAll)
+
+  for (const [name, secrets] of [
+    ['without a secret', []],
+    ['with a secret', ['open sesame']]
+  ] as const)
+    test(`a lookup ${name} dials nobody, and the first frame dials its receiver`, async () => {
+      const options = { cluster: { ...CLUSTER, secrets } }
+      const [atHome, atVisitor] = [new Recorder(), new Recorder()]
+      const first = await start(undefined, options)
+      const homes = [await start(first, options, atHome), await start(first, options)]
+      const visitor = await visit(first, homes, options, atVisitor)
+      assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, ...homes))
+      assert.equal(visitor.peers().filter(({ idle }) => idle).length, 2)
+      assert.ok(visitor.neighbours().every(({ metAs }) => metAs === 'empty'))
+      visitor.send(homes[0]!.self, Buffer.from('hello'))
+      await until(() => atHome.texts().includes('hello'))
+      assert.deepEqual([...atVisitor.connected], [first.self, homes[0]!.self])
+    })
+
+  test('nodes with a taken port, with WebSocket and of an older release are named without UDP, and dialled', async (t) => {
+    const first = await start()
+    const others = [
+      await startDeaf(t, first),
+      await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] }),
+      await start(first, { agent: 'halley/0.5.0 forms/37' })
+    ]
+    const usual = await start(first)
+    const visitor = await visit(first, [usual])
+    assert.ok(!others.some((other) => vouchesFor(first, other)))
+    assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, usual, ...others))
+    assert.deepEqual(
+      visitor.peers().flatMap(({ id, idle }) => (idle ? id : [])),
+      [usual.self]
+    )
   })
 
-test('nodes with a taken port, with WebSocket and of an older release are named without UDP, and dialled', async (t) => {
-  const first = await start()
-  const others = [
-    await startDeaf(t, first),
-    await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] }),
-    await start(first, { agent: 'halley/0.5.0 forms/37' })
-  ]
-  const usual = await start(first)
-  const visitor = await visit(first, [usual])
-  assert.ok(!others.some((other) => vouchesFor(first, other)))
-  assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, usual, ...others))
-  assert.deepEqual(
-    visitor.peers().flatMap(({ id, idle }) => (idle ? id : [])),
-    [usual.self]
-  )
-})
+  test('the next lookup notices that a sighted home has stopped, or stores no more', async () => {
+    const first = await start()
+    const [gone, leaving] = [await start(first), await start(first)]
+    const visitor = await visit(first, [gone, leaving])
+    await visitor.closest('key', 20, { isFull: true })
+    await gone.stop()
+    leaving.setStoring!(false)
+    assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, gone))
+    assert.equal(visitor.peers().find(({ id }) => id === gone.self)?.connected, false)
+  })
 
-test('the next lookup notices that a sighted home has stopped, or stores no more', async () => {
-  const first = await start()
-  const [gone, leaving] = [await start(first), await start(first)]
-  const visitor = await visit(first, [gone, leaving])
-  await visitor.closest('key', 20, { isFull: true })
-  await gone.stop()
-  leaving.setStoring!(false)
-  assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, gone))
-  assert.equal(visitor.peers().find(({ id }) => id === gone.self)?.connected, false)
-})
-
-test('a node learns that its UDP port is closed, once the network is too large to connect everybody', async (t) => {
-  const first = await start()
-  const deaf = await startDeaf(t, first)
-  while (deaf.peers().length <= 20) {
-    assert.equal(deaf.closedUdpPort, undefined)
-    await start(deaf)
-  }
-  assert.ok(deaf.addresses()[0]!.includes(`/tcp/${deaf.closedUdpPort}/`))
-  assert.equal(first.closedUdpPort, undefined)
+  test('a node learns that its UDP port is closed, once the network is too large to connect everybody', async (t) => {
+    const first = await start()
+    const deaf = await startDeaf(t, first)
+    while (deaf.peers().length <= 20) {
+      assert.equal(deaf.closedUdpPort, undefined)
+      await start(deaf)
+    }
+    assert.ok(deaf.addresses()[0]!.includes(`/tcp/${deaf.closedUdpPort}/`))
+    assert.equal(first.closedUdpPort, undefined)
+  })
 })
 
 test('an asker gets a long report through loss and duplicates, and stops waiting for UDP while none passes', async (t) => {

@@ -268,7 +268,9 @@ export class Presence {
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
     const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
-    const identified = introduced ?? (await this.#retry(connection, () => this.#identify(connection)))
+    let tries = 0
+    const identified =
+      introduced ?? (await this.#retry(connection, () => this.#identify(connection, ++tries)))
     if (identified === undefined) return
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = usable(identified.listenAddrs)
@@ -289,16 +291,17 @@ export class Presence {
   }
 
   /**
-   * A plain libp2p peer is served even if identify fails, and then counts as one that names no protocols. So does any peer behind a
+   * A plain libp2p peer is served even if identify fails twice, and then counts as one that names no protocols. So does any peer behind a
    * circuit relay that limits the connection, because Halley's protocols do not run there.
    */
-  async #identify(connection: Connection): Promise<IdentifyResult> {
+  async #identify(connection: Connection, tries: number): Promise<IdentifyResult> {
     const isLimited = connection.limits !== undefined
     try {
       const identified = await this.#libp2p.services.identify.identify(connection)
       if (!isLimited) return identified
     } catch (error) {
       const mayBeNode = !isLimited && !isUnsupportedProtocol(error)
+      if (mayBeNode && tries === 1) throw error
       if (mayBeNode && (await speaks(connection, HANDSHAKE_PROTOCOL, this.#tuning.dialTimeoutMs))) throw error
     }
     return { peerId: connection.remotePeer, connection, protocols: [], listenAddrs: [] }
