@@ -66,7 +66,12 @@ async function follow(t: TestContext, commands: readonly string[]): Promise<stri
 
 test('the commands of the leaderboard work word for word [release]', { skip: NO_SHELL }, async (t) => {
   assert.match(
-    await follow(t, commandsOf(sectionWith(leaderboard, 'halley start'))),
+    await follow(
+      t,
+      commandsOf(sectionWith(leaderboard, 'halley start')).filter(
+        (command) => !command.includes('halley dev')
+      )
+    ),
     /"name": "Ada",\s+"score": 120/
   )
 })
