@@ -7,9 +7,12 @@ import { afterEach, describe, type TestContext, test } from 'node:test'
 import { ALWAYS_HOME } from '@halley/membership'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import { Answerer } from '../src/datagrams/answerer.ts'
 import { Asker } from '../src/datagrams/asker.ts'
+import { Datagrams } from '../src/datagrams/datagrams.ts'
 import { staticKeyOf } from '../src/datagrams/noise.ts'
 import { decodeAnswers } from '../src/datagrams/packets.ts'
 import type { Host } from '../src/libp2p/host.ts'
@@ -134,6 +137,37 @@ describe('among real nodes', () => {
     assert.ok(deaf.addresses()[0]!.includes(`/tcp/${deaf.closedUdpPort}/`))
     assert.equal(first.closedUdpPort, undefined)
   })
+})
+
+test('no question goes to a multicast address that a liar has named', async (t) => {
+  const asked = t.mock.method(Asker.prototype, 'ask', async () => undefined).mock
+  const key = await generateKeyPair('Ed25519')
+  let udpAddress = ''
+  const datagrams = new Datagrams({
+    host: { getConnections: () => [] },
+    privateKey: key.raw,
+    cluster: CLUSTER,
+    credentials: () => ({ id: 'one', keys: [] }),
+    roster: new Map(),
+    named: { udpAddressOf: () => udpAddress },
+    presence: { maySight: () => true }
+  } as never)
+  t.after(() => datagrams.stop())
+  const hosts = [
+    'ip4/224.0.0.1',
+    'ip4/239.255.255.250',
+    'ip6/ff02::1',
+    'ip6/::ffff:224.0.0.1',
+    'ip4/127.0.0.1'
+  ]
+  for (const host of hosts) {
+    udpAddress = multiaddr(multiaddr(`/${host}/udp/4001`).bytes).toString()
+    await datagrams.ask(peerIdFromPrivateKey(key).toString(), randomBytes(32), { signal: t.signal })
+  }
+  assert.deepEqual(
+    asked.calls.map(({ arguments: [exchange] }) => exchange?.to.host),
+    ['127.0.0.1']
+  )
 })
 
 test('an asker gets a long report through loss and duplicates, and stops waiting for UDP while none passes', async (t) => {

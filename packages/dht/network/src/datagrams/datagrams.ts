@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
-import { isIPv6 } from 'node:net'
+import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
 import { FORMS, LruMap, parsePeerVersion } from '@halley/model'
@@ -45,7 +45,9 @@ const NO_SECRET = new Uint8Array(KEY_BYTES)
 const TCP = /^\/(ip|dns)[46]?\/([^/]+)\/tcp\/(\d+)(?:\/p2p\/\w+)?$/
 
 /** A liar could otherwise aim a question at all machines of the asker's network. The system itself refuses broadcasts. */
-const MULTICAST = /^(::ffff:)?2(2[4-9]|3\d)\.|^ff\w\w:/
+const MULTICAST = new BlockList()
+MULTICAST.addSubnet('224.0.0.0', 4, 'ipv4')
+MULTICAST.addSubnet('ff00::', 8, 'ipv6')
 
 export interface DatagramsInit {
   readonly host: Host
@@ -171,7 +173,8 @@ export class Datagrams {
   async #exchange(id: NodeId, address: string, request: Omit<Exchange, 'to' | 'terms'>) {
     const [peer, to] = [parsedPeerId(id), endpointOf(address)]
     const staticKey = peer.type === 'Ed25519' && unlessThrown(() => staticKeyOf(peer.publicKey.raw))
-    if (!staticKey || !isEndpoint(to) || MULTICAST.test(to.host)) return undefined
+    if (!staticKey || !isEndpoint(to) || MULTICAST.check(to.host, isIPv6(to.host) ? 'ipv6' : 'ipv4'))
+      return undefined
     const { prologue, psks } = this.#terms
     return this.#asker.ask({ ...request, to, terms: { prologue, psk: psks[0]!, staticKey } })
   }
