@@ -229,8 +229,9 @@ export class Health {
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
     void this.disk.tryAgain(now)
-    // For a count, a visiting node would dial every home that its lookups have asked.
-    if (snapshot.isVisitor && this.#homes?.all.some(({ idle }) => idle)) return
+    // For a count, a visiting node would dial every home that its lookups have asked. It does so only to see whether a shortage has ended.
+    const isShort = snapshot.copies !== undefined && snapshot.copies.short.length > 0
+    if (snapshot.isVisitor && !isShort && this.#homes?.all.some(({ idle }) => idle)) return
     if (this.#countSchedule.isDue(now, this.disk.copiesWritten, snapshot.peers.length))
       this.#count(monitored).catch(unlessStopping)
   }
