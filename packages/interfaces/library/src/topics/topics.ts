@@ -2,6 +2,7 @@
 // on visitors and in the test network.
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import { type Coordinate, distance, roundCoordinate } from '@halley/model'
+import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import type { PrivateKey } from '@halley/network'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { Announcement } from './announcement.ts'
@@ -57,6 +58,10 @@ export interface TopicParts extends TreeParts {
   readonly warn: (message: string, error: Error) => void
 }
 
+const FIND_OPTIONS: OptionNames<FindOptions> = { limit: true, includeSelf: true, signal: true }
+
+const warn = warnOnce((line) => console.warn(line))
+
 /** How often the node looks for announcements that are due. */
 const CHECK_MS = 2_000
 
@@ -92,6 +97,7 @@ export class NodeTopics implements Topics {
 
   async find(topic: string | Uint8Array, options: FindOptions = {}): Promise<TopicPeer[]> {
     const { limit = 20, includeSelf = false, signal } = options
+    warn(optionWarnings('topics.find', options, FIND_OPTIONS))
     if (!(limit >= 1 && Math.floor(limit) === limit))
       throw invalidRequest('the limit of a search is a whole number from 1, or Infinity')
     const { key, idOf, coordinates } = this.#parts
