@@ -97,7 +97,7 @@ async function run(name: string, input: string | undefined): Promise<void> {
     memoryBytes: totalmem(),
     busyBefore
   }
-  writeResult(name, { at: new Date().toISOString(), version: manifest.version, machine, result })
+  writeResult(name, { at: new Date().toISOString(), version: manifest.version, input, machine, result })
   await renewPage()
 }
 

@@ -60,7 +60,8 @@ function sectionsOf(path: string): Map<string | undefined, string> {
 
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
-  return `_\`npm run bench -- ${name}\`: ${setupOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
+  const suite = written.input === undefined ? name : `${name}=${written.input}`
+  return `_\`npm run bench -- ${suite}\`: ${setupOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 
 function setupOf({ version, machine: { cores, model, busyBefore = 0 } }: Written): string {

@@ -6,6 +6,8 @@ export interface Written<Result = unknown> {
   readonly at: string
   /** The version in package.json at that time. */
   readonly version: string
+  /** The text after the suite's name, as in `soak=10`. */
+  readonly input?: string | undefined
   readonly machine: {
     readonly node: string
     readonly cores: number
