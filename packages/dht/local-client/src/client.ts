@@ -54,6 +54,7 @@ import {
   WAIT_MS,
   withUnknownOutcome
 } from '@halley/model'
+import { codeWarnings } from '@halley/model/spelling'
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
@@ -62,7 +63,7 @@ import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
-import { checkGuards, checkHandlers } from './guards.ts'
+import { checkGuards, warnAuthor } from './guards.ts'
 import type {
   CallOptions,
   CallResult,
@@ -244,7 +245,7 @@ export class Client {
     if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
       throw invalidRequest('an update changes an object that is there; it cannot ask for none')
     if (code !== undefined) checkCode(code, this.#limits)
-    checkHandlers(options)
+    warnAuthor(options, codeWarnings(code))
     if (signature !== undefined) checkSignature(code, signature)
     if (code !== undefined && value !== undefined && !isPlainObject(value))
       throw invalidRequest(

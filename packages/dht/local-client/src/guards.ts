@@ -1,6 +1,6 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
-import { codeWarnings, conditionWarnings, warnOnce } from '@halley/model/spelling'
+import { conditionWarnings, warnOnce } from '@halley/model/spelling'
 import { invalidRequest } from './errors.ts'
 import type { PutOptions } from './options.ts'
 
@@ -32,9 +32,9 @@ const HARMLESS = new Set([
 
 const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
 
-/** A misspelled handler guards nothing. A request with an address is a remote client's, which the gateway warns in its response. */
-export function checkHandlers({ code, address }: PutOptions): void {
-  if (address === undefined) warn(codeWarnings(code))
+/** Prints warnings about the code of a put, unless it has an address. It is then a remote client's, which gets them in the response. */
+export function warnAuthor({ address }: PutOptions, warnings: readonly string[]): void {
+  if (address === undefined) warn(warnings)
 }
 
 /**

@@ -214,6 +214,13 @@ export interface WriteResult extends Answer {
   readonly code?: string
   /** For a put with code: the object did not take the code, and still runs its former code. */
   readonly codeKept?: true
+  /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
+  readonly warnings?: readonly {
+    readonly message: string
+    readonly file?: string
+    readonly line?: number
+    readonly column?: number
+  }[]
   /** For a put: all current versions, if there are several concurrent ones. */
   readonly concurrent?: readonly string[]
   /** Never set: an import fails if it cannot raise the revisions. */

@@ -64,7 +64,7 @@ const METHOD =
 const CHECKED_CHARACTERS = 64 * 1024
 
 /**
- * The misspelled handlers in the text of an object, for clients and nodes, which load no parser. The text does not show whose method a name is.
+ * The misspelled handlers in the text of an object, found without a parser. The text does not show whose method a name is.
  * So it counts only if it resembles a handler that the code lacks.
  */
 export function codeWarnings(code: unknown): string[] {

@@ -7,7 +7,7 @@ import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
-import { checkCode, checkGuards, checkKey } from './limits.ts'
+import { checkCode, checkGuards, checkKey, warnOfCode } from './limits.ts'
 import type {
   Change,
   DeleteOptions,
@@ -187,7 +187,9 @@ export class KeySpace {
     const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
     const signed = this.#marked({ op: 'put', key, value, code, signature, over, ...bound })
-    return resultOf(checked(await this.#caller.ask(http, signed, terms, claims)))
+    const written = resultOf(checked(await this.#caller.ask(http, signed, terms, claims)))
+    if (code !== undefined) warnOfCode(written.warnings)
+    return written
   }
 
   /** How a write is sent: whether it may be retried, under which id, and with which timeout. */

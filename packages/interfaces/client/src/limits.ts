@@ -1,6 +1,6 @@
 // Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import { codeWarnings, conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 
 const warn = warnOnce((line) => console.warn(line))
@@ -73,7 +73,14 @@ export function checkGuards(options: object, op: keyof typeof GUARDS): void {
 /** @throws HalleyError CODE_TOO_LARGE */
 export function checkCode(code: string): void {
   checkText(code, 'code', 'CODE_TOO_LARGE')
-  warn(codeWarnings(code))
+}
+
+/** Prints what a node has found in the code of a put. A node may be hostile, so its text cannot control the terminal. */
+export function warnOfCode(warnings: unknown): void {
+  const messages = Array.isArray(warnings) ? warnings.map((warning) => warning?.message) : []
+  warn(
+    messages.flatMap((text) => (typeof text === 'string' ? text.slice(0, KiB).replace(/\p{C}/gu, ' ') : []))
+  )
 }
 
 /** Other unknown options are not refused, because earlier releases of Halley accepted them. */

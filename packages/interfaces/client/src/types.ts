@@ -137,6 +137,13 @@ export interface WriteResult extends Answer {
   readonly code?: string
   /** For a put with code: the object has kept its former code. */
   readonly codeKept?: true
+  /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
+  readonly warnings?: readonly {
+    readonly message: string
+    readonly file?: string
+    readonly line?: number
+    readonly column?: number
+  }[]
   /** For a put: all current versions, if there are several. */
   readonly concurrent?: readonly string[]
 }

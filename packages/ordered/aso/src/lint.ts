@@ -50,6 +50,18 @@ export function warningsOf(code: string, handlers: readonly string[]): Warning[]
     .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
 }
 
+/** Moves the warnings about a bundle to the author's files, and drops those about packages. @param originOf reads the bundle's source map */
+export function inOwnFiles(
+  bundle: string,
+  warnings: readonly Warning[],
+  originOf: (bundle: string, line: number, column: number) => Omit<Warning, 'message'> | undefined
+): Warning[] {
+  return warnings.flatMap(({ message, line, column = 1 }) => {
+    const origin = line === undefined ? {} : originOf(bundle, line, column)
+    return origin === undefined ? [] : { message, ...origin }
+  })
+}
+
 /** Methods of arrays, maps and sets that change them. */
 const MUTATORS = /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/
 

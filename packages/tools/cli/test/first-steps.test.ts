@@ -60,6 +60,27 @@ test('a node', async (t) => {
     assert.deepEqual(names, ['onUdpate', 'on_delete', 'ondelte'])
   })
 
+  await t.test('finds the same pitfalls for the command, the library and the client', async (t) => {
+    const printed = t.mock.method(console, 'warn', () => {}).mock
+    const code =
+      'let seen = 0\nexport default { onGet: () => this.text, onPut() { seen++ }, onDelete: () => null }'
+    const file = join(temporaryFolder(t), 'pitfalls.aso.js')
+    await writeFile(file, code)
+    const { warnings } = JSON.parse((await ask('put', 'g', '--code', file, '--json')).out)
+    assert.equal(warnings.length, 3)
+    const client = createClient({ nodes: [gateway.url], timeoutMs: 60_000 })
+    t.after(() => client.close())
+    for (const [at, store] of [node, node.ordered, client, client.ordered].entries())
+      for (const write of ['put', 'deploy'] as const)
+        assert.deepEqual((await store[write](`${write}-${at}`, { code })).warnings, warnings)
+    const lines = printed.calls.map(({ arguments: [line] }) => line)
+    assert.equal(
+      lines.filter((line) => line.includes('changes seen')).length,
+      2,
+      'by the library and by the client'
+    )
+  })
+
   await t.test('shows the limits and budgets that apply to each object', async () => {
     const code = 'export default { onGet: () => 1 }'
     await node.put('put', { code })

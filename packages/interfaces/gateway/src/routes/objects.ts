@@ -11,7 +11,6 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
-import { codeWarnings } from '@halley/model/spelling'
 import {
   type GetResult,
   type HalleyNode,
@@ -86,7 +85,7 @@ const WRITTEN = {
 const AFTER_PUT = {
   code: 'SHA-256 of the code that the object has now; absent if it has none',
   codeKept: '`true` if code was sent and the object has kept its former code',
-  warnings: 'if handlers of the code seem to be misspelt: the `message` of each',
+  warnings: 'likely mistakes in the code: each has a `message`, and may have `file`, `line` and `column`',
   concurrent: 'names of all versions that are there now, if there are several',
   signed: 'for code with a signature: whether the node that stored it accepts the operator’s key'
 }
@@ -315,17 +314,12 @@ async function put(store: ObjectStore, call: Call): Promise<Answer> {
     : await store.put(key, value === undefined ? options : { ...options, value })
   // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
-  return writeAnswer(call, withWarnings(written, options), tagged(written, tag))
+  return writeAnswer(call, written, tagged(written, tag))
 }
 
 async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
   const [key, options] = [readKey(call), { ...readDeploy(call), signal: call.signal() }]
-  return writeAnswer(call, withWarnings(await store.deploy(key, options), options))
-}
-
-function withWarnings(written: WriteResult, { code }: { readonly code?: string }) {
-  const warnings = codeWarnings(code).map((message) => ({ message }))
-  return warnings.length === 0 ? written : { ...written, warnings }
+  return writeAnswer(call, await store.deploy(key, options))
 }
 
 async function get(store: ObjectStore, call: Call): Promise<Answer> {

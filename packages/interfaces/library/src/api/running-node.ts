@@ -10,15 +10,7 @@ import {
   workflowOf
 } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
-import type {
-  Client,
-  Counters,
-  ExportPage,
-  Logs,
-  OwnedEntries,
-  PutOptions,
-  SignIn
-} from '@halley/local-client'
+import type { Client, Counters, ExportPage, Logs, OwnedEntries, SignIn } from '@halley/local-client'
 import {
   checked,
   checkedAsync,
@@ -43,6 +35,7 @@ import { programsView } from '../health/versions.ts'
 import type { Topics } from '../topics/topics.ts'
 import type { Compacted, HalleyNode, OrderedObjects, PeerView, Status, StopOptions } from './api.ts'
 import { listKeys } from './keys.ts'
+import { Linter } from './linter.ts'
 
 interface Parts {
   readonly settings: NodeOptions
@@ -71,6 +64,7 @@ interface Parts {
 export function runningNode(parts: Parts): HalleyNode {
   const { client, classes, network, node, storage, requests, health, close } = parts
   const startedAt = steadyMs()
+  const linter = new Linter()
   let stopping: Promise<void> | undefined
 
   async function leave(member = network.self): Promise<void> {
@@ -85,7 +79,7 @@ export function runningNode(parts: Parts): HalleyNode {
   return {
     id: network.self,
     libp2p: network.libp2p,
-    ordered: parts.ordered,
+    ordered: { ...parts.ordered, ...linter.around(parts.ordered) },
     owned: parts.owned,
     topics: parts.topics,
     classes: classes.api,
@@ -101,9 +95,8 @@ export function runningNode(parts: Parts): HalleyNode {
     },
 
     // ── objects ──
-    put: (key: string, options: PutOptions) => client.put(key, options),
+    ...linter.around(client),
     set: client.set.bind(client),
-    deploy: (key, options) => client.deploy(key, options),
     get: (key, options) => client.get(key, options),
     watch: (key, options) => client.watch(key, options),
     delete: client.delete.bind(client),

@@ -139,15 +139,11 @@ export async function runEvent(
 export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
   // Most of a large bundle is packages, and checking them would take seconds.
   if (isBundle(code) && isLargeCode(code)) return []
-  const { warningsOf } = await import('@halley/aso/lint')
+  const { inOwnFiles, warningsOf } = await import('@halley/aso/lint')
   const warnings = warningsOf(code, handlers)
   if (!isBundle(code)) return warnings
   const { originOf } = await import('@halley/sandbox')
-  return warnings.flatMap(({ message, line, column = 1 }): Warning[] => {
-    if (line === undefined) return [{ message }]
-    const origin = originOf(code, line, column)
-    return origin === undefined ? [] : [{ message, ...origin }]
-  })
+  return inOwnFiles(code, warnings, originOf)
 }
 
 /** How much of a limit an event has used. */

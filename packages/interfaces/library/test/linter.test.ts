@@ -1,0 +1,29 @@
+// A node lints the code of strangers, so the work has to stay within its limits.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Linter } from '../src/api/linter.ts'
+
+const write = async () => ({ versions: ['a:1'] }) as never
+
+/** Each call makes the linter search the whole method. So the work is quadratic. */
+const slow = (name: string) =>
+  `const s = { m() { ${'a;'.repeat(15_000)} } }; export default { ${name}: 1, onget() { ${'s.m();'.repeat(5_000)} } }`
+
+test('code that is slow to lint is stored, and its names are still checked when the time is used up', async (t) => {
+  const { put } = new Linter().around({ put: write, deploy: write })
+  const begun = process.threadCpuUsage()
+  for (let at = 0; at < 100; at++) {
+    const { versions, warnings = [] } = await put('key', { code: slow(`v${at}`), address: '192.0.2.1' })
+    assert.deepEqual(versions, ['a:1'])
+    assert.match(warnings.map(({ message }) => message).join(), /^onget is not a handler[^,]*,[^,]*$/)
+  }
+  const seconds = process.threadCpuUsage(begun).user / 1e6
+  t.diagnostic(`${seconds} s of CPU`)
+  assert.ok(seconds < 5, 'a hundred checks would take 15 s')
+})
+
+test('a write that fails keeps its error', async () => {
+  const refuse = () => Promise.reject(new Error('refused'))
+  const { deploy } = new Linter().around({ put: refuse, deploy: refuse })
+  await assert.rejects(deploy('key', { code: slow('v') }), /^Error: refused$/)
+})
