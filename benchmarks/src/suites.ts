@@ -153,8 +153,9 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/workflows.ts')
   },
   sleeping: {
-    what: 'the memory and CPU of three nodes with 100,000 sleeping runs of a workflow',
+    what: 'the memory and CPU of three nodes with many sleeping runs of a workflow',
     takes: '3 min',
+    input: 'a number of runs, by default 100000',
     heading: 'Sleeping runs',
     load: () => import('./suites/sleeping.ts')
   },

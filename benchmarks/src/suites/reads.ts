@@ -9,7 +9,7 @@ import { inTurns, latenciesOf } from '../requests.ts'
 /** Enough that the leaders of a project, of its organization and the client's node meet in every combination. */
 const INSTANCES = 100
 /** V8 needs about a minute of this load to compile the calls' paths. */
-const ROUNDS = { warmUp: 10, rounds: 9, calls: 600 }
+const ROUNDS = { warmUp: 10, rounds: 9, calls: 300 }
 
 const CLASSES = {
   org: `export default class Org {

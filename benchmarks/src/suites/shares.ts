@@ -13,7 +13,7 @@ import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } f
 const OTHERS = { visitors: 20, perSecond: 300 }
 
 /** `burst`: the heavy visitor has begun, and uses up what it may take at once. In a shorter flood, one checkpoint would decide the p99. */
-const PHASE_MS = { warmUp: 3_000, quiet: 3_000, burst: 1_500, flooded: 10_000 }
+const PHASE_MS = { warmUp: 30_000, quiet: 3_000, burst: 1_500, flooded: 10_000 }
 
 interface Latency {
   readonly p50: number

@@ -8,8 +8,10 @@ export interface SleepingResult {
   readonly idleShare: number
 }
 
-export function bench(_input?: string, isShort = false): Promise<SleepingResult> {
-  return runIsolated('workflows/main.ts', ['sleeping', ...(isShort ? ['--short'] : [])])
+export function bench(input = '100000', isShort = false): Promise<SleepingResult> {
+  const runs = isShort ? 4_000 : Number(input)
+  if (!(runs > 0 && runs % 4 === 0)) throw new RangeError(`${input} is not a number of runs that 4 divides`)
+  return runIsolated('workflows/main.ts', ['sleeping', `${runs}`, ...(isShort ? ['--short'] : [])])
 }
 
 export function show({ rows, idleShare }: SleepingResult): string {

@@ -103,7 +103,7 @@ async function roundsOf(halley: Contender, url: string): Promise<WorkflowsResult
 async function measureSleepers(url: string): Promise<SleepingResult> {
   await using halley = await startHalley(3, url)
   const { pids, startSleeper } = halley
-  const total = isShort ? 4_000 : 100_000
+  const total = Number(process.argv[process.argv.indexOf('sleeping') + 1])
   const rows = []
   let runs = 0
   for (const until of [total / 4, total / 2, total]) {
