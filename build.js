@@ -197,6 +197,10 @@ function importByPath(file) {
         const home = relative(realpathSync(ROOT), realpathSync(linked)).split(sep).join('/')
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)
+        if (file.endsWith('.js') && !existsSync(join(DIST, source.replace(/\.ts$/, '.js'))))
+          throw new Error(
+            `${file} imports ${name}, which is not compiled: add it to the paths of tsconfig.build.json`
+          )
         return posix.relative(dirname(file), source.replace(/\.ts$/, '.js')).replace(/^(?!\.)/, './')
       }
     )
