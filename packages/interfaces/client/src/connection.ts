@@ -311,7 +311,9 @@ export class Connection implements Transport {
     for (const request of link.sent.values()) {
       request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
       if (isFinal)
-        request.done(withOutcome(request, new HalleyError(error.code, error.message, error.details)))
+        request.done(
+          withOutcome(request, new HalleyError(error.code, error.message, error.details, error.cause))
+        )
       else if (isSafeToRetry(request)) {
         request.error = unknownOutcome(request.http)
         this.#waiting.add(request)

@@ -331,8 +331,7 @@ class Call {
     if (this.#hasBegun) return this.#fail(error)
     // A newer node may have codes that this client does not know.
     this.#mayHaveRun ||= effectOf(error) === 'unknown' || causeOf(error) === undefined
-    if (this.#reason === undefined || isAboutCluster(error) || causeOf(this.#reason) === 'version')
-      this.#reason = error
+    if (this.#reason === undefined || saysMore(error, this.#reason)) this.#reason = error
     const queue = this.#terms.turn?.queue
     if (queue !== undefined) queue.failure = this.#reason
     this.#firstFailureMs ??= steadyMs()
@@ -367,6 +366,12 @@ class Call {
     for (const attempt of this.#attempts.values()) attempt.abort()
     this.#attempts.clear()
   }
+}
+
+/** Whether an error should be reported instead of an earlier one. Why a connection fails is known only after some attempts (diagnosis.ts). */
+function saysMore(error: HalleyError, earlier: HalleyError): boolean {
+  if (isAboutCluster(error) || causeOf(earlier) === 'version') return true
+  return error.cause !== undefined && !isAboutCluster(earlier) && earlier.details.outcome === undefined
 }
 
 /** Whether the error says more than that one node is gone or old. */

@@ -25,6 +25,12 @@ test('an untrusted certificate does not look like a node that is down', { skip: 
         assert.deepEqual([error.code, error.cause?.code], ['NODE_UNREACHABLE', cause])
         assert.match(error.message, message)
       })
+    // A program that makes one call has no second chance.
+    await eventually(async () => {
+      const fresh = createClient({ nodes, timeoutMs: 2_000 })
+      t.after(() => fresh.close())
+      await assert.rejects(fresh.object<{ add(): void }>('counter', 'a').add(), { message })
+    })
   }
   await failsWith('DEPTH_ZERO_SELF_SIGNED_CERT', /certificate.*NODE_EXTRA_CA_CERTS/)
   server.close()
