@@ -15,7 +15,10 @@ test('code that is slow to lint is stored, and its names are still checked when 
   for (let at = 0; at < 100; at++) {
     const { versions, warnings = [] } = await put('key', { code: slow(`v${at}`), address: '192.0.2.1' })
     assert.deepEqual(versions, ['a:1'])
-    assert.match(warnings.map(({ message }) => message).join(), /^onget is not a handler[^,]*,[^,]*$/)
+    assert.match(
+      warnings.map(({ message }) => message).join(),
+      /^onget is not a handler.*had time to check only the names/
+    )
   }
   const seconds = process.threadCpuUsage(begun).user / 1e6
   t.diagnostic(`${seconds} s of CPU`)

@@ -2,8 +2,8 @@
 //
 // The code may be a stranger's, and the linter's cost grows faster than its input. So it runs only after a successful write, for a limited time, and
 // within a share of the node's time. Beyond these limits, only the names of handlers are checked.
-import { type Context, createContext, runInContext } from 'node:vm'
-import { steadyMs } from '@halley/clock'
+import { runInNewContext } from 'node:vm'
+import { steadyMs, threadMicros } from '@halley/clock'
 import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
 import { isBundle, isLargeCode, LruMap, TokenBucket } from '@halley/model'
 import { codeWarnings } from '@halley/model/spelling'
@@ -13,16 +13,21 @@ type Warnings = NonNullable<WriteResult['warnings']>
 type Writes = Pick<ObjectStore, 'put' | 'deploy'>
 
 /** Less than what the driver takes for a stall (driver/clock.ts). */
-const LINT_MS = 150
+const ATTEMPT_MS = 150
+const CPU_MS = 100
 /** In milliseconds: 1 % of the time. */
 const SHARE = { size: 500, gain: 10, everyMs: 1_000 }
 const CACHED_SOURCES = 16
 const MAX_WARNINGS = 20
 
+/** It is no fault of the code, which may be Halley's own, so the library does not print it. */
+const CUT_SHORT = {
+  message: 'the node had time to check only the names of handlers: "halley try" checks the rest'
+}
+
 export class Linter {
   readonly #time = new TokenBucket(SHARE)
   readonly #cache = new LruMap<string, Warnings>(CACHED_SOURCES)
-  #context: Context | undefined
 
   /** The store's `put` and `deploy`, with the warnings in their results. */
   around(store: Writes): Writes {
@@ -43,7 +48,7 @@ export class Linter {
       (await this.#check(code).catch((error) => [{ message: `the code could not be checked: ${error}` }]))
     warnAuthor(
       options,
-      warnings.map(({ message }) => message)
+      warnings.flatMap((warning) => (warning === CUT_SHORT ? [] : warning.message))
     )
     return warnings.length === 0 ? written : { ...written, warnings: structuredClone(warnings) }
   }
@@ -57,8 +62,8 @@ export class Linter {
     if (cached !== undefined) return cached
     // The text also shows handlers that the syntax hides, such as those of an object that a function returns.
     const misspelt = codeWarnings(code).map((message) => ({ message }))
-    if (this.#time.refill(steadyMs()) <= 0) return misspelt
-    const found = this.#inTime(() => warningsOf(code, [])) ?? []
+    const found = this.#inTime(() => warningsOf(code, []))
+    if (found === undefined) return [...misspelt, CUT_SHORT]
     const placed = sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf)
     const others = misspelt.filter(({ message }) => !placed.some((one) => one.message === message))
     const warnings = [...others, ...placed].slice(0, MAX_WARNINGS)
@@ -66,17 +71,29 @@ export class Linter {
     return warnings
   }
 
-  /** Undefined if the work takes too long. Only `node:vm` can interrupt a function. */
+  /**
+   * Undefined if the work takes too long. Only `node:vm` can interrupt a function, and its timeout also runs while the process waits for a
+   * core. So the work is tried again until it has had its CPU time.
+   */
   #inTime<T>(work: () => T): T | undefined {
-    this.#context ??= createContext()
-    const begun = steadyMs()
+    if (this.#time.refill(steadyMs()) <= 0) return undefined
+    const begun = cpuMs()
     try {
-      return runInContext('work()', Object.assign(this.#context, { work }), { timeout: LINT_MS })
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined
-      throw error
+      while (cpuMs() - begun < CPU_MS) {
+        try {
+          return runInNewContext('work()', { work }, { timeout: ATTEMPT_MS })
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+        }
+      }
+      return undefined
     } finally {
-      this.#time.charge(steadyMs() - begun)
+      this.#time.charge(cpuMs() - begun)
     }
   }
+}
+
+function cpuMs(): number {
+  const micros = threadMicros()
+  return micros === undefined ? steadyMs() : micros / 1_000
 }
