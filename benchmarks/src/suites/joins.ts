@@ -223,7 +223,7 @@ export function show({ bareConnectionMs, networks }: JoinsResult): string {
   if (reasons.some((reason) => reason !== '')) rows.push(['not measured', ...reasons])
   const seconds = FULL.aftermathMs / 1_000
   return [
-    `Each network grows from size to size in one process, without data folders, and visitors run in a second one. The cost of a join is the mean since the size before, with the ${seconds} s after the last join. Rest is the second half of that time, so the network is young. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine. A system has ${FULL.limitMs / 1_000} s to start its nodes.`,
+    `Each network grows from size to size in one process, without data folders, and visitors run in a second one. The cost of a join is the mean since the size before, with the ${seconds} s after the last join. Rest is the second half of that time, so the network is young. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine. A system has ${FULL.limitMs / 1_000} s to start its nodes, and is given up once its pace is too slow for that.`,
     table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], rows)
   ].join('\n\n')
 }
