@@ -51,7 +51,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
-    takes: '7 min',
+    takes: '8 min',
     input:
       'numbers of nodes, by default 3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
@@ -60,7 +60,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   dht: {
     what: 'the same among 20 nodes, for the hash tables only',
-    takes: '9 min',
+    takes: '11 min',
     heading: 'Among 20 nodes',
     load: () => import('./suites/dht.ts')
   },
@@ -88,7 +88,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
-    takes: '1 min',
+    takes: '2 min',
     heading: 'Importing',
     load: () => import('./suites/bulk.ts')
   },
@@ -100,7 +100,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   scale: {
     what: 'how the cost of a request scales with nodes, clients, objects, versions, copies, larger values',
-    takes: '10 min',
+    takes: '19 min',
     input: 'what to vary, by default nodes,clients,keys,versions,copies,valueBytes; a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'At scale',
@@ -121,7 +121,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   rooms: {
     what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',
-    takes: '3 min',
+    takes: '5 min',
     input: 'parts, of moves,broadcast,keystrokes; a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'Rooms',
@@ -148,7 +148,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   workflows: {
     what: 'steps a second of workflows beside Temporal, and the cost of the last step of a long run; needs temporal',
-    takes: '2 min',
+    takes: '3 min',
     heading: 'Workflows',
     load: () => import('./suites/workflows.ts')
   },
@@ -161,13 +161,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   heavy: {
     what: 'a call that sorts 50,000 records, short calls beside long ones, and keystrokes on a cached Yjs document; needs Linux',
-    takes: '1 min',
+    takes: '4 min',
     heading: 'Heavy calls',
     load: () => import('./suites/heavy.ts')
   },
   shares: {
     what: 'the latency of a page’s visitors while one of them sends the most expensive requests',
-    takes: '1 min',
+    takes: '2 min',
     heading: 'A heavy visitor',
     load: () => import('./suites/shares.ts')
   },
@@ -179,14 +179,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   indexes: {
     what: 'a page of an index beside an ordered read, what an index adds to a call, and a build under load; needs Linux',
-    takes: '2 min',
+    takes: '5 min',
     input: 'a number of instances, by default 50000',
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')
   },
   reads: {
     what: 'a call that reads another instance, beside two calls',
-    takes: '2 min',
+    takes: '3 min',
     heading: 'Reading another instance',
     load: () => import('./suites/reads.ts')
   },
@@ -206,7 +206,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   bittorrent: {
     what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',
-    takes: '2 min',
+    takes: '6 min',
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
   },
