@@ -25,6 +25,13 @@ test('code that is slow to lint is stored, and its names are still checked when 
   assert.ok(seconds < 5, 'a hundred checks would take 15 s')
 })
 
+test('a long list of warnings says how many it omits', async () => {
+  const { put } = new Linter().around({ put: write, deploy: write })
+  const code = `export default { ${Array.from({ length: 23 }, (_, at) => `onEvent${at}() {}`)} }`
+  const { warnings = [] } = await put('key', { code, address: '192.0.2.1' })
+  assert.deepEqual(warnings.slice(20), [{ message: '"halley try" shows 3 more of these warnings' }])
+})
+
 test('a write that fails keeps its error', async () => {
   const refuse = () => Promise.reject(new Error('refused'))
   const { deploy } = new Linter().around({ put: refuse, deploy: refuse })

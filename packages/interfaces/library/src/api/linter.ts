@@ -12,7 +12,7 @@ import type { ObjectStore } from './api.ts'
 type Warnings = NonNullable<WriteResult['warnings']>
 type Writes = Pick<ObjectStore, 'put' | 'deploy'>
 
-/** Less than what the driver takes for a stall (driver/clock.ts). */
+/** The wall time of one attempt, and the CPU time after which no further one begins. */
 const ATTEMPT_MS = 150
 const CPU_MS = 100
 /** In milliseconds: 1 % of the time. */
@@ -66,7 +66,9 @@ export class Linter {
     if (found === undefined) return [...misspelt, CUT_SHORT]
     const placed = sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf)
     const others = misspelt.filter(({ message }) => !placed.some((one) => one.message === message))
-    const warnings = [...others, ...placed].slice(0, MAX_WARNINGS)
+    const warnings = [...others, ...placed]
+    const omitted = warnings.splice(MAX_WARNINGS).length
+    if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
     this.#cache.set(code, warnings)
     return warnings
   }
