@@ -125,7 +125,7 @@ export class Throttle {
   }
 }
 
-/** Maximum number of queued RPCs. The throttle lets at least ten a second pass, so none waits for more than 3 s. */
+/** Maximum number of queued RPCs. At least ten a second are served, so none waits for more than 3 s. */
 const QUEUE_LENGTH = 32
 
 const QUEUE_FULL: Failure = {
@@ -144,6 +144,9 @@ export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free'> {
  * The queue of other nodes' background RPCs. They are served in order, under a separate throttle. Delayed answers act as backpressure on
  * the callers.
  *
+ * The next RPC is served after MAX_INTERVAL_MS even if the throttle stays closed. Those being served may be waiting for another node, whose
+ * RPCs in turn wait here: two nodes that are back from a long absence ask each other about every copy (repair/long-absence.ts).
+ *
  *   arrives ──► the throttle is open, none waits ──► served ──► answered
  *     ├──► waits in the queue ─────────────────────────┘
  *     └──► the queue is full: refused (BUSY), and asked again with a later exchange
@@ -154,6 +157,7 @@ export class BackgroundQueue {
   readonly #queue: { readonly from: NodeId; readonly message: Message }[] = []
   /** RPCs being served, and how often: one that arrived twice is answered twice. */
   readonly #served = new CountMap<string>()
+  #servedAt: Millis = 0
 
   constructor(init: BackgroundQueueInit) {
     this.#init = init
@@ -185,17 +189,24 @@ export class BackgroundQueue {
   }
 
   deadline(): Deadline | undefined {
-    return this.#throttle.deadline()
+    if (this.#queue.length === 0) return undefined
+    const at = this.#servedAt + MAX_INTERVAL_MS
+    return this.#throttle.deadline() ?? { at, reason: 'the next background RPC is served' }
   }
 
   tick(now: Millis): void {
-    if (this.#throttle.tick(now)) this.#advance()
+    this.#throttle.tick(now)
+    this.#advance()
   }
 
   #advance(): void {
-    while (this.#queue.length > 0 && this.#throttle.begin()) {
+    const now = this.#init.now()
+    while (this.#queue.length > 0) {
+      const hasPlace = this.#throttle.begin()
+      if (!hasPlace && now < this.#servedAt + MAX_INTERVAL_MS) return
       const { from, message } = this.#queue.shift() as { from: NodeId; message: Message }
-      this.#served.add(nameOf(from, message.id), 1)
+      if (hasPlace) this.#served.add(nameOf(from, message.id), 1)
+      this.#servedAt = now
       this.#init.serve(from, message)
     }
   }

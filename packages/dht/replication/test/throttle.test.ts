@@ -167,6 +167,21 @@ describe('background RPCs of other nodes', () => {
     queue.answered('B', 1)
     queue.answered('A', 2)
     assert.deepEqual(said, ['serves A1'])
+  })
+
+  it('are served ten a second while an earlier one stays unanswered', () => {
+    const { clock, queue, said, ask } = answering()
+    requests(queue, 2_000)
+    for (const id of [1, 2, 3]) ask('A', id)
+    for (const at of [1_100, 1_200]) {
+      assert.equal(queue.deadline()?.at, at)
+      const before = said.length
+      for (clock.now = at - 1; clock.now <= at; clock.now++) {
+        assert.equal(said.length, before)
+        queue.tick(clock.now)
+      }
+      assert.equal(said.length, before + 1)
+    }
     assert.equal(queue.deadline(), undefined)
   })
 

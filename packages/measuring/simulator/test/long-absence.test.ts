@@ -167,6 +167,25 @@ for (const placement of ['xor', 'ring'] as const)
     })
   })
 
+it('two homes that return together catch up at once, although each has to ask the other about every copy', () => {
+  const options = { quorum: { n: 3, r: 1, w: 1 }, graceMs: GRACE_MS, transfersAtOnce: 1 }
+  const simulation = createSimulation({ nodes: 3, options, story: false })
+  const away = ['n0', 'n1']
+  simulation.advance(GRACE_MS)
+  for (const key of KEYS) put(simulation, 'n2', key)
+  simulation.advance(1_000)
+  for (const node of away) simulation.crash(node)
+  simulation.advance(20_000)
+  for (const key of KEYS) put(simulation, 'n2', key)
+  simulation.advance(2 * GRACE_MS)
+  for (const node of away) simulation.restart(node)
+  simulation.advance(5_000)
+  for (const key of KEYS) {
+    const [first, ...others] = simulation.nodes.map((node) => simulation.copy(node, key).record.context)
+    assert.deepEqual(others, [first, first], key)
+  }
+})
+
 it('the ticks of a node that is cut off keep no deleted object, and lose none that it has acknowledged alone', () => {
   const options = { quorum: { n: 3, r: 1, w: 1 }, graceMs: GRACE_MS, timerEveryMs: 10_000 }
   const simulation = createSimulation({ nodes: 3, options, story: false })
