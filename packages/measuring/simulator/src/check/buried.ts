@@ -6,11 +6,11 @@
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
 // - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
-//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or
-//   two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
+//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, and W nodes that
+//   were away may have the only copies; or two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
-import { lostHolders } from './holders.ts'
+import { everHeld, lostHolders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
 import { type Checker, type Story, successOf } from './story.ts'
@@ -43,7 +43,9 @@ export const buried: Checker = function* (story, plan) {
     )
   }
   const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
-    quorumOf(plan, key).w === 1 && absences.wasAway(story.authors.get(nameOf(key, dot)))
+    absences.wasAway(story.authors.get(nameOf(key, dot))) &&
+    plan.nodes.filter((node) => absences.wasAway(node) && everHeld(story, node, key, dot)).length >=
+      quorumOf(plan, key).w
   for (const operation of story.operations) {
     const success = successOf(operation)
     if (operation.phase !== 'last look' || success?.op !== 'get') continue
