@@ -878,6 +878,7 @@ export class Objects {
     if (replies.length > 0) this.#emit({ type: 'reply', turn: id, key, replies })
     if (copies !== undefined) this.#emit({ type: 'spread', turn: id, key, nodes: copies })
     if (afterwards?.selects) this.#emit({ type: 'select', turn: id, key })
+    if (afterwards?.failed) this.#emit({ type: 'tick.failed', turn: id, key, failed: afterwards.failed })
     if (places) this.#emit({ type: 'place', turn: id, key, nodes: chosen })
   }
 }

@@ -1,6 +1,7 @@
 // Runs the events of objects that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies.
 // Like a request, each gets a turn (one execution of an event) in the objects core, the state machine that runs handlers.
 import { type Key, type Millis, REPLICAS } from '@halley/model'
+import type { ObjectsEffect } from '@halley/objects'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Parts } from './parts.ts'
 
@@ -8,7 +9,7 @@ type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
 
 export class BackgroundEvents {
   readonly #init: Parts
-  readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' }>()
+  readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' | 'tick.failed' }>()
 
   constructor(init: Parts) {
     this.#init = init
@@ -37,6 +38,14 @@ export class BackgroundEvents {
       // The lookup may have taken seconds, so the time is read again. With the old time, the handlers' CPU budget would be refilled twice for that span.
       objects.arrive(turn, request, { id: self }, this.#init.now())
     })
+  }
+
+  /** A tick at this replica has failed, and the object is to keep the reason. */
+  tickFailed({ type, key, failed }: ObjectsEffect & { type: 'tick.failed' }): void {
+    const { objects, self, nextTurn, now } = this.#init
+    const turn = nextTurn()
+    this.#byTurn.set(turn, { type })
+    objects.arrive(turn, { op: 'tick', key, on: 'primary', failed }, { id: self }, now())
   }
 
   /** @param done false if the object could not be read or written, or its handler could not run */

@@ -679,6 +679,8 @@ export class Node {
         return this.#calls.copy(effect, this.#now)
       case 'select':
         return this.#backgroundEvents.select(effect.key, this.#now)
+      case 'tick.failed':
+        return this.#backgroundEvents.tickFailed(effect)
       case 'reply':
         return this.#intake.replies.send(effect, this.#now)
       case 'permit':

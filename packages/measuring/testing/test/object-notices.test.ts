@@ -60,6 +60,53 @@ test('the message of an object that hides its state is only for those who may de
   assert.doesNotMatch(logged, /secret/)
 })
 
+const atReplicas = (options: string, more = '') => `export default {
+  text: 'secret',
+  onPut() { comet.setTimer('pulse', { ${options}, on: 'replica' }) },
+  onTimer() { throw new Error(this.text) },
+  ${more}
+}`
+
+test('any node tells why a timer at each replica has failed, at the cost of one write a minute', async () => {
+  await using network = await createTestNetwork({ open: true, nodes: 4 })
+  const [node, other] = network.nodes as Nodes
+  const ownerKey = createOperatorKey().privateKey
+  await node.put('often', { code: atReplicas(`every: '5s'`) })
+  await node.put('once', { code: atReplicas(`after: '1s'`, 'onGet() {}'), owned: true, ownerKey })
+  await network.advance('10s')
+  const { at, message, ...failure } = await failureAt(other, 'often')
+  assert.deepEqual(failure, { timer: 'pulse', code: 'HANDLER_THREW', line: 4 })
+  assert.match(message!, /secret/)
+  const { isDropped, message: hidden } = await failureAt(other, 'once')
+  assert.deepEqual([isDropped, hidden], [true, undefined])
+  assert.match((await failureAt(other, 'once', { ownerKey })).message!, /secret/)
+  assert.doesNotMatch(JSON.stringify(network.nodes.map((one) => one.logs('once'))), /secret/)
+
+  const { context } = await other.get('often')
+  await network.advance('40s')
+  assert.equal((await other.get('often')).context, context)
+  await network.advance('30s')
+  assert.ok((await failureAt(other, 'often')).at >= at + 60_000)
+  assert.equal((await other.get('often')).siblings, undefined)
+})
+
+test('the failure of a timer at a replica undoes no deploy and no deletion of a partition', async () => {
+  await using network = await createTestNetwork({ nodes: 4, n: 4, r: 1, w: 2 })
+  const [left, , right] = network.nodes as Nodes
+  for (const key of ['fixed', 'deleted']) await left.put(key, { code: atReplicas(`every: '40s'`) })
+  network.partition(network.nodes.slice(0, 2))
+  await network.advance('20s')
+  await left.deploy('fixed', { code: `export default { onTimer() {}, onGet() { return 'fixed' } }` })
+  await left.delete('deleted')
+  await network.advance('40s')
+  for (const key of ['fixed', 'deleted']) assert.equal((await failureAt(right, key)).timer, 'pulse')
+  network.heal()
+  await network.advance('3m')
+  const { value, siblings } = await right.get('fixed')
+  assert.deepEqual([value, siblings, await failureAt(right, 'fixed')], ['fixed', undefined, undefined])
+  assert.equal((await right.get('deleted')).found, false)
+})
+
 test('a put says so if onUpdate keeps the object with its lifetime', async () => {
   await using network = await createTestNetwork({ nodes: 4 })
   const code = `export default { onUpdate(incoming) { if (incoming.replace) return incoming; this.n = incoming.n } }`

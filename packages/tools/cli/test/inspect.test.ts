@@ -22,7 +22,6 @@ test('inspect shows the due time, interval and place of each timer', async (t) =
   assert.match(out, /timer +beat: 2027-01-02T03:04:05.000Z, every 600,000 ms\n/)
   assert.match(out, /timer +once: 2027-01-02T03:04:05.000Z, once\n/)
   assert.match(out, /timer +pulse: .* every 60,000 ms, separately at each replica\n/)
-  assert.match(out, /failures +of a timer at each replica .*"halley logs"/)
   const json = JSON.parse((await captured('inspect', 'k', '--json', '--node', gateway.url)).out)
   assert.deepEqual(json.versions[0].timers, timers)
 })

@@ -69,7 +69,7 @@ export interface Content extends Extensible {
   readonly lineage?: Lineage
   /** The key that the code belongs to. It counts only once it has been verified (packages/dht/objects/src/owners.ts). */
   readonly ownership?: Ownership
-  /** The last failure of a timer, until that timer succeeds or the code changes. */
+  /** The last failure of a timer, until the code changes, or that timer succeeds as a primary one. */
   readonly timerFailure?: TimerFailure
 }
 

@@ -7,7 +7,7 @@
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
 // A tick whose onTimer fails changes nothing but its timer's next due time, so that it holds up none of the object's other timers. A single object
-// also keeps the reason, for its author.
+// also keeps the reason, for its author. If the tick ran at a replica, a further event stores it (`failedTickStep`).
 import {
   areSameBytes,
   type Content,
@@ -24,7 +24,8 @@ import {
   TIMER_FAILURE_CHARACTERS,
   type Tick,
   type Ticks,
-  type Timer
+  type Timer,
+  type TimerFailure
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
 import { dotsOf, tombstone } from '../edits.ts'
@@ -39,7 +40,7 @@ import {
   type Step,
   unlessSiblingsFull
 } from '../step.ts'
-import type { TickRequest } from '../turn-request.ts'
+import type { FailedTick, TickRequest } from '../turn-request.ts'
 import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
 import { MIGRATION_TIMER } from './migration-progress.ts'
@@ -112,13 +113,13 @@ function contentAfter(
   const { now } = facts
   if (outcome === undefined) {
     const left = (timers ?? []).filter(({ name }) => name !== tick.name)
-    return { content: { ...content, ...sorted(left), ...noted(tick, NO_HANDLER, now, true) } }
+    return { content: { ...content, ...sorted(left), timerFailure: noted(tick, NO_HANDLER, now, true) } }
   }
   const failed = (failure: Failure, violation?: Failure) => {
     const left = afterFailure(timers, tick, isInstance(version), now)
     const isGivenUp = left.length < (timers?.length ?? 0)
     // The failures of an instance are in the log of its class, which every node can show.
-    const note = isInstance(version) ? {} : noted(tick, failure, now, isGivenUp)
+    const note = isInstance(version) ? {} : { timerFailure: noted(tick, failure, now, isGivenUp) }
     return {
       content: { ...content, ...sorted(left), ...note },
       violation: isGivenUp ? givenUp(tick) : violation
@@ -146,17 +147,15 @@ function noted(
   { code, message, details }: Failure,
   now: number,
   isDropped: boolean
-): Pick<Content, 'timerFailure'> {
+): TimerFailure {
   const line = details?.line
   return {
-    timerFailure: {
-      timer: name,
-      at: Math.floor(now),
-      code,
-      message: message.slice(0, TIMER_FAILURE_CHARACTERS).toWellFormed(),
-      ...(typeof line === 'number' && Number.isSafeInteger(line) && line > 0 && { line }),
-      ...(isDropped && { isDropped })
-    }
+    timer: name,
+    at: Math.floor(now),
+    code,
+    message: message.slice(0, TIMER_FAILURE_CHARACTERS).toWellFormed(),
+    ...(typeof line === 'number' && Number.isSafeInteger(line) && line > 0 && { line }),
+    ...(isDropped && { isDropped })
   }
 }
 
@@ -189,9 +188,14 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
   // An instance repeats a failed tick, so it stores when to retry. Otherwise the tick counts as done, with those that were missed.
   const isRepeated = outcome?.ok === false && isInstance(version)
+  const timerFailure =
+    outcome?.ok === false && !isRepeated && !keepsFailure(version, timer.name, now)
+      ? noted(tick, outcome.failure, now, timer.every === undefined)
+      : undefined
   return {
     do: 'commit',
     edits: [],
+    failed: timerFailure && { codeHash: version.code?.hash, timerFailure },
     local: after,
     ticks: isRepeated
       ? ticksAfter(facts, retryName(live, timer.name), Math.round(retryAt))
@@ -201,6 +205,25 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
     answer: contextOnly
   }
 }
+
+/** Stores the failure of a tick at a replica, unless the code has been replaced since. The write yields like that of an idle tick. */
+export function failedTickStep(facts: EventFacts, { codeHash, timerFailure }: FailedTick): Step {
+  const { live, quorum, now } = facts
+  const version = live.findLast(({ code }) => code?.hash === codeHash)
+  if (version === undefined || keepsFailure(version, timerFailure.timer, now))
+    return { do: 'commit', edits: [], quorum, answer: contextOnly }
+  const { dot: _, ...content } = version
+  const supersedes = dotsOf(facts, version)
+  const edit: Edit = { supersedes, content: { ...content, timerFailure }, derived: 'unchanged' }
+  return { do: 'commit', edits: [edit], quorum, answer: contextOnly }
+}
+
+function keepsFailure({ timerFailure }: Sibling, timer: string, now: number): boolean {
+  return timerFailure?.timer === timer && now < timerFailure.at + REPLICA_FAILURE_MS
+}
+
+/** All replicas may fail at every tick, so the failure of their timer is stored only this often. */
+const REPLICA_FAILURE_MS = 60_000
 
 /** A failure if a tick found no onTimer, or if one at a replica changed more than `local`. */
 export function checkTick({ timer, source }: Invocation, outcome: Outcome): Outcome {
@@ -224,7 +247,7 @@ function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | un
 function invokeTick(facts: EventFacts<TickRequest>, version: Sibling, timer: Tick): Step {
   const { code, state } = version
   // The owner gets the message from an inspection.
-  const isConfidential = facts.request.on === 'primary' && hasOwner(version) && handles(version, 'onGet')
+  const isConfidential = hasOwner(version) && handles(version, 'onGet')
   return invoke(facts, code as NonNullable<Sibling['code']>, 'timer', {
     state,
     timer,

@@ -118,7 +118,6 @@ function show(
         ],
         ...timers.map((timer) => ['timer', showTimer(timer, timerFailure)] as const),
         ['failure', timerFailure && showTimerFailure(timerFailure, ownedBy)],
-        ['failures', timers.some(({ on }) => on === 'replica') ? OF_REPLICA_TIMERS : undefined],
         ['written', new Date(writtenAt).toISOString()],
         ['put through', owner],
         ['expires', expiresAt === undefined ? undefined : new Date(expiresAt).toISOString()]
@@ -233,9 +232,6 @@ function showTimer({ name, due, every, on, failures }: Timer, failure: TimerFail
   const failed = failures === undefined ? '' : `; has failed ${plural(failures, 'time')}${why}`
   return `${name}: ${new Date(due).toISOString()}, ${next}${where}${failed}`
 }
-
-/** A replica's tick writes no version, so the object cannot keep its failure. */
-const OF_REPLICA_TIMERS = 'of a timer at each replica are not shown here: run "halley logs" at the replicas'
 
 function showHeir(heir: string): string {
   return heir === NOBODY
