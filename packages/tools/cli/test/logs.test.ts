@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
-import type { LogLine } from 'halley'
+import { HalleyError, type LogLine } from 'halley'
 import { FakeNode, INSPECTED } from '../../../interfaces/gateway/test/fake-node.ts'
 import { captured, running } from './captured.ts'
 
@@ -64,6 +64,21 @@ test('a timer’s failure at another node is shown, unless this node has logged 
   assert.match(await shown(), /two\nthe timer end was dropped/)
   lines.push(line(3, 'three', { event: 'timer', failed: true }))
   assert.match(await shown(), /failed: three$/)
+})
+
+test('logs warns if it cannot look for failed timers, unless the object is gone', async (t) => {
+  const node = new FakeNode()
+  const url = await logging(t, [line(1, 'one')], node)
+  for (const [code, warning] of [
+    ['READ_QUORUM_UNMET', /a timer may have failed .* READ_QUORUM_UNMET/],
+    ['NOT_FOUND', /^$/]
+  ] as const) {
+    node.inspecting = () => Promise.reject(new HalleyError(code, 'no'))
+    const result = await captured('logs', 'k', '--node', url)
+    assert.equal(result.code, 0)
+    assert.match(result.out, /one$/)
+    assert.match(result.err, warning)
+  }
 })
 
 test('--follow prints each new line once', async (t) => {

@@ -4,6 +4,7 @@
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,
+  asResult,
   CliError,
   type Command,
   classPath,
@@ -86,8 +87,8 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   // The timer may have run at a node that was not asked.
   const hasFailedTick = first.flat().some(({ event, failed }) => event === 'timer' && failed)
   if (!json && !ofClass.isFound && !hasFailedTick) {
-    const answering = targets[first.findIndex(({ length }) => length > 0)] ?? (targets[0] as Target)
-    for (const line of await timerFailures(answering, key, ordered)) terminal.out(line)
+    const path = objectPath(key, '/inspect', ordered)
+    for (const line of await timerFailures(anyNode, path, warn)) terminal.out(line)
   }
   while (follow && (await outputDrained())) {
     await setTimeout(POLL_MS)
@@ -102,22 +103,18 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
 }
 
 /** The failures that the object itself has kept, whichever node ran its timers. */
-async function timerFailures(target: Target, key: string, ordered: boolean | undefined): Promise<string[]> {
-  try {
-    const request = {
-      method: 'GET',
-      path: objectPath(key, '/inspect', ordered),
-      silenceMs: SILENCE_MS
-    } as const
-    const { versions } = (await ask<Inspected>(target, request)).body
-    return versions.flatMap(({ timerFailure, ownedBy }) =>
+async function timerFailures(target: Target, path: string, warn: (text: string) => void): Promise<string[]> {
+  const answer = await ask<Inspected>(target, { method: 'GET', path, silenceMs: SILENCE_MS }).catch(asResult)
+  if (!(answer instanceof CliError))
+    return answer.body.versions.flatMap(({ timerFailure, ownedBy }) =>
       timerFailure ? showTimerFailure(timerFailure, ownedBy) : []
     )
-  } catch (error) {
-    // The log is shown even if the object is gone, or has no quorum.
-    if (error instanceof CliError) return []
-    throw error
-  }
+  // The log of a deleted object is still of use.
+  if (answer.code !== 'NOT_FOUND')
+    warn(
+      `a timer may have failed at another node, but the object cannot be inspected: ${answer.code}: ${answer.message}`
+    )
+  return []
 }
 
 interface NodeLine extends LogLine {
