@@ -3,6 +3,7 @@
 import { wallMs } from '@halley/clock'
 import {
   AUDIENCE_CHARACTERS,
+  asksAsOwner,
   encodeValue,
   type InspectRequest,
   isOwned,
@@ -100,8 +101,8 @@ export function withClaim<Request extends Claimable>(
   now: () => Millis,
   audience: () => readonly string[]
 ): Request {
-  const { ownerKey, ownerProof, owned, adopt, handTo } = options
-  const asksToOwn = owned || adopt || handTo !== undefined
+  const { ownerKey, ownerProof } = options
+  const asksToOwn = asksAsOwner(options)
   if (ownerKey === undefined && ownerProof === undefined) {
     if (asksToOwn) throw invalidRequest('"owned", "adopt" and "handTo" need the key of the owner')
     return request

@@ -4,7 +4,6 @@ export * from './gateway/ask.ts'
 export * from './gateway/classes.ts'
 export { failoverOf, firstNode, oneNode } from './gateway/failover.ts'
 export {
-  actsAsOwner,
   askAsOwner,
   askObject,
   askUntilAnswered,

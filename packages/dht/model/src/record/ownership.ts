@@ -35,6 +35,13 @@ export interface OwnerClaim {
   readonly handTo?: string | undefined
 }
 
+/** Whether a request with these options is the owner's. A key alone does not make it so. packages/interfaces/client/src/key-space.ts has the same rule. */
+export function asksAsOwner(
+  options: Readonly<Partial<Record<'owned' | 'adopt' | 'handTo', unknown>>>
+): boolean {
+  return Boolean(options.owned || options.adopt) || options.handTo !== undefined
+}
+
 /** What a version stores. */
 export interface Ownership extends Pick<OwnerClaim, 'key' | 'signedAt' | 'signature' | 'handTo'> {
   readonly terms: string

@@ -3,6 +3,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
+import { asksAsOwner } from '@halley/model'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import type { KeysPage, OwnerRequest } from 'halley'
 import { asResult, CliError, hasCode, reworded } from '../errors.ts'
@@ -38,17 +39,13 @@ export interface OwnedOptions extends ObjectOptions, OwnerOptions {
   readonly handTo?: string
 }
 
-export function actsAsOwner({ owned, adopt, handTo }: OwnedOptions): boolean {
-  return owned === true || adopt === true || handTo !== undefined
-}
-
 /** As `askObject`, and signed by the owner if the flags ask for that. */
 export async function askAsOwner(
   options: OwnedOptions,
   signed: Pick<OwnerRequest, 'action' | 'key' | 'code' | 'value'>,
   apiRequest: ApiRequest
 ): Promise<Reply> {
-  if (!actsAsOwner(options)) return askObject(options, signed.key, apiRequest)
+  if (!asksAsOwner(options)) return askObject(options, signed.key, apiRequest)
   const { ownerKey, ordered, adopt, handTo } = options
   if (ownerKey === undefined) {
     const message = `there is no ${OWNER_FILE} here. Name the owner's key with --owner-key FILE, or make one with "halley keygen ${OWNER_FILE}"`

@@ -5,7 +5,6 @@
 //   halley delete KEY      deletes an object, unless its onDelete handler refuses
 
 import {
-  actsAsOwner,
   aligned,
   askAsOwner,
   askObject,
@@ -38,7 +37,15 @@ import {
   versionRow,
   withQuery
 } from '@halley/cli-kit'
-import { parseJson, type Quorum, toJson, trimPasted, type Usage, type Value } from '@halley/model'
+import {
+  asksAsOwner,
+  parseJson,
+  type Quorum,
+  toJson,
+  trimPasted,
+  type Usage,
+  type Value
+} from '@halley/model'
 import { warnAbout } from '@halley/project'
 import { Option } from 'commander'
 
@@ -139,7 +146,7 @@ export function handToOption(): Option {
 
 /** `--owner-key` alone is ignored for a single object, as it was before those had owners. */
 export function warnOfUnusedKey(command: Command, options: OwnedOptions, terminal: Terminal): void {
-  if (command.getOptionValueSource('ownerKey') !== 'cli' || actsAsOwner(options)) return
+  if (command.getOptionValueSource('ownerKey') !== 'cli' || asksAsOwner(options)) return
   printWarning(terminal, options, 'for a single object, --owner-key has no effect without --owned', 'warning')
 }
 
@@ -175,7 +182,7 @@ export function showWritten(
       ['answer', 'value' in body ? printableLine(JSON.stringify(body.value)) : undefined],
       versionRow(body.revision, versions),
       ['code', typeof body.code === 'string' ? `sha256 ${body.code}` : undefined],
-      ['owner', owning && actsAsOwner(owning) ? `the key in ${owning.ownerKey}` : undefined],
+      ['owner', owning && asksAsOwner(owning) ? `the key in ${owning.ownerKey}` : undefined],
       ['handed to', owning?.handTo],
       ['context', context],
       ['signature', typeof body.signed === 'boolean' ? (body.signed ? SIGNED : UNSIGNED) : undefined],
