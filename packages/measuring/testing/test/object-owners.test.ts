@@ -302,6 +302,52 @@ describe('after a partition', () => {
       })
     })
 
+  test('replaced code neither passes a pin nor is given as the source', async () => {
+    const shown = (name: string) => version(name, `source: 'public'`)
+    await using all = await split(shown('v1'))
+    const { left, right } = all
+    const { code: pin } = await left.deploy('k', { code: shown('v2'), ...asAnn })
+    await right.put('k', { value: { text: 'concurrent' } })
+    await all.heal()
+    assert.deepEqual([await answers(right), await answers(right, { pin })], [['v1', 'v2'], ['v2']])
+    const sources = JSON.stringify(await right.source('k'))
+    assert.deepEqual([sources.includes("'v1'"), sources.includes("'v2'")], [false, true])
+  })
+
+  test("the owner's deploy takes over a stranger's object under the key only with adopt, and never an owned one", async () => {
+    await using all = await split(v1, false)
+    const { left, right } = all
+    for (const key of ['free', 'taken']) await left.put(key, { code: v1, ...asAnn })
+    await right.put('free', { code: v3 })
+    await right.put('taken', { code: v3, ...asBen })
+    await all.heal()
+    const after = async (key: string, options: object) => {
+      await right.deploy(key, { code: v2, ...asAnn, ...options })
+      return new Set(await answers(right, {}, key))
+    }
+    assert.deepEqual(await after('free', {}), new Set(['v2', 'v3']))
+    assert.deepEqual(await after('free', { adopt: true }), new Set(['v2']))
+    assert.deepEqual(await after('taken', { adopt: true }), new Set(['v2', 'v3']))
+  })
+
+  test("the owner's replaced code goes with its own object, and not with a stranger's", async () => {
+    await using all = await split(v1, false)
+    const { network, left, right } = all
+    await left.put('j', { code: v1, ...asAnn })
+    await right.put('j', { code: v3, ...asBen })
+    await all.heal()
+    network.partition(network.nodes.slice(0, 2))
+    await network.advance('20s')
+    await left.deploy('j', { code: v2, ...asAnn })
+    await right.put('j', { value: { text: 'concurrent' }, ...ofAnn })
+    await all.heal()
+    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v1', 'v2'])
+    await right.deploy('j', { code: version('v4'), ...asBen, adopt: true })
+    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v1', 'v2'])
+    await right.delete('j', ofAnn)
+    assert.deepEqual(await answers(right, {}, 'j'), ['v4'])
+  })
+
   test('a timer runs the fix, and not the code that it has replaced', async () => {
     const ticking = (name: string) => `export default {
       onPut() { comet.setTimer('tick', { every: '1m' }) },
