@@ -36,7 +36,7 @@ export type TestObjects = Pick<
   'put' | 'set' | 'deploy' | 'get' | 'watch' | 'delete' | 'inspect' | 'source'
 >
 
-/** An application can use this in place of a HalleyNode. Only `libp2p`, `timings`, `copy`, `compact` and `identify` fail. */
+/** An application can use this in place of a HalleyNode. It has no data folder and no identity provider, and `libp2p` and `copy` fail. */
 export interface TestNode extends HalleyNode {
   /** Any use fails, because the links are simulated. */
   readonly libp2p: HalleyNode['libp2p']

@@ -97,7 +97,8 @@ test('activity has the lines, calls and failures of all nodes that answer', asyn
 test('what needs a real machine fails, and says so', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const [node] = network.nodes as Nodes
-  for (const use of [() => node.libp2p.peerId, node.timings, node.copy, node.compact])
+  for (const use of [() => node.libp2p.peerId, node.copy])
     await assert.rejects(async () => use(), /test network has no .* use createNode/)
+  assert.deepEqual([node.timings(), await node.compact()], [[], { databaseBytes: 0, freedBytes: 0 }])
   await assert.rejects(node.identify('a.b.c'), { code: 'SIGN_IN_UNSUPPORTED', message: /node\.as/ })
 })
