@@ -52,19 +52,23 @@ export function nearestTo<T>(
   count: number
 ): T[] {
   const found: T[] = []
-  const positions: Uint8Array[] = []
+  const distances: number[] = []
   if (count <= 0) return found
   for (const item of items) {
     const position = positionOf(item)
+    const distance = roughDistance(target, position)
     let at = found.length
-    for (; at > 0 && compareDistance(target, position, positions[at - 1]!) < 0; at--) {
+    for (; at > 0; at--) {
+      const order =
+        distance - distances[at - 1]! || compareDistance(target, position, positionOf(found[at - 1]!))
+      if (order >= 0) break
       if (at === count) continue
       found[at] = found[at - 1]!
-      positions[at] = positions[at - 1]!
+      distances[at] = distances[at - 1]!
     }
     if (at === count) continue
     found[at] = item
-    positions[at] = position
+    distances[at] = distance
   }
   return found
 }
