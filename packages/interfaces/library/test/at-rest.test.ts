@@ -69,15 +69,17 @@ test('a node with unmet neighbours notices without an event when it has ceased t
   assert.equal(calls(), 1)
 })
 
-test('the health checks list the peers once, and still notice one that is down, and a counter that grows', (t) => {
+function checked(t: TestContext, watch?: (wake: () => void) => void) {
   const pass = stopTime(t)
   const peers = t.mock.fn(() => ['b', 'c'].map((id) => ({ id, connected: true })))
   const [down, counters, events] = [new Set<string>(), new Counters(), [] as string[]]
   const copies = { objects: 0, short: [], unknown: 0 }
   const health = new Health(new DiskHealth(undefined, new Timings()), ({ event }) => events.push(event))
+  const checks = t.mock.fn()
   const stop = health.begin({
+    watch,
     node: {
-      addCountsTo() {},
+      addCountsTo: checks,
       isDown: (id: string) => down.has(id),
       clockAhead: () => 0,
       storageUsed: () => 0
@@ -89,6 +91,42 @@ test('the health checks list the peers once, and still notice one that is down, 
     copies: { last: copies, check: () => new Promise(() => {}) }
   } as never)
   t.after(stop)
+  return { pass, peers, down, counters, events, checks, stop }
+}
+
+test('the health checks rest while nothing happens, but not while a problem lasts', (t) => {
+  let wake = (): void => {}
+  const { pass, down, counters, events, checks, stop } = checked(t, (given) => (wake = given))
+  const checksIn = (seconds: number): number => {
+    checks.mock.resetCalls()
+    pass(seconds)
+    return checks.mock.callCount()
+  }
+  const rests = (): boolean => {
+    pass(60)
+    return checksIn(100) <= 5
+  }
+  assert.ok(rests())
+  wake()
+  assert.ok(checksIn(10) >= 4)
+  assert.ok(rests())
+  // Neither change is announced, so a check at rest has to find it.
+  down.add('b')
+  assert.ok(!rests())
+  down.clear()
+  assert.ok(rests())
+  counters.add('sandboxBusy')
+  for (let left = 20; left > 0 && !events.includes('trouble'); left--) pass(1)
+  pass(10)
+  assert.deepEqual(events, ['node-down', 'node-up', 'trouble', 'trouble-over'])
+  assert.ok(rests())
+  stop()
+  wake()
+  assert.equal(checksIn(100), 0)
+})
+
+test('the health checks list the peers once, and still notice one that is down, and a counter that grows', (t) => {
+  const { pass, peers, down, counters, events } = checked(t)
   const eventsOf = (change: () => unknown): string[] => {
     change()
     pass(20)

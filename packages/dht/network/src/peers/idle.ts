@@ -5,7 +5,7 @@
 // not down, and dial again when they have something to send. A connection that the embedding program uses, or whose peer it has tagged, is not idle.
 //
 //     A ── {} ──► B        A ◄── {} or { refusal } ── B        A closes the connection
-import { every, steadyMs } from '@halley/clock'
+import { every, onDemand, steadyMs } from '@halley/clock'
 import { BUCKET_CONTACTS, BUCKET_SIZE, compareDistance, sharedPrefixBits } from '@halley/membership'
 import type { Connection, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
@@ -48,7 +48,6 @@ export class IdleConnections {
   /** The peers that were used in the current period, and in the one before. Adding to a set for each frame is cheaper than reading the clock. */
   #used = new Set<NodeId>()
   #usedBefore = new Set<NodeId>()
-  #sweptAt = steadyMs()
   readonly #askedAt = new WeakMap<Connection, number>()
   /** The peers with which this node has agreed to close the connection, and when. */
   readonly #agreedAt = new Map<NodeId, number>()
@@ -57,7 +56,17 @@ export class IdleConnections {
     this.#host = host
     this.#tuning = tuning
     this.#parent = parent
-    host.addEventListener('connection:open', ({ detail }) => this.use(detail.remotePeer.toString()))
+    const isCrowded = () =>
+      host.services.connectionManager.getConnectionsMap().size > tuning.maxConnections / 2
+    const hurry = onDemand(Math.min(CROWDED_MS, tuning.idleMs), () => {
+      if (!isCrowded()) return
+      this.#sweep()
+      hurry.request()
+    })
+    host.addEventListener('connection:open', ({ detail }) => {
+      this.use(detail.remotePeer.toString())
+      if (isCrowded()) hurry.request()
+    })
     host.use((stream, connection, next) => {
       // Without yamux, a ping may be a heartbeat (libp2p/heartbeats.ts).
       const isUse =
@@ -67,7 +76,11 @@ export class IdleConnections {
       if (isUse) stream.addEventListener('close', () => this.use(connection.remotePeer.toString()))
       next(stream, connection)
     })
-    this.stop = every(Math.min(CROWDED_MS, tuning.idleMs), () => this.#sweep())
+    const stopSweeps = every(tuning.idleMs, () => (isCrowded() ? hurry.request() : this.#sweep()))
+    this.stop = () => {
+      stopSweeps()
+      hurry.stop()
+    }
   }
 
   use(peer: NodeId): void {
@@ -95,11 +108,8 @@ export class IdleConnections {
   }
 
   #sweep(): void {
-    const { idleMs, maxConnections } = this.#tuning
+    const { idleMs } = this.#tuning
     const now = steadyMs()
-    const isCrowded = this.#host.services.connectionManager.getConnectionsMap().size > maxConnections / 2
-    if (now - this.#sweptAt < idleMs && !isCrowded) return
-    this.#sweptAt = now
     this.#usedBefore = this.#used
     this.#used = new Set()
     const connections = this.#host.getConnections()

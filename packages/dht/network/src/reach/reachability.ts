@@ -8,7 +8,7 @@
 //      address that is not its own, because it is then behind NAT.
 //
 // Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
-import { every, steadyMs } from '@halley/clock'
+import { every, onDemand, steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { isLoopback } from '@libp2p/utils'
@@ -31,7 +31,8 @@ const RELAYS = 3
 /** How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding. */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
-const CHECK_MS = 5_000
+/** A node that is not known to be reachable tries again after this time. */
+const RETRY_MS = 5_000
 
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
@@ -80,7 +81,8 @@ export class Reachability {
   #epoch = 0
   #isSeekingRelays = false
   #isAsking = false
-  readonly #stopChecks: () => void
+  readonly #retry = onDemand(RETRY_MS, () => this.#check())
+  readonly #stopExpiry = every(CLOSED_MS, () => this.#check())
 
   /** @param announced the addresses that the operator has configured for advertising */
   constructor(host: Host, dialBack: DialBack, announced: readonly string[]) {
@@ -89,7 +91,6 @@ export class Reachability {
     this.#announced = announced.map((address) => multiaddr(address))
     for (const event of ['transport:listening', 'transport:close'] as const)
       host.addEventListener(event, () => (this.#direct = undefined))
-    this.#stopChecks = every(CHECK_MS, () => this.#check())
   }
 
   /**
@@ -215,7 +216,8 @@ export class Reachability {
   }
 
   stop(): void {
-    this.#stopChecks()
+    this.#retry.stop()
+    this.#stopExpiry()
     this.#peers.clear()
     this.#cachedEligible = undefined
   }
@@ -238,6 +240,7 @@ export class Reachability {
   #check(): void {
     void this.#askPeers()
     void this.#seekRelays()
+    if (this.#peers.size > 0 && (this.#isAsking || this.isOpen !== true)) this.#retry.request()
   }
 
   async #askPeers(): Promise<void> {

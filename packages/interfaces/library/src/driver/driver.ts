@@ -112,6 +112,8 @@ export class Driver {
   #stopped = false
   /** Called when the cores have taken the inputs of a turn. */
   onTurnEnded: (() => void) | undefined
+  /** Called for each input that a node at rest does not get. */
+  onActivity: (() => void) | undefined
   /** The time that lifetimes count from. If this machine's clock is far off, it is the time that most nodes agree on. */
   readonly now = (): number => wallMs() + this.#init.node.clockAhead(steadyNow(), wallMs())
   readonly audience = (): readonly string[] => this.#init.audience?.() ?? []
@@ -409,6 +411,7 @@ export class Driver {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
         const tracedRequest = this.#tracer.take(next)
         this.#isMidTurn = next !== END_OF_TURN
+        if (!isUpkeep(next)) this.onActivity?.()
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs(), this.#isMidTurn))
           this.#execute(effect, this.#network, tracedRequest)
       }
@@ -581,6 +584,13 @@ export class Driver {
 }
 
 const END_OF_TURN: Input = { type: 'batch', inputs: [] }
+
+const UPKEEP: ReadonlySet<Message['type']> = new Set(['ping', 'pong', 'compare', 'sums'])
+
+function isUpkeep(input: Input): boolean {
+  if (input.type === 'message.received') return UPKEEP.has(input.message.type)
+  return input === END_OF_TURN || input.type === 'time.reached'
+}
 
 /** While a peer's answers are late, the node is told at most this often. */
 const PROGRESS_MS = 200

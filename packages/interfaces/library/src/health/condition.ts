@@ -40,6 +40,11 @@ export class DebouncedCondition {
     return holds ? this.#holds(now) : this.#doesNotHold(now)
   }
 
+  /** Whether the condition has begun to hold, and its end has not been reported. */
+  get isOpen(): boolean {
+    return this.#since !== undefined
+  }
+
   /** Whether the condition is reported, and holds or has stopped less than `ms` ago. */
   hasHeldWithin(ms: Millis, now: Millis): boolean {
     return this.isReported && now - (this.#overSince ?? now) < ms

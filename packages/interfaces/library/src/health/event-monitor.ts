@@ -1,5 +1,5 @@
 // Writes the node's event log: which nodes are down or back, whether the disk accepts writes, whether requests reach their quorums, which
-// nodes join and leave, and when copies are repaired. It takes a snapshot of the node every two seconds, and logs what has changed. A
+// nodes join and leave, and when copies are repaired. It takes snapshots of the node, and logs what has changed. A
 // lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
 
 import { wallMs } from '@halley/clock'
@@ -105,6 +105,11 @@ export class EventMonitor {
       ...(down.length === 0 ? [] : [['nodes', `${nodesAre(down)} down`] as const]),
       ...this.#warnings
     ])
+  }
+
+  /** Whether a node is down, or a condition has yet to end. A later check may then have something to log, even if nothing changes. */
+  get isAlert(): boolean {
+    return this.#settledPeers === undefined || this.#conditions.values().some(({ isOpen }) => isOpen)
   }
 
   check(snapshot: Snapshot, now: Millis): void {

@@ -1,4 +1,4 @@
-// Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator
+// Health checks of a running node. They run for the log (event-monitor.ts) while anything happens, and whenever a load balancer or an operator
 // asks. Each check takes a `Snapshot` of the node, and passes it to parts that keep the state between checks:
 //
 //   #monitor   logs what has changed since the last snapshot, and keeps a warning for each lasting condition
@@ -31,6 +31,8 @@ import type { SeenPeer, Snapshot } from './snapshot.ts'
 import { udpPortWarning } from './udp-port.ts'
 
 const CHECK_MS = 2_000
+/** The checks stop when nothing has happened for this long. Then one runs at this interval, because counts of copies fall due without an event. */
+const REST_MS = 20_000
 
 /**
  * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
@@ -56,6 +58,8 @@ interface MonitoredNode {
   /** Whether this node's disk has a version of the object. */
   readonly stores: (key: string) => boolean
   readonly addressBook: Pick<AddressBook, 'nodes'>
+  /** Takes a function to call whenever the node does more than its upkeep. If absent, the checks never rest. */
+  readonly watch?: (onActivity: () => void) => void
   readonly requests: Pick<OperatorRequests, 'survey' | 'surveyInBackground'>
 }
 
@@ -85,6 +89,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     | undefined
   /** The peers of the last snapshot. The same array is used while they are unchanged, which lets the monitors skip them. */
   #seen: { readonly of: unknown; readonly peers: readonly SeenPeer[] } | undefined
+  #checks: { readonly everyMs: Millis; readonly stop: () => void } | undefined
+  /** Checks since the last activity. */
+  #quietChecks = 0
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -106,11 +113,16 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     })
   }
 
-  /** Checks the node every two seconds. Returns a function that stops this. */
+  /** Begins the checks. Returns a function that stops them. */
   begin(monitored: MonitoredNode): () => void {
     this.#monitored = monitored
     this.#countSchedule.changed(this.clock.steady())
-    return this.clock.every(CHECK_MS, () => this.#check(monitored))
+    this.#checkEvery(CHECK_MS)
+    monitored.watch?.(() => this.#wake())
+    return () => {
+      this.#checks?.stop()
+      this.#checks = undefined
+    }
   }
 
   // ── for operators ──
@@ -265,10 +277,23 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 
   // ── checks ──
 
+  #checkEvery(everyMs: Millis): void {
+    this.#checks?.stop()
+    const stop = this.clock.every(everyMs, () => this.#check(this.#monitored as MonitoredNode))
+    this.#checks = { everyMs, stop }
+  }
+
+  #wake(): void {
+    this.#quietChecks = 0
+    if (this.#checks?.everyMs === REST_MS) this.#checkEvery(CHECK_MS)
+  }
+
   #check(monitored: MonitoredNode): void {
     const now = this.clock.steady()
     const snapshot = this.#snapshotOf(monitored)
     this.#monitor.check({ ...snapshot, storageUsed: monitored.node.storageUsed(now) }, now)
+    if (monitored.watch === undefined || this.#monitor.isAlert) this.#wake()
+    else if (++this.#quietChecks === REST_MS / CHECK_MS) this.#checkEvery(REST_MS)
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
     void this.disk.tryAgain(now)

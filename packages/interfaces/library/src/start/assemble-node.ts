@@ -123,9 +123,20 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const stores = (key: string) => hasVersion(opened.storage, key as Key)
   const { addressBook } = opened
   const isOpen = () => admitsStrangers(network)
-  closers.push(
-    health.begin({ node, network, isOpen, counters, quorum, isStrict, copies, requests, stores, addressBook })
-  )
+  const watch = (onActivity: () => void) => (driver.onActivity = onActivity)
+  const monitored = {
+    node,
+    network,
+    isOpen,
+    counters,
+    quorum,
+    isStrict,
+    copies,
+    requests,
+    stores,
+    addressBook
+  }
+  closers.push(health.begin({ ...monitored, watch }))
   let isLeaving = false
   const running = runningNode({
     ...opened,
