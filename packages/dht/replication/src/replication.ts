@@ -27,6 +27,7 @@ import {
   type Message,
   type Millis,
   type NodeId,
+  type ObjectRecord,
   type ReadScope,
   Tenures,
   withVotes
@@ -127,6 +128,10 @@ export class Replication {
     // The hash trees over this node's durable copies, which anti-entropy compares.
     const trees = new Trees(new StoredBytes(options, counts))
 
+    const changed = (key: Key, record: ObjectRecord, isOwn = false): void => {
+      this.#subscribers.changed(key, record, isOwn)
+      this.#watchedKeys.changed(key, record, isOwn)
+    }
     const replica: Replica = new Replica({
       ...init,
       n: options.quorum.n,
@@ -138,10 +143,9 @@ export class Replication {
         options.isOpenNetwork
           ? withVotes(merged, held, { voter: self, n: options.quorum.n, now: agreedTime() })
           : merged,
-      changed: (key, record, isOwn) => {
-        this.#subscribers.changed(key, record, isOwn)
-        this.#watchedKeys.changed(key, record, isOwn)
-      },
+      changed,
+      // Watchers listen only to the homes. A notice makes them read the object, which finds it at the fallbacks.
+      missed: changed,
       onSiblings: (key) => this.#background.merges.onSiblings(key),
       timersChanged: (key, dueAt) => this.#background.timers.stored(key, dueAt),
       localDropped: () => this.counts.add('localsDropped'),

@@ -1,6 +1,6 @@
 // What the tests of replica.ts begin with.
 import assert from 'node:assert/strict'
-import { Counts, EMPTY_RECORD } from '@halley/model'
+import { Counts, EMPTY_RECORD, type ObjectRecord } from '@halley/model'
 import { actor } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'
@@ -24,7 +24,8 @@ export function createReplica(
   epoch = 0,
   vectors: VectorOptions = REPLICATION_DEFAULTS,
   database = actor('a'),
-  writer = actor('a')
+  writer = actor('a'),
+  missed: (key: string, record: ObjectRecord) => void = () => {}
 ): Replica {
   return new Replica({
     ...{
@@ -37,6 +38,7 @@ export function createReplica(
       isPurgeable: () => false,
       writeOwned: () => assert.fail('no key is owned'),
       mayBeForgotten: () => false,
+      missed,
       emit
     },
     ...{ vectors, now: () => 0, changed: () => {}, onSiblings: () => {}, timersChanged: () => {} }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ObjectRecord, RECORD_SIBLINGS } from '@halley/model'
 import { actor, record, show, sibling } from '../../model/test/words.ts'
-import { NOTHING, setUp, storing } from './replica-set-up.ts'
+import { createReplica, NOTHING, setUp, storing } from './replica-set-up.ts'
 import { BROKEN, local, put } from './words.ts'
 
 describe('replica: a disk that refuses', () => {
@@ -15,6 +15,16 @@ describe('replica: a disk that refuses', () => {
     replica.read('k', log.reader('r1'))
     replica.loaded('k', NOTHING)
     assert.deepEqual(log.take(), ['load k', 'r1 reads {}'])
+  })
+
+  it('reports the record that it has missed, so that watchers look for it at the fallbacks', () => {
+    const missed: string[] = []
+    const note = (key: string, record: ObjectRecord) => missed.push(`${key} ${show(record)}`)
+    const replica = createReplica(() => {}, 0, undefined, undefined, undefined, note)
+    replica.write('k', { record: record('{b1} b1=x') }, { stored() {}, refused() {} })
+    replica.loaded('k', NOTHING)
+    replica.unwritten(0, BROKEN)
+    assert.deepEqual(missed, ['k {b1} b1=x'])
   })
 
   it('leaves later writes to start from the durable copy, under another name', () => {

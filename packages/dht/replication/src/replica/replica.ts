@@ -83,6 +83,8 @@ export interface ReplicaInit extends RevisionRules {
   readonly localDropped?: () => void
   /** A copy was refused, because it would exceed a quota. */
   readonly overQuota?: () => void
+  /** A quota or the disk has refused this record. Fallbacks may store it instead. */
+  readonly missed?: (key: Key, record: ObjectRecord) => void
   /** Whether the record must be refused if there is no copy of its key, because it may have been deleted (see repair/long-absence.ts). */
   readonly mayBeForgotten: (record: ObjectRecord) => boolean
   /** Verifies a write to an owned key, and then writes its `replacement` here. */
@@ -291,6 +293,7 @@ export class Replica {
     if (!this.#isDiskRefusing) this.#rules = { ...this.#rules, actor: actorOfStart(this.#rules.actor, 1) }
     this.#isDiskRefusing = true
     this.#fullUntil = this.#init.now() + FULL_MS
+    const { record } = entry.latest as Copy
     const refused = [...entry.storing.acknowledge, ...entry.unacknowledged]
     if (entry.storing.forgets && entry.disowned === undefined) this.#maybeDropped.add(entry.key)
     entry.storing = undefined
@@ -303,6 +306,7 @@ export class Replica {
     for (const { writer } of refused) writer.refused(failure)
     if (mustReload) for (const { writer } of entry.writes.splice(0)) writer.refused(failure)
     else this.#proceed(entry)
+    this.#init.missed?.(entry.key, record)
   }
 
   // ── from change to store ──
@@ -369,6 +373,7 @@ export class Replica {
       if (change.edits === undefined) {
         this.#fullUntil = this.#init.now() + FULL_MS
         this.#init.overQuota?.()
+        this.#init.missed?.(entry.key, record)
       }
       return writer.refused(growth)
     }
