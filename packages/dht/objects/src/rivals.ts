@@ -16,12 +16,14 @@ import {
   hasSeveralIncarnations,
   holderOf,
   incarnationOf,
+  isTableOfRivals,
   NOT_THE_HANDLERS_FAULT,
   type ObjectRecord,
   outrankedIn,
   type PeerRules,
   packLocal,
   parseStub,
+  RIVALS_MARK,
   type Sibling,
   sameDot,
   sha256,
@@ -200,18 +202,12 @@ export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
 
 // ── `local` ──
 //
-// A replica stores one `local` for a key. While there are rivals, that is a table: [MARK, { incarnation: its encoded local }].
-
-const MARK = '\0 the local states of rivals'
-
-/** The bytes that every encoded table begins with: those of an empty table, without its last byte. */
-const TABLE_START = encodeValue([MARK, {}]).subarray(0, -1)
+// A replica stores one `local` for a key. While there are rivals, that is a table (model/src/stored/local-state.ts).
 
 type Table = Readonly<Record<string, EncodedValue>>
 
 function tableIn(local: EncodedValue | null): Table | undefined {
-  if (local === null || Buffer.compare(local.subarray(0, TABLE_START.length), TABLE_START) !== 0)
-    return undefined
+  if (local === null || !isTableOfRivals(local)) return undefined
   // A handler can make its own `local` begin with these bytes, so the content is checked.
   const [, table] = decodeBoxed(local, 'the local state', Number.POSITIVE_INFINITY) as [string, unknown]
   const entries = Object.entries(table ?? {}).filter(([, value]) => value instanceof Uint8Array)
@@ -219,7 +215,7 @@ function tableIn(local: EncodedValue | null): Table | undefined {
 }
 
 function encoded(table: Table): EncodedValue {
-  return encodeValue([MARK, table], 'the local state', Number.POSITIVE_INFINITY)
+  return encodeValue([RIVALS_MARK, table], 'the local state', Number.POSITIVE_INFINITY)
 }
 
 /** `local` for an event: the object's own, or the table if there are rivals. What is stored may have the other form, if rivals have come or gone since. */

@@ -5,7 +5,7 @@
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one
 import { INCARNATION_DIGITS } from '../limits.ts'
 import type { Millis } from '../time.ts'
-import type { EncodedValue } from '../values/value.ts'
+import { type EncodedValue, encodeValue } from '../values/value.ts'
 
 /** For each timer, by name: when the last tick that has run was due. */
 export type Ticks = ReadonlyMap<string, Millis>
@@ -32,9 +32,23 @@ export function unpackLocal(incarnations: readonly string[], packed: Uint8Array 
   return end < packed.length ? packed.subarray(end) : null
 }
 
-/** The ticks that have run, if they belong to one of these incarnations. */
+/** The ticks that have run, if they belong to one of these incarnations. Rivals share theirs, so those stay with whichever rival remains. */
 export function unpackTicks(incarnations: readonly string[], packed: Uint8Array | null): Ticks {
-  return packed === null || !belongs(incarnations, packed) ? NO_TICKS : readTicks(packed).ticks
+  if (packed === null) return NO_TICKS
+  const { ticks, end } = readTicks(packed)
+  if (belongs(incarnations, packed)) return ticks
+  const state = Buffer.from(packed.subarray(end))
+  return isTableOfRivals(state) && incarnations.some((born) => state.includes(born)) ? ticks : NO_TICKS
+}
+
+/** While a key has rivals, the state is a table: [RIVALS_MARK, { incarnation: its encoded state }]. */
+export const RIVALS_MARK = '\0 the local states of rivals'
+
+/** The bytes that every encoded table begins with: those of an empty table, without its last byte. */
+const TABLE_START = encodeValue([RIVALS_MARK, {}]).subarray(0, -1)
+
+export function isTableOfRivals(state: EncodedValue): boolean {
+  return Buffer.compare(state.subarray(0, TABLE_START.length), TABLE_START) === 0
 }
 
 /** Removes the state; returns `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
