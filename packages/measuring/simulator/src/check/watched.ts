@@ -91,6 +91,8 @@ function shownOf(record: ObjectRecord, now: Millis): string {
   return textOf(distinctSiblings(liveSiblings(record, now)).map(({ dot }) => dot))
 }
 
+/** Sorted, because a get shows outranked rivals first. */
 function textOf(dots: readonly Dot[]): string {
-  return dots.length === 0 ? 'no object' : dots.map(({ actor, counter }) => `${actor}:${counter}`).join(' ')
+  const names = dots.map(({ actor, counter }) => `${actor}:${counter}`)
+  return dots.length === 0 ? 'no object' : names.sort().join(' ')
 }
