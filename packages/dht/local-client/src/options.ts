@@ -241,7 +241,7 @@ export interface WriteResult extends Answer {
   readonly code?: string
   /** For a put with code: the object did not take the code, and still runs its former code. */
   readonly codeKept?: true
-  /** For a put with `ttl`: its `onUpdate` has kept the object, whose lifetime the put has therefore not changed. */
+  /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
   readonly ttlIgnored?: true
   /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
   readonly warnings?: readonly {

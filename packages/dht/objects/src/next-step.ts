@@ -96,7 +96,14 @@ export function nextStep(facts: EventFacts): Step {
 
 function replicatedStep(facts: EventFacts): Step {
   const step = stepOf(facts)
-  return step.do === 'commit' ? withOwnReplication(step, facts) : step
+  return step.do === 'commit' ? withTtlNotice(withOwnReplication(step, facts), facts) : step
+}
+
+/** Makes the answer to a put say if no new version has the lifetime that the put asks for. */
+function withTtlNotice(step: Step, { request }: EventFacts): Step {
+  if (step.do !== 'commit' || request.op !== 'put' || request.expiresAt === undefined) return step
+  if (step.edits.some(({ content }) => content?.expiresAt === request.expiresAt)) return step
+  return { ...step, answer: (...stored) => ({ ...step.answer(...stored), ttlIgnored: true }) }
 }
 
 /** Adds a receipt to the write of a retry, so that a delayed earlier attempt is not carried out (dht/model/src/record/receipts.ts). */

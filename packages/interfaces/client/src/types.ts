@@ -155,7 +155,7 @@ export interface WriteResult extends Answer {
   readonly versions: readonly string[]
   /** For a put with a signature: whether the node that stored it accepts the operator's key. */
   readonly signed?: boolean
-  /** For a put with `ttl`: its `onUpdate` has kept the object, whose lifetime the put has therefore not changed. */
+  /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
   readonly ttlIgnored?: true
   /** What the object answered, with `comet.answer`. */
   readonly value?: Value

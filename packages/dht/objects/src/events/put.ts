@@ -138,9 +138,7 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
   const isStored = deciders.length === 0 || decisions.some(({ decision }) => decision === 'accept')
   const failure = isStored ? replacementRefusal(live) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
-  const step = commitPut(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
-  if (step.do !== 'commit' || isStored || request.expiresAt === undefined) return step
-  return { ...step, answer: (...stored) => ({ ...step.answer(...stored), ttlIgnored: true }) }
+  return commitPut(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
 }
 
 function updateEdits(

@@ -211,7 +211,7 @@ function noticesOf(
 }
 
 const TTL_IGNORED =
-  '--ttl has had no effect, because onUpdate kept the object with its lifetime. Let the object end itself with a timer, which onUpdate can renew.'
+  '--ttl has had no effect, because the object has kept its lifetime, or chooses its own. Let the object end itself with a timer, which onUpdate can renew.'
 const SIGNED = 'valid: the object may address other keys'
 const UNSIGNED =
   'not accepted: the node does not know the operator, or the key is revoked, so the object may not address other keys'
