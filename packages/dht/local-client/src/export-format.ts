@@ -207,7 +207,7 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
 }
 
 /** The lineage names dots, which mean nothing where the version is imported. Nor does the failure of a timer. */
-function versionOf({ lineage: _, timerFailure: __, ...sibling }: Sibling): ExportedVersion {
+function versionOf({ lineage: _, timerFailures: __, ...sibling }: Sibling): ExportedVersion {
   const { state, code, timers, quorum, owner, expiresAt } = sibling
   return {
     value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),

@@ -240,7 +240,7 @@ export interface VersionSummary {
   /** Absent if it has no rows. */
   readonly rows?: Totals
   readonly timers?: readonly Timer[]
-  readonly timerFailure?: TimerFailure
+  readonly timerFailures?: readonly TimerFailure[]
   readonly writtenAt: Millis
   readonly expiresAt?: Millis
 }

@@ -60,10 +60,12 @@ type Asking = Pick<Turn, 'request' | 'caller'> & { readonly options: { readonly 
 /** @param versions with their owners verified */
 export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSummary[] {
   return versions.map((version) => {
-    if (version.timerFailure === undefined) return summary(version)
-    const { message: _, ...withoutMessage } = version.timerFailure
-    const timerFailure = maySeeState(turn, version, versions) ? version.timerFailure : withoutMessage
-    return { ...summary(version), timerFailure }
+    const { timerFailures: all } = version
+    if (all === undefined) return summary(version)
+    const timerFailures = maySeeState(turn, version, versions)
+      ? all
+      : all.map(({ message: _, ...rest }) => rest)
+    return { ...summary(version), timerFailures }
   })
 }
 

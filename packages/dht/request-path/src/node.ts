@@ -332,6 +332,7 @@ export class Node {
       this.membership,
       this.standing,
       this.#objects,
+      this.#backgroundEvents,
       this.#intake.replies,
       this.#origin,
       this.#replication,

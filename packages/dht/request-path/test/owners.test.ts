@@ -25,7 +25,7 @@ for (const forms of [FORMS.release06, FORMS.release07])
   })
 
 it('a response for 0.6.0 has nothing that it would refuse', () => {
-  const timerFailure = { timer: 't', at: 0, code: 'HANDLER_THREW' }
+  const timerFailures = [{ timer: 't', at: 0, code: 'HANDLER_THREW' }]
   for (const [parts, earlier] of [
     [
       { op: 'get', replies: [{ silent: true, ownedBy }] },
@@ -33,7 +33,7 @@ it('a response for 0.6.0 has nothing that it would refuse', () => {
     ],
     [{ op: 'put', ttlIgnored: true }, { op: 'put' }],
     [
-      { op: 'inspect', versions: [{ owner: 'A', ownedBy, handedTo: 'nobody', timerFailure }] },
+      { op: 'inspect', versions: [{ owner: 'A', ownedBy, handedTo: 'nobody', timerFailures }] },
       { op: 'inspect', versions: [{ owner: 'A' }] }
     ]
   ])

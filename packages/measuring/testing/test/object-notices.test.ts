@@ -1,6 +1,7 @@
 // Tests what an author is told about a single object: why its timer has failed, and that a put has ignored its lifetime.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { TimerFailure } from '@halley/model'
 import { createOperatorKey } from 'halley'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
@@ -15,7 +16,7 @@ const failing = (more = '') => `export default {
 }`
 
 const failureAt = async (node: TestNode, key: string, options?: object) =>
-  (await node.inspect(key, options)).versions[0]!.timerFailure!
+  (await node.inspect(key, options)).versions[0]!.timerFailures?.[0] as TimerFailure
 
 test('any node tells why a timer has failed or was dropped, until it succeeds or the code changes', async () => {
   await using network = await createTestNetwork({ open: true, nodes: 3 })
@@ -67,7 +68,7 @@ const atReplicas = (options: string, more = '') => `export default {
   ${more}
 }`
 
-test('any node tells why a timer at each replica has failed, at the cost of one write a minute', async () => {
+test('any node tells why a timer at each replica has failed, at the cost of one write', async () => {
   await using network = await createTestNetwork({ open: true, nodes: 4 })
   const [node, other] = network.nodes as Nodes
   const ownerKey = createOperatorKey().privateKey
@@ -77,17 +78,45 @@ test('any node tells why a timer at each replica has failed, at the cost of one 
   const { at, message, ...failure } = await failureAt(other, 'often')
   assert.deepEqual(failure, { timer: 'pulse', code: 'HANDLER_THREW', line: 4 })
   assert.match(message!, /secret/)
+  assert.equal((await other.inspect('once')).versions.length, 1)
   const { isDropped, message: hidden } = await failureAt(other, 'once')
   assert.deepEqual([isDropped, hidden], [true, undefined])
   assert.match((await failureAt(other, 'once', { ownerKey })).message!, /secret/)
   assert.doesNotMatch(JSON.stringify(network.nodes.map((one) => one.logs('once'))), /secret/)
 
   const { context } = await other.get('often')
-  await network.advance('40s')
-  assert.equal((await other.get('often')).context, context)
-  await network.advance('30s')
-  assert.ok((await failureAt(other, 'often')).at >= at + 60_000)
-  assert.equal((await other.get('often')).siblings, undefined)
+  await network.advance('2m')
+  assert.deepEqual([(await other.get('often')).context, (await failureAt(other, 'often')).at], [context, at])
+})
+
+test('each timer has its own failure, and of dropped ones the latest are kept', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [node] = network.nodes as Nodes
+  const code = `export default {
+    onPut() { for (const name of 'ab') comet.setTimer(name, { every: '5s', on: 'replica' }) },
+    onUpdate({ names, isFixed }) {
+      this.isFixed = isFixed
+      for (const name of names) comet.setTimer(name, { after: '1s' })
+    },
+    onTimer({ name }) { if (name !== 'c' || !this.isFixed) throw new Error(name) }
+  }`
+  const failed = async () => (await node.inspect('k')).versions[0]!.timerFailures!.map(({ timer }) => timer)
+  await node.put('k', { code })
+  await node.put('k', { value: { names: ['c'], isFixed: false } })
+  await network.advance('10s')
+  assert.deepEqual((await failed()).sort(), ['a', 'b', 'c'])
+  await node.put('k', { value: { names: [], isFixed: true } })
+  await network.advance('20s')
+  assert.deepEqual((await failed()).sort(), ['a', 'b'])
+  const { context } = await node.get('k')
+  await network.advance('20s')
+  assert.equal((await node.get('k')).context, context)
+  for (const names of ['defghijklm', 'nopqrstuvw']) {
+    await node.put('k', { value: { names: [...names], isFixed: true } })
+    await network.advance('2m')
+  }
+  const kept = await failed()
+  assert.deepEqual([kept.length, [...'abnopqrstuvw'].filter((name) => !kept.includes(name))], [16, []])
 })
 
 test('the failure of a timer at a replica undoes no deploy and no deletion of a partition', async () => {
@@ -107,7 +136,7 @@ test('the failure of a timer at a replica undoes no deploy and no deletion of a 
   assert.equal((await right.get('deleted')).found, false)
 })
 
-test('a put says so if onUpdate keeps the object with its lifetime', async () => {
+test('a put says so if the object keeps its lifetime, or chooses its own', async () => {
   await using network = await createTestNetwork({ nodes: 4 })
   const code = `export default { onUpdate(incoming) { if (incoming.replace) return incoming; this.n = incoming.n } }`
   for (const node of [network.nodes[3]!, network.nodes[3]!.ordered]) {
@@ -118,4 +147,6 @@ test('a put says so if onUpdate keeps the object with its lifetime', async () =>
     assert.equal(await isIgnored({ value: { n: 3 } }), undefined)
     assert.equal(await isIgnored({ value: { replace: true }, ttl: '2h' }), undefined)
   }
+  const choosing = `export default { replication: { lifetime: '1h' } }`
+  assert.equal((await network.nodes[0]!.put('own', { code: choosing, ttl: '1m' })).ttlIgnored, true)
 })

@@ -53,8 +53,8 @@ test('an empty log prints a note, but nothing with --json', async (t) => {
 
 test('a timer’s failure at another node is shown, unless this node has logged one', async (t) => {
   const node = new FakeNode()
-  const timerFailure = { timer: 'end', at: 0, code: 'HANDLER_THREW', line: 4, isDropped: true } as const
-  node.inspecting = async () => ({ ...INSPECTED, versions: [{ ...INSPECTED.versions[0]!, timerFailure }] })
+  const timerFailures = [{ timer: 'end', at: 0, code: 'HANDLER_THREW', line: 4, isDropped: true }] as const
+  node.inspecting = async () => ({ ...INSPECTED, versions: [{ ...INSPECTED.versions[0]!, timerFailures }] })
   const lines: LogLine[] = []
   const url = await logging(t, lines, node)
   const shown = async (...flags: string[]) => (await captured('logs', 'k', '--node', url, ...flags)).out

@@ -11,7 +11,7 @@ export function toResponseOf06(response: ClientResponse): ClientResponse {
     case 'inspect':
       return {
         ...response,
-        versions: response.versions.map(({ ownedBy, handedTo, timerFailure, ...version }) => version)
+        versions: response.versions.map(({ ownedBy, handedTo, timerFailures, ...version }) => version)
       }
     default: {
       const { ttlIgnored, ...earlier } = response

@@ -26,7 +26,7 @@ import {
 import { OWNERSHIP, type Ownership, ownershipAmong, titleOf } from './ownership.ts'
 import { prune, touch } from './pruning.ts'
 import { outrankedIn, withoutOutranked } from './seniority.ts'
-import { TIMER_FAILURE, type Timer, type TimerFailure } from './timer.ts'
+import { TIMER_FAILURES, type Timer, type TimerFailure } from './timer.ts'
 import {
   type Actor,
   compareDots,
@@ -69,15 +69,15 @@ export interface Content extends Extensible {
   readonly lineage?: Lineage
   /** The key that the code belongs to. It counts only once it has been verified (packages/dht/objects/src/owners.ts). */
   readonly ownership?: Ownership
-  /** The last failure of a timer, until the code changes, or that timer succeeds as a primary one. */
-  readonly timerFailure?: TimerFailure
+  /** A failure of each timer, oldest first. It stays until the code changes, or the timer succeeds as a primary one. */
+  readonly timerFailures?: readonly TimerFailure[]
 }
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
 export const CONTENT_FIELDS = new TaggedFields<Content>({
   lineage: { tag: 2, codec: LINEAGE },
   ownership: { tag: 3, codec: OWNERSHIP },
-  timerFailure: { tag: 4, codec: TIMER_FAILURE }
+  timerFailures: { tag: 5, codec: TIMER_FAILURES }
 })
 
 /** A version with the dot, or id, of the write that made it. */

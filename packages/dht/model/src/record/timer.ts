@@ -9,9 +9,9 @@
 // many followed it.
 
 import { sha256 } from '../key.ts'
-import { TIMER_NAME_BYTES } from '../limits.ts'
+import { TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
 import type { Millis } from '../time.ts'
-import { FLAG, flagged, optional, PRESENCE, text, utf8, whole } from '../wire/codecs.ts'
+import { FLAG, flagged, list, optional, PRESENCE, text, utf8, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 
 /**
@@ -55,7 +55,7 @@ export interface TimerFailure {
 
 export const TIMER_FAILURE_CHARACTERS = 400
 
-export const TIMER_FAILURE = flagged({
+const TIMER_FAILURE = flagged({
   timer: utf8(TIMER_NAME_BYTES),
   at: whole(),
   code: text(64),
@@ -63,6 +63,8 @@ export const TIMER_FAILURE = flagged({
   line: optional(whole()),
   isDropped: FLAG
 })
+
+export const TIMER_FAILURES = list(TIMER_FAILURE, TIMERS)
 
 /** What onTimer is told about a tick. */
 export interface Tick {

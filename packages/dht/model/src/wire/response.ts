@@ -14,7 +14,7 @@ import {
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { OWNER_KEY } from '../record/ownership.ts'
-import { TIMER_FAILURE } from '../record/timer.ts'
+import { TIMER_FAILURES } from '../record/timer.ts'
 import {
   type ClientResponse,
   type GetResponse,
@@ -207,7 +207,7 @@ const VERSION = merged(
     rows: optional(struct({ count: whole(), bytes: whole() })),
     ownedBy: optional(OWNER_KEY),
     handedTo: optional(OWNER_KEY),
-    timerFailure: optional(TIMER_FAILURE)
+    timerFailures: optional(TIMER_FAILURES)
   })
 ) as Codec<VersionSummary>
 

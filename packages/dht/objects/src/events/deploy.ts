@@ -135,7 +135,7 @@ function upgrade(
 
 function contentOf(
   facts: EventFacts<PutRequest>,
-  { dot: _, timers, timerFailure, ...version }: Sibling,
+  { dot: _, timers, timerFailures, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
   const { request, caller, now } = facts
@@ -146,7 +146,7 @@ function contentOf(
   const removed = isSameCode ? version.code?.removed : outcome.removed
   return {
     ...version,
-    ...(isSameCode && timerFailure && { timerFailure }),
+    ...(isSameCode && timerFailures && { timerFailures }),
     ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, facts),
     code: { ...code, handlers, ...trustOf(facts, handlers), ...(removed && { removed }) },
     state,

@@ -22,6 +22,7 @@ import {
   retryName,
   type Sibling,
   TIMER_FAILURE_CHARACTERS,
+  TIMERS,
   type Tick,
   type Ticks,
   type Timer,
@@ -108,20 +109,22 @@ function contentAfter(
   tick: Tick,
   outcome: Outcome | undefined
 ): { readonly content: Content; readonly violation?: Failure | undefined } {
-  const { dot: _, timers, timerFailure, ...rest } = version
-  const content = timerFailure && timerFailure.timer !== tick.name ? { ...rest, timerFailure } : rest
+  const { dot: _, timers, ...rest } = version
+  const content = withFailure(rest, tick.name)
   const { now } = facts
   if (outcome === undefined) {
     const left = (timers ?? []).filter(({ name }) => name !== tick.name)
-    return { content: { ...content, ...sorted(left), timerFailure: noted(tick, NO_HANDLER, now, true) } }
+    return {
+      content: { ...withFailure(rest, tick.name, noted(tick, NO_HANDLER, now, true)), ...sorted(left) }
+    }
   }
   const failed = (failure: Failure, violation?: Failure) => {
     const left = afterFailure(timers, tick, isInstance(version), now)
     const isGivenUp = left.length < (timers?.length ?? 0)
     // The failures of an instance are in the log of its class, which every node can show.
-    const note = isInstance(version) ? {} : { timerFailure: noted(tick, failure, now, isGivenUp) }
+    const note = isInstance(version) ? undefined : noted(tick, failure, now, isGivenUp)
     return {
-      content: { ...content, ...sorted(left), ...note },
+      content: { ...withFailure(rest, tick.name, note), ...sorted(left) },
       violation: isGivenUp ? givenUp(tick) : violation
     }
   }
@@ -140,6 +143,16 @@ function contentAfter(
   return violation === undefined
     ? { content: { ...content, ...after, ...state } }
     : failed(violation, violation)
+}
+
+/** The content with this failure of the timer in place of its last one, or with none. Dropped timers could add up, so the oldest failures go. */
+function withFailure(
+  { timerFailures = [], ...content }: Content,
+  timer: string,
+  failure?: TimerFailure
+): Content {
+  const kept = timerFailures.filter((one) => one.timer !== timer).concat(failure ?? [])
+  return kept.length === 0 ? content : { ...content, timerFailures: kept.slice(-TIMERS) }
 }
 
 function noted(
@@ -189,7 +202,7 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   // An instance repeats a failed tick, so it stores when to retry. Otherwise the tick counts as done, with those that were missed.
   const isRepeated = outcome?.ok === false && isInstance(version)
   const timerFailure =
-    outcome?.ok === false && !isRepeated && !keepsFailure(version, timer.name, now)
+    outcome?.ok === false && !isRepeated && !keepsFailure(version, timer.name)
       ? noted(tick, outcome.failure, now, timer.every === undefined)
       : undefined
   return {
@@ -208,22 +221,20 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
 
 /** Stores the failure of a tick at a replica, unless the code has been replaced since. The write yields like that of an idle tick. */
 export function failedTickStep(facts: EventFacts, { codeHash, timerFailure }: FailedTick): Step {
-  const { live, quorum, now } = facts
+  const { live, quorum } = facts
   const version = live.findLast(({ code }) => code?.hash === codeHash)
-  if (version === undefined || keepsFailure(version, timerFailure.timer, now))
+  if (version === undefined || keepsFailure(version, timerFailure.timer))
     return { do: 'commit', edits: [], quorum, answer: contextOnly }
-  const { dot: _, ...content } = version
-  const supersedes = dotsOf(facts, version)
-  const edit: Edit = { supersedes, content: { ...content, timerFailure }, derived: 'unchanged' }
+  const { dot: _, ...rest } = version
+  const content = withFailure(rest, timerFailure.timer, timerFailure)
+  const edit: Edit = { supersedes: dotsOf(facts, version), content, derived: 'unchanged' }
   return { do: 'commit', edits: [edit], quorum, answer: contextOnly }
 }
 
-function keepsFailure({ timerFailure }: Sibling, timer: string, now: number): boolean {
-  return timerFailure?.timer === timer && now < timerFailure.at + REPLICA_FAILURE_MS
+/** All replicas may fail at every tick, and each write wakes the object's watchers. So only the first failure of their timer is stored. */
+function keepsFailure({ timerFailures = [] }: Sibling, name: string): boolean {
+  return timerFailures.some(({ timer }) => timer === name)
 }
-
-/** All replicas may fail at every tick, so the failure of their timer is stored only this often. */
-const REPLICA_FAILURE_MS = 60_000
 
 /** A failure if a tick found no onTimer, or if one at a replica changed more than `local`. */
 export function checkTick({ timer, source }: Invocation, outcome: Outcome): Outcome {

@@ -166,7 +166,7 @@ const PUT: RouteDescription = {
   answer: {
     ...WRITTEN,
     ...AFTER_PUT,
-    ttlIgnored: '`true` if `onUpdate` has kept the object, so that `ttl` has not changed its lifetime'
+    ttlIgnored: '`true` if `ttl` has not set the lifetime, because the object was kept or chooses its own'
   },
   errors: PUT_ERRORS,
   example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
@@ -259,7 +259,7 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailure`](../build/debugging.md#timers), `writtenAt` and `expiresAt` (milliseconds since 1970)',
+      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), `writtenAt` and `expiresAt` (milliseconds since 1970)',
     replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent:
@@ -401,9 +401,8 @@ function mayOperate(call: Call): boolean {
 /** The message of a failed timer may quote a state that `onGet` hides. This node may see it, but not each of its clients. */
 function withoutSecrets(inspection: Inspection): Inspection {
   const versions = inspection.versions.map((version) => {
-    if (version.timerFailure === undefined || !version.handlers.includes('onGet')) return version
-    const { message: _, ...timerFailure } = version.timerFailure
-    return { ...version, timerFailure }
+    if (version.timerFailures === undefined || !version.handlers.includes('onGet')) return version
+    return { ...version, timerFailures: version.timerFailures.map(({ message: _, ...rest }) => rest) }
   })
   return { ...inspection, versions }
 }

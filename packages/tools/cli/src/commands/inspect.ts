@@ -103,7 +103,7 @@ function show(
       expiresAt,
       ownedBy,
       handedTo,
-      timerFailure
+      timerFailures = []
     }) =>
       aligned([
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
@@ -116,8 +116,8 @@ function show(
           'rows',
           rows && `${grouped(rows.count)}, with ${grouped(rows.bytes)} of ${grouped(OBJECT_ROWS_BYTES)} bytes`
         ],
-        ...timers.map((timer) => ['timer', showTimer(timer, timerFailure)] as const),
-        ['failure', timerFailure && showTimerFailure(timerFailure, ownedBy)],
+        ...timers.map((timer) => ['timer', showTimer(timer, timerFailures)] as const),
+        ...timerFailures.map((failure) => ['failure', showTimerFailure(failure, ownedBy)] as const),
         ['written', new Date(writtenAt).toISOString()],
         ['put through', owner],
         ['expires', expiresAt === undefined ? undefined : new Date(expiresAt).toISOString()]
@@ -225,10 +225,10 @@ function showSend({ id, kind, to, method, sentAt, attempts, isAnswered, error }:
   return printableLine(`${what}, ${id}, sent ${new Date(sentAt).toISOString()}${why}`)
 }
 
-function showTimer({ name, due, every, on, failures }: Timer, failure: TimerFailure | undefined): string {
+function showTimer({ name, due, every, on, failures }: Timer, kept: readonly TimerFailure[]): string {
   const next = every === undefined ? 'once' : `every ${grouped(every)} ms`
   const where = on === 'primary' ? '' : ', separately at each replica'
-  const why = failure?.timer === name ? '' : ', "halley logs" says why'
+  const why = kept.some(({ timer }) => timer === name) ? '' : ', "halley logs" says why'
   const failed = failures === undefined ? '' : `; has failed ${plural(failures, 'time')}${why}`
   return `${name}: ${new Date(due).toISOString()}, ${next}${where}${failed}`
 }

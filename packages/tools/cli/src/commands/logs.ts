@@ -88,7 +88,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const hasFailedTick = first.flat().some(({ event, failed }) => event === 'timer' && failed)
   if (!json && !ofClass.isFound && !hasFailedTick) {
     const path = objectPath(key, '/inspect', ordered)
-    for (const line of await timerFailures(anyNode, path, warn)) terminal.out(line)
+    for (const line of await failuresKept(anyNode, path, warn)) terminal.out(line)
   }
   while (follow && (await outputDrained())) {
     await setTimeout(POLL_MS)
@@ -103,11 +103,11 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
 }
 
 /** The failures that the object itself has kept, whichever node ran its timers. */
-async function timerFailures(target: Target, path: string, warn: (text: string) => void): Promise<string[]> {
+async function failuresKept(target: Target, path: string, warn: (text: string) => void): Promise<string[]> {
   const answer = await ask<Inspected>(target, { method: 'GET', path, silenceMs: SILENCE_MS }).catch(asResult)
   if (!(answer instanceof CliError))
-    return answer.body.versions.flatMap(({ timerFailure, ownedBy }) =>
-      timerFailure ? showTimerFailure(timerFailure, ownedBy) : []
+    return answer.body.versions.flatMap(({ timerFailures = [], ownedBy }) =>
+      timerFailures.map((failure) => showTimerFailure(failure, ownedBy))
     )
   // The log of a deleted object is still of use.
   if (answer.code !== 'NOT_FOUND')
