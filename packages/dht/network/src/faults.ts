@@ -16,6 +16,9 @@ const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
 /** The errors of libp2p's decoders, and those of a bug that a message has triggered. */
 const FAULT_NAMES = /^(Invalid\w*|Type|Range|Syntax)Error$/
 
+/** libp2p's InvalidMultiaddrError when it closes the second of two connections to an address. */
+const DUPLICATE = 'Duplicate multiaddr connection'
+
 /** The reason may quote the peer, and ends up in the log. */
 const REASON_CHARACTERS = 200
 
@@ -43,7 +46,8 @@ export function watchStreams(libp2p: Libp2p, onFault: (fault: NetworkError) => v
 }
 
 function isFault(error: Error): boolean {
-  return error instanceof NetworkError ? FAULT_CODES.has(error.code) : FAULT_NAMES.test(error.name)
+  if (error instanceof NetworkError) return FAULT_CODES.has(error.code)
+  return FAULT_NAMES.test(error.name) && error.message !== DUPLICATE
 }
 
 /**

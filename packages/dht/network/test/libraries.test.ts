@@ -3,9 +3,11 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { describe, it, type TestContext } from 'node:test'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import type { Connection, MultiaddrConnection, Stream } from '@libp2p/interface'
+import { InvalidMultiaddrError } from '@libp2p/interface'
 import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { lpStream } from '@libp2p/utils'
@@ -64,6 +66,18 @@ describe('libp2p', () => {
     await lpStream(await inward.newStream(HALLEY_PROTOCOL)).write(bytes('x'))
     await until(() => inward.status !== 'open', 'the end of the connection')
     assert.deepEqual(faults, ['a bug'])
+  })
+
+  it('closes a duplicate connection with an error that is no fault of the peer', async (t) => {
+    const { host, faults, inward } = await pair(t)
+    const source = readFileSync(new URL('connection-manager/index.js', import.meta.resolve('libp2p')), 'utf8')
+    const [, message] = /abort\(new InvalidMultiaddrError\('(.+?)'/.exec(source) ?? []
+    const opened = Promise.withResolvers<Connection>()
+    await host.handle(HALLEY_PROTOCOL, (_, connection) => opened.resolve(connection))
+    await inward.newStream(HALLEY_PROTOCOL)
+    ;(await opened.promise).abort(new InvalidMultiaddrError(message))
+    await until(() => inward.status !== 'open', 'the end of the connection')
+    assert.deepEqual(faults, [])
   })
 
   it('gives a connection the timeline of its socket', async (t) => {
