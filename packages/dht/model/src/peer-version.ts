@@ -3,8 +3,7 @@
 //   halley/0.7.0 forms/39
 //
 // A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
-// once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER,
-// so only one earlier level has to be served.
+// once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER.
 
 export interface PeerVersion {
   readonly version: string

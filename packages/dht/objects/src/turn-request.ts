@@ -17,8 +17,9 @@ export interface TickRequest {
   readonly failed?: FailedTick
 }
 
-/** A tick at a replica has failed in the code with this hash. */
+/** A tick at a replica has failed in this incarnation of the object, and in the code with this hash. */
 export interface FailedTick {
+  readonly born: string
   readonly codeHash: string | undefined
   readonly timerFailure: TimerFailure
 }

@@ -89,6 +89,25 @@ test('any node tells why a timer at each replica has failed, at the cost of one 
   assert.deepEqual([(await other.get('often')).context, (await failureAt(other, 'often')).at], [context, at])
 })
 
+test('a failure that a replica has yet to store goes neither to new code nor to a new object', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [node] = network.nodes as Nodes
+  const code = `export default {
+    onUpdate() { comet.setTimer('pulse', { after: '1s', on: 'replica' }) },
+    onTimer() { throw new Error('failed') }
+  }`
+  const keys = ['deployed', 'created']
+  for (const key of keys) await node.put(key, { code })
+  for (const key of keys) await node.put(key, { value: {} })
+  await network.advance(1_500)
+  for (const key of keys) assert.equal((await failureAt(node, key)).timer, 'pulse')
+  await node.deploy('deployed', { code: 'export default { onTimer() {} }' })
+  await node.delete('created')
+  await node.put('created', { code })
+  await network.advance('10s')
+  for (const key of keys) assert.equal(await failureAt(node, key), undefined)
+})
+
 test('each timer has its own failure, and of dropped ones the latest are kept', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes as Nodes

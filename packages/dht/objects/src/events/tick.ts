@@ -208,7 +208,7 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   return {
     do: 'commit',
     edits: [],
-    failed: timerFailure && { codeHash: version.code?.hash, timerFailure },
+    failed: timerFailure && { born: version.born, codeHash: version.code?.hash, timerFailure },
     local: after,
     ticks: isRepeated
       ? ticksAfter(facts, retryName(live, timer.name), Math.round(retryAt))
@@ -219,10 +219,10 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   }
 }
 
-/** Stores the failure of a tick at a replica, unless the code has been replaced since. The write yields like that of an idle tick. */
-export function failedTickStep(facts: EventFacts, { codeHash, timerFailure }: FailedTick): Step {
+/** Stores the failure of a tick at a replica, unless the object or its code has been replaced since. The write yields like that of an idle tick. */
+export function failedTickStep(facts: EventFacts, { born, codeHash, timerFailure }: FailedTick): Step {
   const { live, quorum } = facts
-  const version = live.findLast(({ code }) => code?.hash === codeHash)
+  const version = live.findLast((one) => one.born === born && one.code?.hash === codeHash)
   if (version === undefined || keepsFailure(version, timerFailure.timer))
     return { do: 'commit', edits: [], quorum, answer: contextOnly }
   const { dot: _, ...rest } = version
