@@ -45,6 +45,18 @@ export function spreadOf(rounds: readonly number[]): Spread {
   return { median: figure(median(rounds)), plusMinus: Number(half.toPrecision(2)) }
 }
 
+/** Such as `120 ± 14`, for the figures of several rounds. A dash if they were not measured. */
+export function showRounds(rounds: readonly (number | null | undefined)[]): string {
+  const measured = rounds.filter((one) => Number.isFinite(one)) as number[]
+  const { median, plusMinus } = spreadOf(measured)
+  return measured.length > 1 && plusMinus > 0 ? `${count(median)} ± ${count(plusMinus)}` : count(median)
+}
+
+/** How `showRounds` is read. */
+export function meaningOfSpread(rounds: number): string {
+  return `Each figure is the median of ${rounds} rounds, ± half their range.`
+}
+
 /** Such as `120 ± 14 (2.4)`, with the multiple of `base` in brackets. */
 export function showSpread({ median, plusMinus }: Spread, base: Spread): string {
   return `${count(median)} ± ${count(plusMinus)} (${(median / base.median).toFixed(1)})`

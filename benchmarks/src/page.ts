@@ -8,6 +8,7 @@ import { percent } from './figures.ts'
 import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
 import type { PeersResult } from './suites/peers.ts'
+import type { RoundTripsResult } from './suites/round-trips.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 import { SUITES } from './suites.ts'
 import { summaryOf } from './summary.ts'
@@ -45,11 +46,15 @@ export async function renewPage(docs = DOCS): Promise<void> {
 function withSummary(readme: string): string {
   const known = readResult<PeersResult>('dht')!
   const unseen = readResult<UnseenResult>('unseen')
-  const setups = new Set((unseen === undefined ? [known] : [known, unseen]).map(setupOf))
-  const caption = `_\`npm run bench -- dht unseen\`: ${[...setups].join('; ')}_`
+  const trips = readResult<RoundTripsResult>('round-trips')
+  const results = [trips, known, unseen].filter((written) => written !== undefined)
+  const versions = [...new Set(results.map(({ version }) => version))].sort().join(' and ')
+  const machines = [...new Set(results.map(machineOf))].join('; ')
+  const caption = `_\`npm run bench -- round-trips dht unseen\`: Halley ${versions}, ${machines}_`
+  const summary = summaryOf(known.result.networks[0]!, unseen?.result, trips?.result.columns)
   const place = /(?:^\|.*\n)+\n_`npm run bench .*/m
   if (!place.test(readme)) throw new Error('the README has no table with "npm run bench" below it')
-  return readme.replace(place, () => `${summaryOf(known.result.networks[0]!, unseen?.result)}\n\n${caption}`)
+  return readme.replace(place, () => `${summary}\n\n${caption}`)
 }
 
 /** The text of each section of a page, by its first line. */
@@ -61,10 +66,10 @@ function sectionsOf(path: string): Map<string | undefined, string> {
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
   const suite = written.input === undefined ? name : `${name}=${written.input}`
-  return `_\`npm run bench -- ${suite}\`: ${setupOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
+  return `_\`npm run bench -- ${suite}\`: Halley ${written.version}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 
-function setupOf({ version, machine: { cores, model, busyBefore = 0 } }: Written): string {
+function machineOf({ machine: { cores, model, busyBefore = 0 } }: Written): string {
   const disturbed = busyBefore > BUSY ? `, of which other programs used ${percent(busyBefore)}` : ''
-  return `Halley ${version}, ${cores} cores (${model})${disturbed}`
+  return `${cores} cores (${model})${disturbed}`
 }

@@ -65,10 +65,10 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/dht.ts')
   },
   joins: {
-    what: 'what joins, visitors, lookups and connections cost as a network grows, beside hyperdht and kad-dht',
+    what: 'what joins, visitors, lookups and connections cost, beside hyperdht and kad-dht',
     takes: '9 min',
     input:
-      'numbers of nodes, by default 20,50,200, systems, and burst for 100 more at once; with names the result is not kept',
+      'numbers of nodes, by default 50, systems, and burst for 100 more at once; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
     heading: 'Joining',
     load: () => import('./suites/joins.ts')
@@ -82,7 +82,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   unseen: {
     what: 'what a request costs if its key is far from the node that asks, beside hyperdht',
     takes: '5 min',
-    input: 'numbers of nodes, by default 20,50,200',
+    input: 'numbers of nodes, by default 50,200',
     heading: 'Unseen keys',
     load: () => import('./suites/unseen.ts')
   },

@@ -1,25 +1,37 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
-import { count, sum, table } from './figures.ts'
+import { count, median, sum, table } from './figures.ts'
 import { IN_FLIGHT, type OneSize, PEERS, rowOf } from './suites/peers.ts'
+import type { RoundTripsResult } from './suites/round-trips.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 
 const SYSTEMS = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': 'kad-dht' }
 const UNSEEN_NODES = 200
 
 /** A dash stands for what was not measured. */
-export function summaryOf({ nodes, rows, failures }: OneSize, unseen: UnseenResult = []): string {
-  const median = (step: string) => (name: string) => {
+export function summaryOf(
+  { nodes, rows, failures }: OneSize,
+  unseen: UnseenResult = [],
+  trips: RoundTripsResult['columns'] = []
+): string {
+  const latency = (step: string) => (name: string) => {
     const row = rowOf(rows, name, step, IN_FLIGHT[0])
-    return row && cell(row.p50Ms, sum(Object.values(row.failures)))
+    return row && cell(row.p50Ms, ' ms', sum(Object.values(row.failures)))
   }
   const cpu = (figure: 'getCpuMs' | 'putCpuMs') => (name: string) => {
     const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
-    return row && cell(row[figure], row.failures)
+    return row && cell(median(row[figure]), ' ms', row.failures)
+  }
+  const roundTrips = (row: string) => (name: string) => {
+    const samples = trips.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
+    const answered = samples?.filter((one) => one !== null) ?? []
+    return samples && cell(median(answered), '', samples.length - answered.length)
   }
   const lines = {
-    [`get, known key, ${nodes} nodes: median`]: median('get'),
-    [`get, unseen key, ${UNSEEN_NODES} nodes: CPU`]: cpu('getCpuMs'),
-    [`put, ${nodes} nodes: median`]: median('put'),
+    'first get: round trips': roundTrips('get of a value'),
+    'first put: round trips': roundTrips('put'),
+    [`get, ${nodes} nodes: median`]: latency('get'),
+    [`put, ${nodes} nodes: median`]: latency('put'),
+    [`get, ${UNSEEN_NODES} nodes: CPU`]: cpu('getCpuMs'),
     [`put, ${UNSEEN_NODES} nodes: CPU`]: cpu('putCpuMs'),
     'a put is': (name: string) => PEERS.find((peer) => peer.name === name)?.acknowledged
   }
@@ -32,6 +44,6 @@ export function summaryOf({ nodes, rows, failures }: OneSize, unseen: UnseenResu
   )
 }
 
-function cell(ms: number, failures: number): string {
-  return `${count(ms)} ms${failures > 0 ? ` (${count(failures)} failed)` : ''}`
+function cell(value: number, unit: string, failures: number): string {
+  return `${count(value)}${unit}${failures > 0 ? ` (${count(failures)} failed)` : ''}`
 }

@@ -17,7 +17,7 @@ test('joins keeps the sizes that a system has reached before it crashed', async 
       [4, 'crashed', undefined]
     ]
   )
-  assert.match(show({ bareConnectionMs: 1, networks }), /\| not measured +\| +\| +crashed \|/)
+  assert.match(show({ networks }), /\| not measured +\| +\| +crashed \|/)
 })
 
 test('joins ends a system that hangs', async (t) => {

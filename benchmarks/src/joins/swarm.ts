@@ -1,6 +1,5 @@
 // A child process that hosts many nodes of one system, for the suites `joins` and `unseen`. The parent calls the functions of `swarm`.
 import { setTimeout as pause } from 'node:timers/promises'
-import { createLibp2p } from 'libp2p'
 import { sum } from '../figures.ts'
 import { serveParent } from '../network/child.ts'
 import type { StartInMemory, System } from '../systems/system.ts'
@@ -80,10 +79,14 @@ const swarm = {
   },
 
   /** What `request` costs all nodes together. */
-  async costOf(op: 'put' | 'get', count: number): Promise<Record<'cpuMs' | 'dials' | 'failures', number>> {
+  async costOf(
+    op: 'put' | 'get',
+    from: number,
+    count: number
+  ): Promise<Record<'cpuMs' | 'dials' | 'failures', number>> {
     const dials = (): number => sum(nodes.map((node) => node.dials?.() ?? Number.NaN))
     const [cpuBefore, dialsBefore] = [cpuMs(), dials()]
-    const failures = await swarm.request(op, 0, count)
+    const failures = await swarm.request(op, from, count)
     return { cpuMs: cpuMs() - cpuBefore, dials: dials() - dialsBefore, failures }
   },
 
@@ -113,21 +116,6 @@ const swarm = {
     const { heapUsed, arrayBuffers, rss } = process.memoryUsage()
     const connections = sum(nodes.map(connectionsOf))
     return { heapBytes: heapUsed + arrayBuffers, residentBytes: rss, connections }
-  },
-
-  /** The CPU time of both ends for a connection with one stream in bare libp2p, by which figures from two machines can be compared. */
-  async bareConnection(times: number) {
-    const { bareOptions } = await import('../systems/kad-dht.ts')
-    const [dialler, listener] = [await createLibp2p(bareOptions()), await createLibp2p(bareOptions())]
-    await listener.handle('/bench/1.0.0', (stream) => stream.close())
-    const connect = async (): Promise<void> => {
-      for (let left = times; left > 0; left--) {
-        const connection = await dialler.dial(listener.getMultiaddrs(), { force: true })
-        await (await connection.newStream('/bench/1.0.0')).close()
-      }
-    }
-    await connect()
-    return (await timed(connect)).cpuMs / times
   }
 }
 

@@ -2,13 +2,14 @@
 //
 // The network of each system grows from one size to the next. All its nodes run in one process (joins/swarm.ts), so the CPU time is that of
 // both ends of every exchange. Visitors run in a second process.
-import { count, figure, mean, median, table } from '../figures.ts'
+import { figure, mean, meaningOfSpread, median, showRounds, sum, table } from '../figures.ts'
 import type { Swarm } from '../joins/swarm.ts'
 import { type Failure, startChild } from '../network/child.ts'
 import { watch } from '../network/usage.ts'
 
 const SYSTEMS = ['halley', 'hyperdht', 'kad-dht']
-const SIZES = [20, 50, 200]
+const SIZES = [50]
+const ROUNDS = 3
 /** With this word, many further nodes join the last network at once. */
 const BURST = 'burst'
 
@@ -48,25 +49,20 @@ interface Measured {
 }
 
 export interface JoinsResult {
-  readonly bareConnectionMs: number
+  /** Of all rounds. */
   readonly networks: readonly Measured[]
 }
 
 export async function bench(input = '', isShort = false): Promise<JoinsResult> {
   const { sizes, systems, hasBurst } = chosen(input)
-  const bareConnectionMs = await bareConnection(isShort ? 2 : 50)
   const networks = []
-  for (const system of systems)
-    for await (const network of measure(system, sizes, hasBurst, isShort ? SHORT : FULL)) {
-      process.stderr.write(`${JSON.stringify({ bareConnectionMs, ...network })}\n`)
-      networks.push(network)
-    }
-  return { bareConnectionMs, networks }
-}
-
-async function bareConnection(times: number): Promise<number> {
-  using bare = await startSwarm('kad-dht', FULL)
-  return figure(await bare.call('bareConnection', times))
+  for (let round = 0; round < (isShort ? 1 : ROUNDS); round++)
+    for (const system of systems)
+      for await (const network of measure(system, sizes, hasBurst, isShort ? SHORT : FULL)) {
+        process.stderr.write(`${JSON.stringify(network)}\n`)
+        networks.push(network)
+      }
+  return { networks }
 }
 
 function chosen(input: string) {
@@ -210,16 +206,26 @@ export async function startSwarm(system: string, { limitMs, stepMs }: Pick<Plan,
   }
 }
 
-export function show({ bareConnectionMs, networks }: JoinsResult): string {
+export function show({ networks }: JoinsResult): string {
+  const columns = Map.groupBy(networks, ({ system, size }) => `${system}, ${size}`)
+  const rowOf = (label: string, cellOf: (rounds: Measured[]) => string | number) => [
+    label,
+    ...columns.values().map(cellOf)
+  ]
   const rows = (Object.entries(LABELS) as [keyof Figures, string][])
     .filter(([name]) => networks.some(({ figures }) => name in figures))
-    .map(([name, label]) => [label, ...networks.map(({ figures }) => figures[name])])
-  const reasons = networks.map(({ failure, size, started }) => failure ?? (started < size ? 'too slow' : ''))
-  if (reasons.some((reason) => reason !== '')) rows.push(['not measured', ...reasons])
+    .map(([name, label]) =>
+      rowOf(label, (rounds) => {
+        const values = rounds.map(({ figures }) => figures[name] ?? Number.NaN)
+        return name === 'failures' ? sum(values) : showRounds(values)
+      })
+    )
+  const whyNot = ({ failure, size, started }: Measured) => failure ?? (started < size ? 'too slow' : [])
+  if (networks.flatMap(whyNot).length > 0)
+    rows.push(rowOf('not measured', (rounds) => rounds.flatMap(whyNot).join(', ')))
   const seconds = FULL.aftermathMs / 1_000
   return [
-    `This table shows what it costs to add a node. Each network grows in one process, without data folders, and is measured at each size. The CPU of a join is averaged over the nodes that were added since the previous size, and includes the ${seconds} s after the last of them. Idle traffic is measured in the last ${seconds / 2} of those seconds. A visiting node stores nothing, and runs in a second process.`,
-    `A size is skipped as too slow if its nodes would take over ${FULL.limitMs / 1_000} s to start. hyperdht uses unencrypted UDP, and has no connections. For comparison, one connection in bare libp2p costs its two ends ${count(bareConnectionMs)} ms of CPU.`,
-    table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], rows)
+    `This table shows what it costs to add a node. Each network grows in one process, without data folders. The CPU of a join includes the ${seconds} s after the last one, and idle traffic is measured in the second half of those. A visiting node stores nothing, and runs in a second process. hyperdht uses unencrypted UDP, and has no connections. ${meaningOfSpread(ROUNDS)}`,
+    table(['', ...columns.keys()], rows)
   ].join('\n\n')
 }

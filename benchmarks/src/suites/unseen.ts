@@ -1,13 +1,15 @@
 // What a request costs if its key is far from the node that asks, as nearly every key is in a large network.
 //
 // Each network runs in a process of its own (joins/swarm.ts), so the CPU time is that of all its nodes.
-import { figure, table } from '../figures.ts'
+import { figure, meaningOfSpread, showRounds, sum, table } from '../figures.ts'
 import { type Child, startSwarm } from './joins.ts'
 
 const SYSTEMS = ['halley', 'hyperdht']
-const SIZES = '20,50,200'
+const SIZES = '50,200'
+const ROUNDS = 3
 
-const FULL = { limitMs: 1_800_000, stepMs: 600_000, settleMs: 20_000, restMs: 10_000, keys: 100, visits: 50 }
+/** `keys` are those of one round. */
+const FULL = { limitMs: 1_800_000, stepMs: 600_000, settleMs: 20_000, restMs: 10_000, keys: 35, visits: 50 }
 const SHORT = { ...FULL, settleMs: 100, restMs: 100, keys: 2, visits: 2 }
 
 const LABELS = {
@@ -15,13 +17,13 @@ const LABELS = {
   getCpuMs: 'its CPU of all nodes, ms',
   putDials: 'a put: new connections',
   putCpuMs: 'its CPU of all nodes, ms',
-  visitorConnections: `connections of a visiting node after ${FULL.visits} gets`,
-  restCpuMs: 'at rest: CPU of a young node, ms a second',
-  failures: 'failed requests'
+  restCpuMs: 'at rest: CPU of a young node, ms a second'
 } as const
 
-type Figures = Record<keyof typeof LABELS, number>
-export type UnseenResult = readonly (Figures & { readonly system: string; readonly size: number })[]
+/** The figures of each round. */
+type Rounds = Record<keyof typeof LABELS, readonly number[]>
+type Counts = Record<'size' | 'visitorConnections' | 'failures', number>
+export type UnseenResult = readonly (Rounds & Counts & { readonly system: string })[]
 
 export async function bench(input = SIZES, isShort = false): Promise<UnseenResult> {
   const sizes = input.split(',').map(Number)
@@ -42,23 +44,31 @@ async function measure(size: number, plan: typeof FULL): Promise<UnseenResult> {
     const { nodes } = await swarm.call('grow', bootstrap, size, plan.limitMs)
     networks.push({ system, nodes, swarm, bootstrap })
   }
-  const rest = (swarm: Child) => swarm.call('wait', plan.settleMs).then(() => swarm.call('wait', plan.restMs))
+  const rest = async (swarm: Child) => {
+    await swarm.call('wait', plan.settleMs)
+    return Array.fromAsync({ length: ROUNDS }, () => swarm.call('wait', plan.restMs))
+  }
   const rests = await Promise.all(networks.map(({ swarm }) => rest(swarm)))
   const result = []
   for (const [at, { system, nodes, swarm, bootstrap }] of networks.entries()) {
-    const puts = await swarm.call('costOf', 'put', plan.keys)
-    const gets = await swarm.call('costOf', 'get', plan.keys)
+    const costsOf = (op: 'put' | 'get') =>
+      Array.fromAsync({ length: ROUNDS }, (_, round) =>
+        swarm.call('costOf', op, round * plan.keys, plan.keys)
+      )
+    const [puts, gets] = [await costsOf('put'), await costsOf('get')]
     const visitor = await swarm.call('browse', bootstrap, plan.visits)
+    const each = (costs: typeof puts, name: 'dials' | 'cpuMs') =>
+      costs.map((cost) => figure(cost[name] / plan.keys))
     result.push({
       system,
       size: nodes,
-      getDials: figure(gets.dials / plan.keys),
-      getCpuMs: figure(gets.cpuMs / plan.keys),
-      putDials: figure(puts.dials / plan.keys),
-      putCpuMs: figure(puts.cpuMs / plan.keys),
+      getDials: each(gets, 'dials'),
+      getCpuMs: each(gets, 'cpuMs'),
+      putDials: each(puts, 'dials'),
+      putCpuMs: each(puts, 'cpuMs'),
+      restCpuMs: rests[at]!.map(({ cpuMs, ms }) => figure((1_000 * cpuMs) / ms / nodes)),
       visitorConnections: visitor.connections,
-      restCpuMs: figure((1_000 * rests[at]!.cpuMs) / rests[at]!.ms / nodes),
-      failures: puts.failures + gets.failures + visitor.failures
+      failures: sum([...puts, ...gets, visitor].map(({ failures }) => failures))
     })
     process.stderr.write(`${JSON.stringify(result.at(-1))}\n`)
   }
@@ -69,10 +79,17 @@ export function show(result: UnseenResult): string {
   const networks = SYSTEMS.flatMap((name) => result.filter(({ system }) => system === name))
   const rows = Object.entries(LABELS).map(([name, label]) => [
     label,
-    ...networks.map((one) => one[name as keyof Figures])
+    ...networks.map((one) => showRounds(one[name as keyof Rounds]))
   ])
+  const counts = [
+    [
+      `connections of a visiting node after ${FULL.visits} gets`,
+      ...networks.map((one) => one.visitorConnections)
+    ],
+    ['failed requests', ...networks.map(({ failures }) => failures)]
+  ]
   return [
-    `Each network runs in one process, and rests for ${(FULL.settleMs + FULL.restMs) / 1_000} s. Then ${FULL.keys} keys are put and read, each request through another node. The CPU of a request includes what all nodes use meanwhile. hyperdht returns the first copy that it finds.`,
-    table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], rows)
+    `Each network runs in one process, and settles for ${FULL.settleMs / 1_000} s. In a round it rests for ${FULL.restMs / 1_000} s, or ${FULL.keys} keys are put or read, each through another node. ${meaningOfSpread(ROUNDS)} The CPU of a request includes what all nodes use meanwhile. hyperdht returns the first copy that it finds.`,
+    table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], [...rows, ...counts])
   ].join('\n\n')
 }

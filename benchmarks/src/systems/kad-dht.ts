@@ -9,18 +9,13 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { StartInMemory } from './system.ts'
 
-/** The options of a bare libp2p node on loopback. */
-export const bareOptions = () => ({
-  addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
-  transports: [tcp()],
-  connectionEncrypters: [noise()],
-  streamMuxers: [yamux()],
-  connectionManager: { inboundConnectionThreshold: 1_000 }
-})
-
 export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => {
   const node = await createLibp2p({
-    ...bareOptions(),
+    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+    transports: [tcp()],
+    connectionEncrypters: [noise()],
+    streamMuxers: [yamux()],
+    connectionManager: { inboundConnectionThreshold: 1_000 },
     services: {
       identify: identify(),
       ping: ping(),
