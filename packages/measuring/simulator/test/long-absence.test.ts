@@ -167,6 +167,22 @@ for (const placement of ['xor', 'ring'] as const)
     })
   })
 
+it('a deleted object stays deleted when a new home crashes soon after its first contact, and starts without a network', () => {
+  const options = { quorum: { n: 3, r: 1, w: 2 }, graceMs: GRACE_MS }
+  const simulation = createSimulation({ nodes: 3, options, story: false })
+  for (const key of ['deleted', 'kept']) put(simulation, 'n1', key)
+  simulation.advance(1_000)
+  simulation.partition(['n0'])
+  restart(simulation)
+  simulation.advance(20_000)
+  assert.ok(simulation.answer(simulation.delete('n1', { key: 'deleted' })).ok)
+  simulation.advance(3 * GRACE_MS)
+  assert.deepEqual(versions(simulation, 'deleted'), [1, 0, 0], 'the tombstones are purged')
+  simulation.heal()
+  simulation.advance(GRACE_MS)
+  assert.deepEqual([copies(simulation, 'deleted'), copies(simulation, 'kept')], [0, 3])
+})
+
 it('two homes that return together catch up at once, although each has to ask the other about every copy', () => {
   const options = { quorum: { n: 3, r: 1, w: 1 }, graceMs: GRACE_MS, transfersAtOnce: 1 }
   const simulation = createSimulation({ nodes: 3, options, story: false })

@@ -137,6 +137,8 @@ export class Absence {
     // A node that has never heard from another one has nothing to doubt, but it has been away ever since it was created.
     const wasAway =
       this.#doubt !== undefined || (this.#heardAt === undefined && wall - this.since > this.#init.graceMs)
+    // The first contact is recorded at once. After a crash, the node would otherwise believe that it has always been alone, and doubt nothing.
+    if (this.#heardAt === undefined && this.#nextWriteAt !== undefined) this.#nextWriteAt = now
     this.#heardAt = Math.max(this.#heardAt ?? wall, wall)
     if (this.#isInTouch) return
     this.#isInTouch = true
