@@ -6,13 +6,13 @@
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
 // - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
-//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, and W nodes that
-//   were away may have the only copies; or two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
+//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or
+//   it cannot know that any of those homes has received the version; or two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
-import { everHeld, lostHolders } from './holders.ts'
+import { lostHolders } from './holders.ts'
 import { homesOf } from './homes.ts'
-import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
+import { Absences, WITNESSES, wasKeptForAll, wasUnconfirmed } from './sleepers.ts'
 import { type Checker, type Story, successOf } from './story.ts'
 import { mayResurrect, nameOf, supersedes } from './versions.ts'
 
@@ -43,9 +43,11 @@ export const buried: Checker = function* (story, plan) {
     )
   }
   const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
-    absences.wasAway(story.authors.get(nameOf(key, dot))) &&
-    plan.nodes.filter((node) => absences.wasAway(node) && everHeld(story, node, key, dot)).length >=
-      quorumOf(plan, key).w
+    (quorumOf(plan, key).w === 1 && absences.wasAway(story.authors.get(nameOf(key, dot)))) ||
+    plan.nodes.some((node) => {
+      const homes = homesOf(story, plan, key).filter((home) => !absent.has(home))
+      return absences.wasAway(node) && wasUnconfirmed(story, plan, { node, key, dot, homes })
+    })
   for (const operation of story.operations) {
     const success = successOf(operation)
     if (operation.phase !== 'last look' || success?.op !== 'get') continue
