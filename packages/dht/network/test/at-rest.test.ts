@@ -65,5 +65,5 @@ it('idle connections are looked for seldom, but every two seconds while there ar
     assert.ok(sweeps >= least && sweeps <= most, `${sweeps} sweeps with ${size} connections`)
   }
   idle.stop()
-  assert.equal(await sweepsWith(5), 0)
+  assert.deepEqual([await sweepsWith(5), await sweepsWith(4)], [0, 0])
 })
