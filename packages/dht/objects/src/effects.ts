@@ -4,7 +4,6 @@
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
 import type { Call, ReadCall, Resumption } from './calls.ts'
 import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './invocation.ts'
-import type { FailedTick } from './turn-request.ts'
 
 /** A network operation that a handler requests. Answered by `called`. */
 export interface CallEffect {
@@ -50,8 +49,6 @@ type EffectContent =
   | { readonly type: 'reply'; readonly key: Key; readonly replies: readonly LateReply[] }
   /** The object is to choose the nodes for its extra copies. That is a separate event, which runs only if this node is the coordinator. */
   | { readonly type: 'select'; readonly key: Key }
-  /** A tick at this replica has failed. Storing that with the object takes a quorum, and so a separate event. */
-  | { readonly type: 'tick.failed'; readonly key: Key; readonly failed: FailedTick }
   /** The object has chosen these nodes. They are asked for leases, and are sent the copy if they lack it. */
   | { readonly type: 'place'; readonly key: Key; readonly nodes: readonly NodeId[] }
   /** The event is over and durable. These nodes, which accepted leases, are sent the resulting copy. */

@@ -36,7 +36,7 @@ import { withOwnReplication } from './events/own-replication.ts'
 import { putStep } from './events/put.ts'
 import { restoreStep } from './events/restore.ts'
 import { selectStep } from './events/select.ts'
-import { failedTickStep, tickStep } from './events/tick.ts'
+import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
 import { ownerMismatch } from './owners.ts'
 import type { Answer, CommitStep, EventFacts, Step } from './step.ts'
@@ -155,7 +155,6 @@ function eventStep(facts: EventFacts): Step {
     case 'merge':
       return afterMerge(facts, storeMergedStep)
     case 'tick':
-      if (request.failed !== undefined) return failedTickStep(facts, request.failed)
       if (request.on === 'replica') return tickStep({ ...facts, request })
       return afterMerge({ ...facts, request }, tickStep, 'onTimer')
     case 'select':

@@ -91,6 +91,7 @@ import type { ObjectsOptions } from './options.ts'
 import { settingInTheWay } from './own-settings.ts'
 import { type IsSigned, Owners } from './owners.ts'
 import { Reads, withReads } from './reads.ts'
+import { ReplicaFailures } from './replica-failures.ts'
 import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
@@ -159,6 +160,7 @@ export class Objects {
   readonly #refusals = new Refusals()
   readonly #cacheStamps = new CacheStamps()
   readonly #visitors = new Visitors()
+  readonly #replicaFailures = new ReplicaFailures()
   readonly #writingMethods = new WritingMethods()
   /** Turns that have taken their outcome from a batch. A loop continues them, because a recursion would be as deep as the batch is long. */
   readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
@@ -251,7 +253,10 @@ export class Objects {
     if (request.op === 'inspect') {
       const accounts = { ...this.#init, spending: this.spending, chains: this.#chains }
       const spent = budgetUsageOf(accounts, object, turn, now)
-      const versions = summaries(turn, this.#owners.verified(request.key, object.record.siblings))
+      const siblings = object.record.siblings.map((version) =>
+        this.#replicaFailures.addTo(request.key, version)
+      )
+      const versions = summaries(turn, this.#owners.verified(request.key, siblings))
       return this.#end(turn, inspection(object, versions, this.#init.self, spent), false)
     }
     const mayLackVersions =
@@ -878,7 +883,7 @@ export class Objects {
     if (replies.length > 0) this.#emit({ type: 'reply', turn: id, key, replies })
     if (copies !== undefined) this.#emit({ type: 'spread', turn: id, key, nodes: copies })
     if (afterwards?.selects) this.#emit({ type: 'select', turn: id, key })
-    if (afterwards?.failed) this.#emit({ type: 'tick.failed', turn: id, key, failed: afterwards.failed })
+    if (afterwards?.ticked) this.#replicaFailures.note(key, afterwards.ticked)
     if (places) this.#emit({ type: 'place', turn: id, key, nodes: chosen })
   }
 }

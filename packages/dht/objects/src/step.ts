@@ -34,9 +34,10 @@ import {
 import { hasDeployedLimits } from './budgets/trust.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
 import type { ObjectsOptions } from './options.ts'
+import type { ReplicaTick } from './replica-failures.ts'
 import { hasRivals, partOf, type Rivalry } from './rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
-import { type FailedTick, isForWatcher, type TurnRequest } from './turn-request.ts'
+import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
 /** Returns a failure if a stranger's request must not touch a class, because the class has an owner (ordered/classes/src/classes/guard.ts). */
 export type ClassGuard = (
@@ -99,8 +100,7 @@ export type Step =
       readonly upgradedState?: EncodedValue
       /** Whether selectReplicas runs after the commit. */
       readonly selects?: true
-      /** A failure that a further event stores with the object, after the commit. */
-      readonly failed?: FailedTick | undefined
+      readonly ticked?: ReplicaTick
       /** The nodes that selectReplicas has chosen. */
       readonly chosen?: readonly NodeId[]
       /** A rule that the handler has broken, for the object's log. Its changes are then not part of the commit. */

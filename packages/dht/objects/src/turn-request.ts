@@ -1,6 +1,6 @@
 // The requests that start an event, and the questions that the core asks about them. Besides the requests of clients, there are three that
 // the node makes itself: a merge, a tick of a timer, and a choice of replicas.
-import type { Caller, ClientRequest, Key, NodeId, Timer, TimerFailure } from '@halley/model'
+import type { Caller, ClientRequest, Key, NodeId, Timer } from '@halley/model'
 
 /** Replication has found concurrent versions that onMerge can merge. */
 interface MergeRequest {
@@ -13,15 +13,6 @@ export interface TickRequest {
   readonly op: 'tick'
   readonly key: Key
   readonly on: Timer['on']
-  /** No timer runs. The event only stores this failure of a tick at a replica. */
-  readonly failed?: FailedTick
-}
-
-/** A tick at a replica has failed in this incarnation of the object, and in the code with this hash. */
-export interface FailedTick {
-  readonly born: string
-  readonly codeHash: string | undefined
-  readonly timerFailure: TimerFailure
 }
 
 /** Runs selectReplicas, which chooses the holders of extra copies from these nodes. */

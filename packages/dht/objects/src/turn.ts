@@ -140,7 +140,7 @@ export interface Turn {
   /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
   copies?: readonly NodeId[]
   /** What happens to the extra copies after the commit. */
-  afterwards?: Pick<CommitStep, 'selects' | 'failed' | 'chosen' | 'violation'> | undefined
+  afterwards?: Pick<CommitStep, 'selects' | 'ticked' | 'chosen' | 'violation'> | undefined
   /** The write, and the answer once it is durable. */
   commit?: Commit | undefined
   answer?: Answer | undefined

@@ -255,7 +255,6 @@ function showEffect(effect: ObjectsEffect): string {
     case 'sandbox.resume':
       return `${head} ${effect.resumption.results.map(showResult).join(' ')}`
     case 'select':
-    case 'tick.failed':
     case 'sandbox.rejected':
       return head
     case 'spread':

@@ -1,20 +1,14 @@
 // Runs the events of objects that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies.
 // Like a request, each gets a turn (one execution of an event) in the objects core, the state machine that runs handlers.
-import { type Deadline, Deadlines, FORMS, type Key, type Millis, REPLICAS } from '@halley/model'
-import type { ObjectsEffect } from '@halley/objects'
+import { type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Parts } from './parts.ts'
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
-type TickFailed = ObjectsEffect & { type: 'tick.failed' }
-
-/** Each replica stores the failure of its tick this much later than the one before it. If all wrote at once, each would leave a version. */
-const FAILURE_SPACING_MS = 1_000
 
 export class BackgroundEvents {
   readonly #init: Parts
-  readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' | 'tick.failed' }>()
-  readonly #failures = new Deadlines<TickFailed>()
+  readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' }>()
 
   constructor(init: Parts) {
     this.#init = init
@@ -43,31 +37,6 @@ export class BackgroundEvents {
       // The lookup may have taken seconds, so the time is read again. With the old time, the handlers' CPU budget would be refilled twice for that span.
       objects.arrive(turn, request, { id: self }, this.#init.now())
     })
-  }
-
-  /** A tick at this replica has failed, and the object is to keep the reason. */
-  tickFailed(effect: TickFailed): void {
-    const { replication, self, now, levelOf } = this.#init
-    replication.nodesOf(effect.key, now(), (list) => {
-      // An earlier release would take the new version for a client's, and refuse a write that is conditional on the one before.
-      if (list.some((node) => (levelOf(node) ?? FORMS.release07) < FORMS.release07)) return
-      const at = now() + FAILURE_SPACING_MS * Math.max(0, list.indexOf(self))
-      this.#failures.set(at, 'the failure of a tick is stored', effect)
-    })
-  }
-
-  deadline(): Deadline | undefined {
-    return this.#failures.next()
-  }
-
-  tick(now: Millis): void {
-    const { objects, self, declines, nextTurn } = this.#init
-    for (const { type, key, failed } of this.#failures.due(now)) {
-      if (declines() !== undefined) return
-      const turn = nextTurn()
-      this.#byTurn.set(turn, { type })
-      objects.arrive(turn, { op: 'tick', key, on: 'primary', failed }, { id: self }, now)
-    }
   }
 
   /** @param done false if the object could not be read or written, or its handler could not run */

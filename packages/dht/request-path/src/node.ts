@@ -332,7 +332,6 @@ export class Node {
       this.membership,
       this.standing,
       this.#objects,
-      this.#backgroundEvents,
       this.#intake.replies,
       this.#origin,
       this.#replication,
@@ -680,8 +679,6 @@ export class Node {
         return this.#calls.copy(effect, this.#now)
       case 'select':
         return this.#backgroundEvents.select(effect.key, this.#now)
-      case 'tick.failed':
-        return this.#backgroundEvents.tickFailed(effect)
       case 'reply':
         return this.#intake.replies.send(effect, this.#now)
       case 'permit':

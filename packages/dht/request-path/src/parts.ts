@@ -25,8 +25,6 @@ export interface Parts {
   readonly isDown: (node: NodeId) => boolean
   /** Whether the node has announced a lower protocol level than that of 0.5.0, before which nodes knew neither declines nor a caller's quorum. */
   readonly isEarlier: (node: NodeId) => boolean
-  /** The protocol level that the node has announced, if it has. */
-  readonly levelOf: (node: NodeId) => number | undefined
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   /** Reports which way (request/plan.ts) a request has taken. */

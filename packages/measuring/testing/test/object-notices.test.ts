@@ -68,7 +68,7 @@ const atReplicas = (options: string, more = '') => `export default {
   ${more}
 }`
 
-test('any node tells why a timer at each replica has failed, at the cost of one write', async () => {
+test('any node tells why a timer at each replica has failed, which changes no version', async () => {
   await using network = await createTestNetwork({ open: true, nodes: 4 })
   const [node, other] = network.nodes as Nodes
   const ownerKey = createOperatorKey().privateKey
@@ -76,6 +76,8 @@ test('any node tells why a timer at each replica has failed, at the cost of one 
   await node.put('once', { code: atReplicas(`after: '1s'`, 'onGet() {}'), owned: true, ownerKey })
   await network.advance('10s')
   const { at, message, ...failure } = await failureAt(other, 'often')
+  for (const one of [...network.nodes, await network.join({ visitor: true })])
+    assert.equal((await failureAt(one, 'often')).timer, 'pulse')
   assert.deepEqual(failure, { timer: 'pulse', code: 'HANDLER_THREW', line: 4 })
   assert.match(message!, /secret/)
   assert.equal((await other.inspect('once')).versions.length, 1)
@@ -86,10 +88,11 @@ test('any node tells why a timer at each replica has failed, at the cost of one 
 
   const { context } = await other.get('often')
   await network.advance('2m')
-  assert.deepEqual([(await other.get('often')).context, (await failureAt(other, 'often')).at], [context, at])
+  assert.equal((await other.get('often')).context, context)
+  assert.ok((await failureAt(other, 'often')).at > at)
 })
 
-test('a failure that a replica has yet to store goes neither to new code nor to a new object', async () => {
+test('the failure at a replica goes neither to new code nor to a new object', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes as Nodes
   const code = `export default {
@@ -99,7 +102,7 @@ test('a failure that a replica has yet to store goes neither to new code nor to 
   const keys = ['deployed', 'created']
   for (const key of keys) await node.put(key, { code })
   for (const key of keys) await node.put(key, { value: {} })
-  await network.advance(1_500)
+  await network.advance('3s')
   for (const key of keys) assert.equal((await failureAt(node, key)).timer, 'pulse')
   await node.deploy('deployed', { code: 'export default { onTimer() {} }' })
   await node.delete('created')
@@ -117,7 +120,7 @@ test('each timer has its own failure, and of dropped ones the latest are kept', 
       this.isFixed = isFixed
       for (const name of names) comet.setTimer(name, { after: '1s' })
     },
-    onTimer({ name }) { if (name !== 'c' || !this.isFixed) throw new Error(name) }
+    onTimer({ name }) { if (!'ac'.includes(name) || !this.isFixed) throw new Error(name) }
   }`
   const failed = async () => (await node.inspect('k')).versions[0]!.timerFailures!.map(({ timer }) => timer)
   await node.put('k', { code })
@@ -126,7 +129,7 @@ test('each timer has its own failure, and of dropped ones the latest are kept', 
   assert.deepEqual((await failed()).sort(), ['a', 'b', 'c'])
   await node.put('k', { value: { names: [], isFixed: true } })
   await network.advance('20s')
-  assert.deepEqual((await failed()).sort(), ['a', 'b'])
+  assert.deepEqual(await failed(), ['b'])
   const { context } = await node.get('k')
   await network.advance('20s')
   assert.equal((await node.get('k')).context, context)
@@ -135,24 +138,7 @@ test('each timer has its own failure, and of dropped ones the latest are kept', 
     await network.advance('2m')
   }
   const kept = await failed()
-  assert.deepEqual([kept.length, [...'abnopqrstuvw'].filter((name) => !kept.includes(name))], [16, []])
-})
-
-test('the failure of a timer at a replica undoes no deploy and no deletion of a partition', async () => {
-  await using network = await createTestNetwork({ nodes: 4, n: 4, r: 1, w: 2 })
-  const [left, , right] = network.nodes as Nodes
-  for (const key of ['fixed', 'deleted']) await left.put(key, { code: atReplicas(`every: '40s'`) })
-  network.partition(network.nodes.slice(0, 2))
-  await network.advance('20s')
-  await left.deploy('fixed', { code: `export default { onTimer() {}, onGet() { return 'fixed' } }` })
-  await left.delete('deleted')
-  await network.advance('40s')
-  for (const key of ['fixed', 'deleted']) assert.equal((await failureAt(right, key)).timer, 'pulse')
-  network.heal()
-  await network.advance('3m')
-  const { value, siblings } = await right.get('fixed')
-  assert.deepEqual([value, siblings, await failureAt(right, 'fixed')], ['fixed', undefined, undefined])
-  assert.equal((await right.get('deleted')).found, false)
+  assert.deepEqual([kept.length, [...'bnopqrstuvw'].filter((name) => !kept.includes(name))], [16, []])
 })
 
 test('a put says so if the object keeps its lifetime, or chooses its own', async () => {

@@ -69,7 +69,7 @@ export interface Content extends Extensible {
   readonly lineage?: Lineage
   /** The key that the code belongs to. It counts only once it has been verified (packages/dht/objects/src/owners.ts). */
   readonly ownership?: Ownership
-  /** A failure of each timer, oldest first. It stays until the code changes, or the timer succeeds as a primary one. */
+  /** The last failure of each primary timer, oldest first, until that timer succeeds or the code changes. */
   readonly timerFailures?: readonly TimerFailure[]
 }
 

@@ -7,7 +7,7 @@
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
 // A tick whose onTimer fails changes nothing but its timer's next due time, so that it holds up none of the object's other timers. A single object
-// also keeps the reason, for its author. If the tick ran at a replica, a further event stores it (`failedTickStep`).
+// also keeps the reason, for its author. If the tick ran at a replica, that node keeps it (../replica-failures.ts).
 import {
   areSameBytes,
   type Content,
@@ -22,7 +22,6 @@ import {
   retryName,
   type Sibling,
   TIMER_FAILURE_CHARACTERS,
-  TIMERS,
   type Tick,
   type Ticks,
   type Timer,
@@ -32,6 +31,7 @@ import type { ObjectsCounts } from '../counts.ts'
 import { dotsOf, tombstone } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { hasOwner } from '../owners.ts'
+import { withFailure } from '../replica-failures.ts'
 import {
   contextOnly,
   type EventFacts,
@@ -41,7 +41,7 @@ import {
   type Step,
   unlessSiblingsFull
 } from '../step.ts'
-import type { FailedTick, TickRequest } from '../turn-request.ts'
+import type { TickRequest } from '../turn-request.ts'
 import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
 import { MIGRATION_TIMER } from './migration-progress.ts'
@@ -110,12 +110,12 @@ function contentAfter(
   outcome: Outcome | undefined
 ): { readonly content: Content; readonly violation?: Failure | undefined } {
   const { dot: _, timers, ...rest } = version
-  const content = withFailure(rest, tick.name)
+  const content = noting(rest, tick.name)
   const { now } = facts
   if (outcome === undefined) {
     const left = (timers ?? []).filter(({ name }) => name !== tick.name)
     return {
-      content: { ...withFailure(rest, tick.name, noted(tick, NO_HANDLER, now, true)), ...sorted(left) }
+      content: { ...noting(rest, tick.name, noted(tick, NO_HANDLER, now, true)), ...sorted(left) }
     }
   }
   const failed = (failure: Failure, violation?: Failure) => {
@@ -124,7 +124,7 @@ function contentAfter(
     // The failures of an instance are in the log of its class, which every node can show.
     const note = isInstance(version) ? undefined : noted(tick, failure, now, isGivenUp)
     return {
-      content: { ...withFailure(rest, tick.name, note), ...sorted(left) },
+      content: { ...noting(rest, tick.name, note), ...sorted(left) },
       violation: isGivenUp ? givenUp(tick) : violation
     }
   }
@@ -145,14 +145,13 @@ function contentAfter(
     : failed(violation, violation)
 }
 
-/** The content with this failure of the timer in place of its last one, or with none. Dropped timers could add up, so the oldest failures go. */
-function withFailure(
-  { timerFailures = [], ...content }: Content,
+function noting(
+  { timerFailures: before = [], ...content }: Content,
   timer: string,
   failure?: TimerFailure
 ): Content {
-  const kept = timerFailures.filter((one) => one.timer !== timer).concat(failure ?? [])
-  return kept.length === 0 ? content : { ...content, timerFailures: kept.slice(-TIMERS) }
+  const timerFailures = withFailure(before, timer, failure)
+  return timerFailures.length === 0 ? content : { ...content, timerFailures }
 }
 
 function noted(
@@ -201,14 +200,14 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
   // An instance repeats a failed tick, so it stores when to retry. Otherwise the tick counts as done, with those that were missed.
   const isRepeated = outcome?.ok === false && isInstance(version)
-  const timerFailure =
-    outcome?.ok === false && !isRepeated && !keepsFailure(version, timer.name)
+  const failure =
+    outcome?.ok === false && !isRepeated
       ? noted(tick, outcome.failure, now, timer.every === undefined)
       : undefined
   return {
     do: 'commit',
     edits: [],
-    failed: timerFailure && { born: version.born, codeHash: version.code?.hash, timerFailure },
+    ticked: { version, timer: timer.name, failure },
     local: after,
     ticks: isRepeated
       ? ticksAfter(facts, retryName(live, timer.name), Math.round(retryAt))
@@ -217,23 +216,6 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
     ...(selects ? { selects } : {}),
     answer: contextOnly
   }
-}
-
-/** Stores the failure of a tick at a replica, unless the object or its code has been replaced since. The write yields like that of an idle tick. */
-export function failedTickStep(facts: EventFacts, { born, codeHash, timerFailure }: FailedTick): Step {
-  const { live, quorum } = facts
-  const version = live.findLast((one) => one.born === born && one.code?.hash === codeHash)
-  if (version === undefined || keepsFailure(version, timerFailure.timer))
-    return { do: 'commit', edits: [], quorum, answer: contextOnly }
-  const { dot: _, ...rest } = version
-  const content = withFailure(rest, timerFailure.timer, timerFailure)
-  const edit: Edit = { supersedes: dotsOf(facts, version), content, derived: 'unchanged' }
-  return { do: 'commit', edits: [edit], quorum, answer: contextOnly }
-}
-
-/** All replicas may fail at every tick, and each write wakes the object's watchers. So only the first failure of their timer is stored. */
-function keepsFailure({ timerFailures = [] }: Sibling, name: string): boolean {
-  return timerFailures.some(({ timer }) => timer === name)
 }
 
 /** A failure if a tick found no onTimer, or if one at a replica changed more than `local`. */

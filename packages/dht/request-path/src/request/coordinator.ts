@@ -49,6 +49,8 @@ import { NOTHING_STORED, Repeats } from './receipts.ts'
 export interface CoordinatorInit extends Parts, PermissionLink, LocksInit {
   readonly options: AdmissionOptions & ReplicationOptions & Pick<ObjectsOptions, 'replicasAtMost'>
   readonly replication: Replication
+  /** The protocol level that the node has announced. */
+  readonly levelOf: (node: NodeId) => number | undefined
   /** Answers this node's own origin. */
   readonly answer: (client: number, response: ClientResponse) => void
 }

@@ -54,9 +54,11 @@ import { type OriginView, type Progress, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
 
 export interface OriginInit
-  extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'levelOf' | 'now' | 'broken' | 'took'> {
+  extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
+  /** The protocol level that the node has announced, if it has. */
+  readonly levelOf: (node: NodeId) => number | undefined
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
   /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
