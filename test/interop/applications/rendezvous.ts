@@ -64,6 +64,8 @@ export async function runRendezvous(scene: Scene): Promise<void> {
       refused++
       return false
     }
+    // A machine waits out a slow node only for a name at which it has lately found listeners (webhooks.ts).
+    for (const at of [0, 1, 2]) await until(() => send('first', at), 'a first webhook to be accepted')
     got.length = 0
     const began = Date.now()
     await Promise.all(bodies.map((body, at) => until(() => send(body, at), 'a webhook to be accepted')))
