@@ -74,6 +74,8 @@ export class Link {
   #held: { readonly from: Channel; readonly frames: Uint8Array[]; bytes: number } | undefined
   /** For each channel that is being read: resolves when it was read to its end. */
   readonly #reading = new Map<Channel, Promise<void>>()
+  /** Ends the wait of `finish`. */
+  #onFinished: (() => void) | undefined
 
   constructor(peer: NodeId, parent: LinkParent) {
     this.peer = peer
@@ -128,6 +130,7 @@ export class Link {
     this.#queue = []
     this.#queuedBytes = 0
     if (frames > 0) this.#parent.onUndeliverable(this.peer, frames, reason)
+    this.#onFinished?.()
   }
 
   /**
@@ -164,9 +167,17 @@ export class Link {
     this.#settle(winner, loser, newcomer)
   }
 
-  /** Writes the waiting frames and ends our side of the stream, as far as that is possible before `signal` aborts. */
+  /**
+   * Ends our side of the stream, as far as that is possible before `signal` aborts. If frames wait, it writes them, and waits until the peer
+   * ends its side too. A peer that writes to a closed socket gets an error, and loses what it has not read.
+   */
   async finish(signal: AbortSignal): Promise<void> {
-    this.#flush()
+    if (this.#queue.length > 0)
+      return new Promise((resolve) => {
+        this.#onFinished = resolve
+        signal.addEventListener('abort', () => resolve())
+        this.#flush()
+      })
     try {
       if (this.#current !== undefined) writeRest(this.#current)
       await this.#current?.stream.close({ signal })
@@ -213,8 +224,9 @@ export class Link {
       this.#reading.delete(channel)
       if (this.#current !== channel) return
       this.#current = undefined
-      if (this.#queue.length > 0) this.#scheduleFlush()
-      else if (!this.busy) this.#parent.onIdle(this)
+      if (this.#queue.length > 0) return this.#scheduleFlush()
+      this.#onFinished?.()
+      if (!this.busy) this.#parent.onIdle(this)
     })
     this.#reading.set(channel, reading)
     return reading
@@ -294,6 +306,7 @@ export class Link {
         return
       }
     }
+    if (this.#onFinished !== undefined && this.#queue.length === 0) endWriting(this.#current)
   }
 
   #takeBatch(): Frame[] {

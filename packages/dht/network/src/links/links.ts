@@ -15,6 +15,7 @@ import { isUnsupportedProtocol, messageOf, NetworkError } from '../errors.ts'
 import { violation } from '../faults.ts'
 import { dialPeer } from '../libp2p/dial.ts'
 import { acceptance } from '../libp2p/optimistic.ts'
+import { withPatience } from '../libp2p/patience.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
@@ -27,7 +28,7 @@ const MAX_IDLE_LINKS = 4096
 /** The longest backoff. With an election after it, a Raft group serves within 3 s of a partition's end. */
 const BACKOFF_MS = 500
 
-/** How long a stop waits until the frames that were sent before it are written, in milliseconds. */
+/** How long a stop waits until the frames that were sent before it are delivered, in milliseconds. */
 const LAST_FRAMES_MS = 300
 
 /** The errors by which libp2p says that a connection is being closed. */
@@ -108,7 +109,7 @@ export class Links implements LinkParent {
   }
 
   openStream(link: Link): void {
-    if (this.#opening.has(link.peer) || this.#stopped) return
+    if (this.#opening.has(link.peer)) return
     this.#opening.add(link.peer)
     this.#open(link)
       .catch((error: unknown) => this.#failed(link, error))
@@ -142,13 +143,17 @@ export class Links implements LinkParent {
     if (!this.#backoffs.has(link.peer) && !this.#opening.has(link.peer)) this.#links.delete(link.peer)
   }
 
-  /** Gives the frames that were sent so far a moment to be written, then ends all streams. */
+  /** Gives the frames that wait for connected peers a moment to be delivered, then ends all streams. */
   async stop(): Promise<void> {
     this.#stopped = true
-    const signal = AbortSignal.timeout(LAST_FRAMES_MS)
-    await Promise.all([...this.#links.values()].map((link) => link.finish(signal)))
-    for (const link of this.#links.values())
+    const connected = new Set(this.#init.libp2p.getPeers().map(String))
+    const finish = async (link: Link, signal: AbortSignal): Promise<void> => {
+      if (connected.has(link.peer)) await link.finish(signal)
       link.abort(new NetworkError('STOPPED', 'the network was stopped'))
+    }
+    await withPatience(LAST_FRAMES_MS, (signal) =>
+      Promise.all([...this.#links.values()].map((link) => finish(link, signal)))
+    )
     this.#links.clear()
   }
 
@@ -178,7 +183,7 @@ export class Links implements LinkParent {
     Promise.all([acceptance(stream), admitted(connection)]).catch((error) =>
       this.#failed(link, error, waiting)
     )
-    if (this.#stopped) stream.abort(new Error('stopped'))
+    if (this.#stopped && waiting === 0) stream.abort(new Error('stopped'))
     else link.adopt(stream, true)
     this.endBackoff(link.peer)
   }

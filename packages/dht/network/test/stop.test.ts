@@ -1,0 +1,39 @@
+// What becomes of the frames that a node sends right before it stops.
+import { after, it } from 'node:test'
+import { bytes, Recorder } from './recorder.ts'
+import { startNode, stopAll } from './world.ts'
+
+after(stopAll)
+
+async function pair() {
+  const [atA, atB] = [new Recorder(), new Recorder()]
+  const a = await startNode(atA)
+  const b = await startNode(atB, { bootstrap: a.addresses() })
+  await atA.until('b', () => atA.connected.has(b.self))
+  await atB.until('a', () => atB.connected.has(a.self))
+  const sayFarewell = async () => {
+    a.send(b.self, bytes('farewell'))
+    await a.stop()
+    await atB.until('the disconnection', () => atB.disconnected.includes(a.self))
+    await atB.until('the farewell', () => atB.texts().includes('farewell'), 5_000)
+  }
+  return { a, b, atB, sayFarewell }
+}
+
+it('a last frame arrives although it is also the first, and so has no stream yet', async () => {
+  const { sayFarewell } = await pair()
+  await sayFarewell()
+})
+
+it('a last frame arrives although the peer writes to the closed socket', async () => {
+  const { a, b, atB, sayFarewell } = await pair()
+  a.send(b.self, bytes('hello'))
+  await atB.until('the greeting', () => atB.frames.length === 1)
+  await a.libp2p.handle('/chatter', () => {})
+  const stream = await b.libp2p.dialProtocol(a.libp2p.peerId, '/chatter')
+  // The first write is answered with a reset, and the second one fails.
+  a.libp2p.addEventListener('connection:close', () => {
+    for (const text of ['one', 'two']) if (stream.writeStatus === 'writable') stream.send(bytes(text))
+  })
+  await sayFarewell()
+})
