@@ -104,7 +104,7 @@ export const LIBRARY_ERRORS = {
   },
   CLEANUP_ABANDONED: {
     means:
-      'a forced or a second cancellation has ended the run before its cleanup had finished, a step that followed the cancellation was refused, as one is outside of `comet.cleanup`, or work that a cleanup did not await has not succeeded. This is its `cleanupError`',
+      'the run has ended with its cleanup unfinished, so this is its `cleanupError`. Either it was cancelled by force or twice, or a step outside of `comet.cleanup` was refused after the cancellation, or work that a cleanup did not await has not succeeded',
     advice:
       '`halley run show` lists the steps that it has made. Undo the rest by hand. A cleanup that throws `RUN_CANCELLED` also gives this code.'
   },

@@ -78,8 +78,8 @@ export const STORAGE_ERRORS = {
     advice: 'Let that version hand everything over (`halley leave`), or begin with an empty folder.'
   },
   FOLDER_IN_USE: {
-    means: 'another process uses the data folder; details: pid',
-    advice: 'Stop that process, or name another folder with `--data`.'
+    means: 'another process uses the folder of a node or of a backup; details: pid, if it is known',
+    advice: 'Wait for that process, stop it, or name another folder.'
   },
   FOLDER_OF_ANOTHER_NODE: {
     means: 'the data folder belongs to another node; details: owner, expected',

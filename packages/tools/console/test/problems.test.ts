@@ -37,6 +37,17 @@ test('a lost majority is stated once, and keeps its advice', () => {
   assert.deepEqual(warnings, [...down, 'Bring the missing nodes back. Or recover'])
 })
 
+test('a node that is down is the headline, although no copy is missing', () => {
+  const copies = { objects: 1, short: [0], unknown: 0 } as never
+  const { headline, warnings } = problemsOf({
+    summary: '',
+    copies,
+    warnings: [`${EVE} is down`],
+    beforeStop: []
+  })
+  assert.deepEqual([headline, warnings], [`${EVE} is down`, ['all copies are where they belong']])
+})
+
 test('a healthy cluster says why no node may be stopped', () => {
   const copies = { objects: 1, short: [0], unknown: 0 } as never
   assert.deepEqual(problemsOf({ summary: '', copies, warnings: [], beforeStop: ['it is the only node'] }), {

@@ -91,4 +91,5 @@ function invite(nodes: readonly Child[], narrator: Narrator): void {
   narrator.chapter(`Look at it in a browser: ${page}`)
   narrator.say('The network stays up until you press Ctrl-C. Or try in another terminal:')
   for (const command of commands) narrator.say(command)
+  narrator.say('The put draws the next ticket: the object ignores the value, and answers with a number.')
 }

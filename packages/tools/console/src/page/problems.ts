@@ -21,9 +21,11 @@ export function problemsOf(health: HealthView): Problems {
   )
   const isComplete = copies.short.every((count) => count === 0) && copies.unknown === 0 && isServing
   const isWorking = isComplete && failing === undefined
-  const state = isComplete ? 'all copies are where they belong' : summary
-  const headline = failing === undefined ? state : `requests fail: ${failing.join('; ')}`
-  const [first = '', ...others] = namingNodesOnce([headline, ...warnings])
+  const trouble = failing === undefined ? summary : `requests fail: ${failing.join('; ')}`
+  // The headline is the worst news.
+  const [first = '', ...others] = namingNodesOnce(
+    isWorking ? [...warnings, 'all copies are where they belong'] : [trouble, ...warnings]
+  )
   // A warning may repeat the headline, and then add advice.
   const news = others.map((warning) =>
     warning
