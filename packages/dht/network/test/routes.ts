@@ -21,7 +21,7 @@ async function startEnd(options: Tuning): Promise<End> {
   const events = new Recorder()
   // On a busy machine a dial may take long.
   const network = await startNode(events, { dialTimeoutMs: 60_000, ...options })
-  return { network, host: Reflect.get(network, 'libp2p'), events }
+  return { network, host: network.libp2p as unknown as Host, events }
 }
 
 async function direct(address: string): Promise<[End, End]> {

@@ -19,7 +19,10 @@ export async function stopAll(): Promise<void> {
   await Promise.all(started.splice(0).map((network) => network.stop()))
 }
 
-export async function startNode(events: NetworkEvents, options: Tuning = {}): Promise<Network> {
+export async function startNode(
+  events: NetworkEvents,
+  options: Tuning = {}
+): ReturnType<typeof createLibp2pNetwork> {
   const { privateKey } = await createIdentity()
   const network = await createLibp2pNetwork({
     privateKey,
