@@ -25,13 +25,28 @@ export function latencyOf(samplesMs: ArrayLike<number>): Latency {
   return { p50Ms: figure(median(samplesMs)), p99Ms: figure(quantile(samplesMs, 0.99)) }
 }
 
-/** Several rounds as one: the median of each of the named figures. */
+/** The medians of several rounds, and half the range of each. Results of 0.6.0 have only the medians. */
+export type Medians<Name extends string> = Readonly<Record<Name, number>> & {
+  readonly plusMinus?: Readonly<Partial<Record<Name, number>>>
+}
+
+/** Several rounds as one. */
 export function mediansOf<Name extends string>(
-  rounds: readonly Record<NoInfer<Name>, number>[],
+  rounds: readonly Readonly<Record<NoInfer<Name>, number>>[],
   ...names: Name[]
-): Record<Name, number> {
-  const medians = names.map((name) => [name, figure(median(rounds.map((round) => round[name])))])
-  return Object.fromEntries(medians)
+): Medians<Name> {
+  const each = (part: keyof Spread) =>
+    Object.fromEntries(names.map((name) => [name, spreadOf(rounds.map((round) => round[name]))[part]]))
+  return { ...each('median'), plusMinus: each('plusMinus') } as Medians<Name>
+}
+
+/** Such as `120 ± 14`. */
+export function showMedian<Name extends string>(medians: Medians<NoInfer<Name>>, name: Name): string {
+  return withSpread(medians[name], medians.plusMinus?.[name])
+}
+
+export function withSpread(value: number | undefined, plusMinus = 0): string {
+  return plusMinus > 0 ? `${count(value)} ± ${count(plusMinus)}` : count(value)
 }
 
 /** The median of several rounds, and half the distance between the lowest and the highest. */
@@ -49,7 +64,7 @@ export function spreadOf(rounds: readonly number[]): Spread {
 export function showRounds(rounds: readonly (number | null | undefined)[]): string {
   const measured = rounds.filter((one) => Number.isFinite(one)) as number[]
   const { median, plusMinus } = spreadOf(measured)
-  return measured.length > 1 && plusMinus > 0 ? `${count(median)} ± ${count(plusMinus)}` : count(median)
+  return withSpread(median, plusMinus)
 }
 
 /** How `showRounds` is read. */

@@ -1,5 +1,5 @@
 // The ways in which suites repeat requests: many at once, one after the other, and several kinds in turns.
-import { figure, median } from './figures.ts'
+import { type Medians, mediansOf } from './figures.ts'
 
 /** Makes `times` requests, with `inFlight` at once. */
 export async function repeat(
@@ -52,10 +52,12 @@ export async function inTurns<Name extends string, Subject>(
   { warmUp = 1, rounds }: { readonly warmUp?: number; readonly rounds: number },
   subjects: Readonly<Record<Name, Subject>>,
   measure: (subject: Subject) => Promise<number>
-): Promise<Record<Name, number>> {
-  const all = Object.entries<Subject>(subjects).map(([name, one]) => [name, one, [] as number[]] as const)
-  for (let round = 0; round < warmUp + rounds; round++)
-    for (const [, subject, samples] of all) samples.push(await measure(subject))
-  const medians = all.map(([name, , samples]) => [name, figure(median(samples.slice(warmUp)))])
-  return Object.fromEntries(medians)
+): Promise<Medians<Name>> {
+  const names = Object.keys(subjects) as Name[]
+  const all = await Array.fromAsync({ length: warmUp + rounds }, async () => {
+    const round = {} as Record<Name, number>
+    for (const name of names) round[name] = await measure(subjects[name])
+    return round
+  })
+  return mediansOf(all.slice(warmUp), ...names)
 }

@@ -149,7 +149,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/restarts.ts')
   },
   classes: {
-    what: 'classes: the cost of a call and of an instance, and a rollout under load and through a partition',
+    what: 'classes: the disk of an instance, and a rollout under load and through a partition',
     takes: '6 min',
     input: 'a number of instances, by default 100000',
     heading: 'Classes',
@@ -169,7 +169,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/sleeping.ts')
   },
   heavy: {
-    what: 'a call that sorts 50,000 records, short calls beside long ones, and keystrokes on a cached Yjs document; needs Linux',
+    what: 'a call that sorts 50,000 records, short calls beside endless ones, and keystrokes on a cached Yjs document; needs Linux',
     takes: '4 min',
     heading: 'Heavy calls',
     load: () => import('./suites/heavy.ts')
@@ -187,7 +187,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/rows.ts')
   },
   indexes: {
-    what: 'a page of an index beside an ordered read, what an index adds to a call, and a build under load; needs Linux',
+    what: 'a page of an index beside an ordered read, and a build under load; needs Linux',
     takes: '5 min',
     input: 'a number of instances, by default 50000',
     heading: 'Indexes',

@@ -1,5 +1,5 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
-import { count, median, sum, table } from './figures.ts'
+import { count, median, showMedian, showRounds, sum, table } from './figures.ts'
 import { IN_FLIGHT, type OneSize, PEERS, rowOf } from './suites/peers.ts'
 import type { RoundTripsResult } from './suites/round-trips.ts'
 import type { UnseenResult } from './suites/unseen.ts'
@@ -13,24 +13,26 @@ export function summaryOf(
   unseen: UnseenResult = [],
   trips: RoundTripsResult['columns'] = []
 ): string {
-  const latency = (step: string) => (name: string) => {
+  const known = (step: string, figure: 'p50Ms' | 'cpuMs') => (name: string) => {
     const row = rowOf(rows, name, step, IN_FLIGHT[0])
-    return row && cell(row.p50Ms, ' ms', sum(Object.values(row.failures)))
+    return row && cell(`${showMedian(row, figure)} ms`, sum(Object.values(row.failures)))
   }
   const cpu = (figure: 'getCpuMs' | 'putCpuMs') => (name: string) => {
     const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
-    return row && cell(median(row[figure]), ' ms', row.failures)
+    return row && cell(`${showRounds(row[figure])} ms`, row.failures)
   }
   const roundTrips = (row: string) => (name: string) => {
     const samples = trips.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
     const answered = samples?.filter((one) => one !== null) ?? []
-    return samples && cell(median(answered), '', samples.length - answered.length)
+    return samples && cell(count(median(answered)), samples.length - answered.length)
   }
   const lines = {
     'first get: round trips': roundTrips('get of a value'),
     'first put: round trips': roundTrips('put'),
-    [`get, ${nodes} nodes: median`]: latency('get'),
-    [`put, ${nodes} nodes: median`]: latency('put'),
+    [`get, ${nodes} nodes: median`]: known('get', 'p50Ms'),
+    [`put, ${nodes} nodes: median`]: known('put', 'p50Ms'),
+    [`get, ${nodes} nodes: CPU`]: known('get', 'cpuMs'),
+    [`put, ${nodes} nodes: CPU`]: known('put', 'cpuMs'),
     [`get, ${UNSEEN_NODES} nodes: CPU`]: cpu('getCpuMs'),
     [`put, ${UNSEEN_NODES} nodes: CPU`]: cpu('putCpuMs'),
     'a put is': (name: string) => PEERS.find((peer) => peer.name === name)?.acknowledged
@@ -44,6 +46,6 @@ export function summaryOf(
   )
 }
 
-function cell(value: number, unit: string, failures: number): string {
-  return `${count(value)}${unit}${failures > 0 ? ` (${count(failures)} failed)` : ''}`
+function cell(text: string, failures: number): string {
+  return `${text}${failures > 0 ? ` (${count(failures)} failed)` : ''}`
 }

@@ -9,9 +9,7 @@ test('old nodes stand beside new ones', () => {
     minutes: 5,
     perSecond: { passive: 100, active: 50 },
     slices: Array.from({ length: 6 }, () => ({ ...slice, anonymousMb: 400, openFiles: 34 })),
-    beside: { old: { p50Ms: 3.9, p99Ms: 70, cpuMs: 0.2 }, fresh: { p50Ms: 3.8, p99Ms: 75, cpuMs: 0.2 } }
+    beside: { old: { cpuMs: 0.3, plusMinus: { cpuMs: 0.1 } }, fresh: { cpuMs: 0.2 } }
   })
-  assert.match(text, /\| +after 5 minutes \| +new \|/)
-  assert.match(text, /median latency, ms +\| +3\.9 \| +3\.8 \|/)
-  assert.doesNotMatch(text, /median latency, ms.*%/)
+  assert.match(text, /took 0\.3 ± 0\.1 ms of CPU, and 0\.2 ms in a new network/)
 })

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import { figure, mediansOf, sum } from '../figures.ts'
 import { printIsolated } from '../isolated.ts'
 import { temporaryFolder } from '../nodes.ts'
-import { type Cost, type Figures, ROUNDS, type Row, WARM_SECONDS } from '../suites/counters.ts'
+import { type Cost, type Figures, MEASURED, ROUNDS, type Row, WARM_SECONDS } from '../suites/counters.ts'
 import { type Contender, FIRST_COUNTER, type Layout, raise, untilServing } from './contender.ts'
 import { startEtcd } from './etcd.ts'
 import { startHalley } from './halley.ts'
@@ -126,10 +126,10 @@ async function warm(first: Trial, rest: readonly Trial[], script: string): Promi
 
 function summary({ rounds }: Trial): Figures {
   const hasWork = rounds[0]?.commits !== undefined
+  const work = hasWork ? (['messages', 'commits', 'writtenKb'] as const) : []
   return {
-    ...mediansOf(rounds, 'perSecond', 'medianMs', 'p99Ms', 'cpuUs'),
-    failed: sum(rounds.map((round) => round.failed)),
-    ...(hasWork && mediansOf(rounds as Required<Figures>[], 'messages', 'commits', 'writtenKb'))
+    ...mediansOf(rounds as Required<Figures>[], ...MEASURED, ...work),
+    failed: sum(rounds.map((round) => round.failed))
   }
 }
 

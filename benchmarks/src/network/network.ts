@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { figure, type Latency, latencyOf, mediansOf } from '../figures.ts'
+import { figure, type Latency, latencyOf, type Medians, mediansOf } from '../figures.ts'
 import type { StartOptions } from '../systems/system.ts'
 import { type Child, startChild } from './child.ts'
 import type { Load } from './load.ts'
@@ -162,12 +162,9 @@ export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPL
   }
 }
 
-/** The results of a load on a network. */
-export interface Measured extends Latency {
-  readonly perSecond: number
+/** The results of a load on a network. The CPU time is that of all processes for one request, including the client. */
+export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'> {
   readonly failures: Readonly<Record<string, number>>
-  /** CPU time of all processes for one request, including the client. */
-  readonly cpuMs: number
 }
 
 /** @param client the network of the worker that sends the requests, if that is not one of the nodes */

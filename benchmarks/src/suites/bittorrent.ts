@@ -9,7 +9,18 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { freePort, Programs } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'
-import { count, failed, figure, median, mediansOf, percent, sum, tableOfRecords } from '../figures.ts'
+import {
+  count,
+  failed,
+  figure,
+  type Medians,
+  median,
+  mediansOf,
+  percent,
+  showMedian,
+  sum,
+  tableOfRecords
+} from '../figures.ts'
 import { failuresOf } from '../network/network.ts'
 import { memoryOf, usageOf } from '../network/usage.ts'
 import { ALONE, ask, temporaryFolder } from '../nodes.ts'
@@ -32,16 +43,15 @@ const GATEWAY = ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0', '--a
 const OPENTRACKER = 'opentracker'
 const DURABLE = 'Halley, on 2 of 3 disks'
 
-export interface BittorrentCase {
+export interface BittorrentCase extends Medians<'perSecond'> {
   readonly what: string
   readonly system: string
-  readonly perSecond: number
   readonly p50Ms: number
   /** Share of the requests that were not answered in time. */
   readonly lostShare: number
   readonly faults: Readonly<Record<string, number>>
   /** Microseconds of CPU for each answer: of the tracker's process, and of the other nodes. */
-  readonly cpuUs: { readonly gateway: number; readonly others: number }
+  readonly cpuUs: Medians<'gateway' | 'others'>
 }
 
 export interface BittorrentResult {
@@ -203,12 +213,12 @@ export function show({ rounds, seconds, cases, memory }: BittorrentResult): stri
       cases.map((one) => ({
         '': one.what,
         tracker: one.system,
-        'a second': one.perSecond,
+        'a second': showMedian(one, 'perSecond'),
         'p50 ms': one.p50Ms,
         lost: percent(one.lostShare),
         refused: failed(one.faults),
-        'CPU µs': one.cpuUs.gateway,
-        'other nodes µs': one.cpuUs.others,
+        'CPU µs': showMedian(one.cpuUs, 'gateway'),
+        'other nodes µs': showMedian(one.cpuUs, 'others'),
         'ratio to opentracker': ratioOf(one)
       }))
     ),

@@ -1,4 +1,4 @@
-// Benchmarks classes: the disk space of an instance, the CPU cost of a call, and the rollout of a new version. Three processes of `halley
+// Benchmarks classes: the disk space of an instance, and the rollout of a new version. Three processes of `halley
 // start` with default flags are called through halley-dht/client.
 
 import { setTimeout } from 'node:timers/promises'
@@ -6,26 +6,19 @@ import type { ClassStatus, Status } from 'halley'
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { count, figure, table } from '../figures.ts'
-import { cpuMsEach } from '../network/usage.ts'
 import { ask, deploy, NAMES, type Proxied, startProxied } from '../nodes.ts'
-import { inTurns, repeat } from '../requests.ts'
+import { repeat } from '../requests.ts'
 
 const INSTANCES = 100_000
-/** Requests in flight while instances are created or compared, and during the rollout. */
+/** Requests in flight while instances are created, and during the rollout. */
 const AT_ONCE = 96
 const LOAD = 6
-/** Each of the rounds that compare a call with an onUpdate has this many requests, to this many objects. */
-const ROUND = { count: 7, requests: 4_000, objects: 200 }
 const SPLIT_MS = 10_000
-
-const SINGLE = 'export default { count: 0, onUpdate(by) { comet.answer(this.count += by) } }'
 
 export interface ClassesResult {
   readonly instances: number
   /** The growth of one node's compacted database. It includes the receipts of the last minutes. */
   readonly bytesEach: number
-  /** The medians of the rounds, for all nodes together. */
-  readonly cpuMs: { readonly call: number; readonly update: number }
   readonly rollout: {
     readonly seconds: number
     readonly calls: number
@@ -48,20 +41,7 @@ export async function bench(input = String(INSTANCES), isShort = false): Promise
   const before = await compactedBytes(cluster)
   await spread(clients, instances, (client, at) => counterAt(client, at).add())
   const bytesEach = figure(((await compactedBytes(cluster)) - before) / instances)
-  const cpuMs = await compare(cluster, clients, isShort ? 1 : ROUND.count)
-  return { instances, bytesEach, cpuMs, rollout: await rollOut(cluster, clients, instances) }
-}
-
-async function compare(cluster: Proxied, clients: Client[], rounds: number): Promise<ClassesResult['cpuMs']> {
-  const { requests, objects } = ROUND
-  await spread(clients, objects, (client, at) => client.ordered.put(`single/${at}`, { code: SINGLE }))
-  const kinds = {
-    update: (client: Client, at: number) => client.ordered.put(`single/${at % objects}`, { value: 1 }),
-    call: (client: Client, at: number) => counterAt(client, at % objects).add(1)
-  }
-  return inTurns({ warmUp: 0, rounds }, kinds, (request: Request) =>
-    cpuMsEach(cluster.pids(), requests, () => spread(clients, requests, request))
-  )
+  return { instances, bytesEach, rollout: await rollOut(cluster, clients, instances) }
 }
 
 /** The node that deploys, and so most likely sweeps, is cut off soon after. */
@@ -120,10 +100,9 @@ function spread(clients: readonly Client[], times: number, request: Request): Pr
   return repeat(times, AT_ONCE, (at) => request(clients[at % clients.length] as Client, at))
 }
 
-export function show({ instances, bytesEach, cpuMs, rollout }: ClassesResult): string {
+export function show({ instances, bytesEach, rollout }: ClassesResult): string {
   const measured = {
     'disk of an instance at one node, with its state and the receipt of its first call': `${count(bytesEach)} bytes`,
-    'CPU for a call, as a multiple of an `onUpdate` that does the same': figure(cpuMs.call / cpuMs.update),
     'time to upgrade all instances': `${count(rollout.seconds)} s`,
     'instances that were left out': rollout.outdated,
     [`failed calls meanwhile, of ${count(rollout.calls)}`]: rollout.failed,

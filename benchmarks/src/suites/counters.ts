@@ -2,7 +2,7 @@
 import { Program } from '../../../test/support/program.ts'
 import { CASES, type Case, type Rate } from '../counters/loads.ts'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
-import { type Cell, figure, table } from '../figures.ts'
+import { type Cell, figure, type Medians, showMedian, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import { isInstalled } from '../systems/program.ts'
 
@@ -17,7 +17,11 @@ export interface Row {
   readonly pauseMs: number
 }
 
-export interface Figures extends Omit<Rate, 'succeeded'> {
+export const MEASURED = ['perSecond', 'medianMs', 'p99Ms', 'cpuUs'] as const
+
+export interface Figures
+  extends Omit<Rate, 'succeeded'>,
+    Pick<Medians<(typeof MEASURED)[number]>, 'plusMinus'> {
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
   /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
@@ -77,7 +81,7 @@ export function show({ etcd, workerd, costs }: CountersResult): string {
 }
 
 function showCosts(costs: readonly Cost[]): string[] {
-  const cells = ({ perSecond, medianMs, p99Ms, cpuUs }: Figures) => [perSecond, medianMs, p99Ms, cpuUs]
+  const cells = (one: Figures) => MEASURED.map((name) => showMedian(one, name))
   const heads = ['calls a second', 'median, ms', 'p99, ms', 'CPU, µs']
   const [compared, work, alone]: [Cell[][], Cell[][], Cell[][]] = [[], [], []]
   for (const { name, halley, peer, firstCpuUs } of costs) {

@@ -4,7 +4,7 @@
 // counts every instruction and bounds built-ins, too.
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { getQuickJS, type QuickJSWASMModule } from 'quickjs-emscripten'
-import { table } from '../figures.ts'
+import { table, withSpread } from '../figures.ts'
 import { inTurns } from '../requests.ts'
 import { HANDLERS } from './peers.ts'
 
@@ -21,6 +21,7 @@ export interface HandlersRow {
   readonly handler: Handler
   /** Per call. */
   readonly microseconds: number
+  readonly plusMinus?: number | undefined
 }
 
 interface Engine {
@@ -42,7 +43,12 @@ export async function bench(_input?: string, isShort = false): Promise<HandlersR
   const rows = engines.flatMap((engine) => engine.handlers.map((handler) => ({ engine, handler })))
   const turns = { rounds: isShort ? 1 : ROUNDS }
   const medians = await inTurns(turns, Object.fromEntries(rows.entries()), microsecondsEach)
-  return rows.map(({ engine, handler }, at) => ({ engine: engine.name, handler, microseconds: medians[at]! }))
+  return rows.map(({ engine, handler }, at) => ({
+    engine: engine.name,
+    handler,
+    microseconds: medians[at]!,
+    plusMinus: medians.plusMinus?.[at]
+  }))
 }
 
 async function microsecondsEach({ engine, handler }: { engine: Engine; handler: Handler }): Promise<number> {
@@ -96,8 +102,10 @@ function runPlain(quickjs: QuickJSWASMModule, handler: Handler): void {
 export function show(rows: readonly HandlersRow[]): string {
   const engines = [...new Set(rows.map(({ engine }) => engine))]
   const handlers = [...new Set(rows.map(({ handler }) => handler))]
-  const cell = (engine: string, handler: Handler) =>
-    rows.find((row) => row.engine === engine && row.handler === handler)?.microseconds
+  const cell = (engine: string, handler: Handler) => {
+    const found = rows.find((row) => row.engine === engine && row.handler === handler)
+    return withSpread(found?.microseconds, found?.plusMinus)
+  }
   return [
     'The table shows the microseconds of one call in the sandbox, without a network. Plain QuickJS has a new context for each call, which isolates objects as well but bounds less. The greeting counts its gets; an endless loop is stopped after 100,000 instructions. `npx halley try FILE` measures your own.',
     table(

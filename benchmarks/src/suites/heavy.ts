@@ -86,7 +86,6 @@ interface Typing {
 export interface HeavyResult extends Typing {
   readonly sortMs: number
   readonly alone: Latencies
-  readonly besideLong: Latencies
   readonly besideLoops: Latencies
 }
 
@@ -103,14 +102,10 @@ export async function bench(_input?: string, isShort = false): Promise<HeavyResu
   await latenciesDuring(worker('long').sort(RECORDS), short)
   const sortMs = await cpuMs(sorts, () => worker('long').sort(RECORDS))
   const alone = await latenciesDuring(cpuMs(100 * sorts, short), () => worker('other').add(SHORT_ROUNDS))
-  const besideLong = await latenciesDuring(
-    cpuMs(sorts, () => worker('long').sort(3 * RECORDS)),
-    short
-  )
   const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
   const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
   const typing = await measureTyping(client, cpuMs, isShort ? 300 : 3_000)
-  return { sortMs, alone, besideLong, besideLoops, ...typing }
+  return { sortMs, alone, besideLoops, ...typing }
 }
 
 async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unknown>): Promise<Latencies> {
@@ -180,11 +175,7 @@ export function show(result: HeavyResult): string {
     `A call that builds and sorts ${count(RECORDS)} records takes ${result.sortMs} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the latency of a short call on a node that is alone, in milliseconds.`,
     table(
       ['while other instances', 'median', 'p99', 'worst'],
-      [
-        row('get short calls', result.alone),
-        row(`sort ${count(3 * RECORDS)} records`, result.besideLong),
-        row('loop without end', result.besideLoops)
-      ]
+      [row('get short calls', result.alone), row('loop without end', result.besideLoops)]
     ),
     `An instance keeps a Yjs document of ${count(CHARACTERS)} characters, typed at 10,000 places, in its cache, and stores each update in a row. The table shows the node's CPU time for a whole call. The refused calls have changed the document before they threw, and caused ${result.rebuilds} rebuilds.`,
     table(

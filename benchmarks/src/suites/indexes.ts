@@ -1,50 +1,45 @@
-// Benchmarks indexes: a page beside an ordered read, what an index adds to a call, and a build under load. Three processes of `halley start`
+// Benchmarks indexes: a page beside an ordered read, and a build under load. Three processes of `halley start`
 // with default flags are called through halley-dht/client.
 
 import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
-import { count, figure, median, quantile, table } from '../figures.ts'
-import { cpuMsEach, watch } from '../network/usage.ts'
+import { count, figure, type Medians, median, quantile, showMedian, table } from '../figures.ts'
+import { watch } from '../network/usage.ts'
 import { ask, deploy, startNodes } from '../nodes.ts'
 import { inTurns, latenciesOf, repeat } from '../requests.ts'
 
 const [FEW, MANY] = [1_000, 50_000]
 const PAGE = 20
 const SCORES = 1_000_000
-/** Calls in flight while instances are created or costs are compared, and during the build. */
+/** Calls in flight while instances are created, and during the build. */
 const AT_ONCE = 96
 const LOAD = 4
-const ROUNDS = { count: 7, requests: 300, calls: 3_000 }
+const ROUNDS = { count: 7, requests: 300 }
 
-const player = (indexes?: string) => `import { indexes, query } from 'halley-dht/object'
+const player = (indexes: string) => `import { indexes, query } from 'halley-dht/object'
 export default class Player {
-  ${indexes === undefined ? '' : `static indexes = indexes({ ${indexes} })`}
+  static indexes = indexes({ ${indexes} })
   name = 'Ada Lovelace'
   country = 'GB'
   score = 0
-  visits = 0
   play(score: number) { this.score = score }
-  visit() { this.visits++ }
   read() { return { name: this.name, score: this.score } }
-  ${indexes === undefined ? '' : `static async below(lte: number) { return query(Player, 'best', { where: { score: { lte } }, reverse: true, limit: ${PAGE} }) }`}
+  static async below(lte: number) { return query(Player, 'best', { where: { score: { lte } }, reverse: true, limit: ${PAGE} }) }
 }`
 
 const BEST = "best: { key: ['score'], with: ['name'] }"
 
 interface Player {
   play(score: number): void
-  visit(): void
   read(): object
 }
 
 export interface IndexesResult {
   readonly instances: number
   /** Medians, with one request in flight: of a method that reads, and of a page among few and among many instances. */
-  readonly ms: Record<'read' | 'few' | 'many', number>
-  /** Medians of all nodes for a call: without an index, `changing` an indexed field, and `leaving` those fields alone. */
-  readonly cpuMs: Record<'plain' | 'changing' | 'leaving', number>
+  readonly ms: Medians<'read' | 'few' | 'many'>
   readonly build: { readonly seconds: number; readonly p99Ms: number; readonly calmP99Ms: number }
 }
 
@@ -52,9 +47,9 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   const instances = isShort ? 2 * FEW : Number(input)
   const turns = { rounds: isShort ? 1 : ROUNDS.count }
   await using nodes = await startNodes(3, {
-    classes: { plain: player(), few: player(BEST), many: player(BEST) }
+    classes: { few: player(BEST), many: player(BEST) }
   })
-  const lengths = { plain: FEW, few: FEW, many: instances }
+  const lengths = { few: FEW, many: instances }
   const playerAt = (at: number, name: string, id: number) => nodes.client(at).object<Player>(name, `p${id}`)
   // A score of 0 would change nothing, and so store no instance.
   for (const [name, length] of Object.entries(lengths))
@@ -73,15 +68,6 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   }
   const ms = await inTurns(turns, reads, async (read) => median(await latenciesOf(read, ROUNDS.requests)))
 
-  const calls = {
-    plain: play('plain'),
-    changing: play('few'),
-    leaving: (at: number) => anyOf('few', at).visit()
-  }
-  const cpuMs = await inTurns(turns, calls, (call) =>
-    cpuMsEach(nodes.pids, ROUNDS.calls, () => repeat(ROUNDS.calls, AT_ONCE, call))
-  )
-
   const p99While = async (work: Promise<unknown>): Promise<number> => {
     const loads = Array.from({ length: LOAD }, () => latenciesOf(play('many'), work))
     return figure(quantile((await Promise.all(loads)).flat(), 0.99))
@@ -95,22 +81,21 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
       await setTimeout(200)
   }
   const { result: p99Ms, seconds } = await watch([], () => p99While(built()))
-  return { instances, ms, cpuMs, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
+  return { instances, ms, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
 }
 
-export function show({ instances, ms, cpuMs, build }: IndexesResult): string {
-  const row = (name: string, value: number) => [name, `${count(value)} ms`, figure(value / ms.read)]
+export function show({ instances, ms, build }: IndexesResult): string {
+  const row = (name: string, of: 'read' | 'few' | 'many') => [name, showMedian(ms, of)]
   return [
     `Three nodes with default flags hold the players of a leaderboard, with an index of their scores. A client asks the nodes in turn, with one request in flight, and each page begins at a random score.`,
     table(
-      ['', 'measured', 'as a multiple'],
+      ['', 'median, ms'],
       [
-        row('a method that reads, median', ms.read),
-        row(`a query function with a page of ${PAGE}, among ${count(FEW)} instances`, ms.few),
-        row(`… among ${count(instances)}`, ms.many)
+        row('a method that reads', 'read'),
+        row(`a query function with a page of ${PAGE}, among ${count(FEW)} instances`, 'few'),
+        row(`… among ${count(instances)}`, 'many')
       ]
     ),
-    `A call that moves its entry in an index takes ${figure(cpuMs.changing / cpuMs.plain)} times the CPU of one without an index, and a call that leaves the indexed fields alone ${figure(cpuMs.leaving / cpuMs.plain)} times. That is the CPU of all nodes, with ${AT_ONCE} calls in flight to ${count(FEW)} instances.`,
     `A second index of the ${count(instances)} instances was built in ${count(build.seconds)} s, while the deploy upgraded them and ${LOAD} clients changed them. The p99 of those calls was ${count(build.p99Ms)} ms, and ${count(build.calmP99Ms)} ms before.`
   ].join('\n\n')
 }

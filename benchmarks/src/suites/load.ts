@@ -1,5 +1,5 @@
-// Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
-import { count, failed, percent, table } from '../figures.ts'
+// Measures Halley alone under different loads: more requests in flight, larger values, more puts and hot keys.
+import { count, failed, percent, showMedian, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
 import { combined, failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'
 
@@ -13,8 +13,6 @@ const SIZES = [
   { valueBytes: 100_000, count: 400 }
 ] as const
 const GETS = [0.95, 0.5] as const
-/** Shares of the highest rate at which latencies are measured. */
-const SHARES = [0.1, 0.25, 0.5, 0.75, 0.9] as const
 
 export interface LoadResult {
   readonly rounds: number
@@ -24,7 +22,6 @@ export interface LoadResult {
     readonly gets: number
     readonly popularity: Popularity
   } & Measured)[]
-  readonly paced: readonly ({ readonly share: number } & Measured)[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<LoadResult> {
@@ -56,44 +53,30 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
         const found = await ask({ objects: objectsOf(size), gets, popularity, pace })
         cases.push({ valueBytes: size.valueBytes, gets, popularity, ...found })
       }
-  const paced = []
-  for (const share of SHARES) {
-    const perSecond = Math.round(share * cases[0]!.perSecond)
-    paced.push({ share, ...(await plain({ perSecond, seconds })) })
-  }
-  return { rounds, inFlight, cases, paced }
+  return { rounds, inFlight, cases }
 }
 
-export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
+export function show({ rounds, inFlight, cases }: LoadResult): string {
   const heads = ['a second', 'p50 ms', 'p99 ms', 'failed']
-  const cells = ({ perSecond, p50Ms, p99Ms, failures }: Measured) => [
-    perSecond,
-    p50Ms,
-    p99Ms,
-    failed(failures)
-  ]
+  const cells = (one: Measured) =>
+    (['perSecond', 'p50Ms', 'p99Ms'] as const).map((name) => showMedian(one, name))
   const sizes = cases
     .filter(({ gets }) => gets === GETS[0])
     .map(({ valueBytes, popularity }) => {
       const same = cases.filter((one) => one.valueBytes === valueBytes && one.popularity === popularity)
       return [
         `${count(valueBytes)} B${popularity === 'zipfian' ? ', popular keys' : ''}`,
-        ...same.flatMap(({ perSecond, p50Ms, p99Ms }) => [perSecond, `${count(p50Ms)} / ${count(p99Ms)}`]),
+        ...same.map(cells).flatMap(([perSecond, ...ms]) => [perSecond, ms.join(' / ')]),
         failed(failuresOf(same))
       ]
     })
   return [
-    `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. \`SIBLINGS_FULL\` means that too many puts of one key overlapped, which does not happen with \`set\` or \`update\`.`,
+    `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. With \`BUSY\`, an overloaded node refuses a request.`,
     table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
     `With more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
     table(
       ['in flight', ...heads],
-      inFlight.map((one) => [count(one.inFlight), ...cells(one)])
-    ),
-    'At fixed rates, with latency measured from the scheduled start. `BUSY`: a node refuses a sudden burst.',
-    table(
-      ['of the highest rate', ...heads],
-      paced.map((one) => [percent(one.share), ...cells(one)])
+      inFlight.map((one) => [count(one.inFlight), ...cells(one), failed(one.failures)])
     )
   ].join('\n\n')
 }

@@ -3,7 +3,7 @@
 // The systems run in alternating rounds, so that noise affects all alike. The processes of the other systems are suspended meanwhile,
 // because their idle nodes together would use most of a core.
 import { existsSync, readFileSync } from 'node:fs'
-import { count, failed, figure, sum, table } from '../figures.ts'
+import { count, failed, figure, showMedian, sum, table } from '../figures.ts'
 import { combined, type Measured, measure, Network, settle } from '../network/network.ts'
 import { usageOf } from '../network/usage.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -333,13 +333,13 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
       return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
     const latency = (step: string) => {
       const found = rowOf(rows, name, step, IN_FLIGHT[0])
-      return found === undefined ? '–' : `${count(found.p50Ms)} / ${count(found.p99Ms)}`
+      return found === undefined ? '–' : `${showMedian(found, 'p50Ms')} / ${showMedian(found, 'p99Ms')}`
     }
     const rate = (step: string) => {
       const found = rowOf(rows, name, step, IN_FLIGHT[1])
       if (found === undefined) return '–'
       const isFailing = sum(Object.values(found.failures)) > 0
-      return `${count(found.perSecond)}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
+      return `${showMedian(found, 'perSecond')}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
     }
     const timings = [latency('get'), latency('put'), rate('get'), rate('put')]
     const line = [name, ...timings, acknowledged, count(residentMb[name])]

@@ -2,7 +2,7 @@
 // default flags are called through halley-dht/client.
 
 import type { Client } from '../../../packages/interfaces/client/src/index.ts'
-import { count, figure, median, table } from '../figures.ts'
+import { type Medians, median, showMedian, table } from '../figures.ts'
 import { startNodes } from '../nodes.ts'
 import { inTurns, latenciesOf } from '../requests.ts'
 
@@ -48,7 +48,7 @@ const WAYS = {
 type Way = keyof typeof WAYS
 
 /** Medians in milliseconds, with one request in flight. */
-export type ReadsResult = Readonly<Record<Way, number>>
+export type ReadsResult = Medians<Way>
 
 export async function bench(_input?: string, isShort = false): Promise<ReadsResult> {
   await using nodes = await startNodes(3, { classes: CLASSES })
@@ -60,11 +60,11 @@ export async function bench(_input?: string, isShort = false): Promise<ReadsResu
 }
 
 export function show(ms: ReadsResult): string {
-  const row = (name: string, way: Way) => [name, `${count(ms[way])} ms`, figure(ms[way] / ms.twice)]
+  const row = (name: string, way: Way) => [name, showMedian(ms, way)]
   return [
     `Three nodes with default flags hold ${INSTANCES} projects, each with an organization. A client asks the nodes in turn, with one request in flight, after a minute of warming up. Each row changes a project.`,
     table(
-      ['', 'median', 'as a share of two calls'],
+      ['', 'median, ms'],
       [
         row('a call that reads nothing', 'plain'),
         row('a call that reads whether the user is a member', 'reading'),

@@ -3,7 +3,7 @@ import { percent, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 
 export interface SleepingResult {
-  readonly rows: readonly { readonly runs: number; readonly perSecond: number; readonly megabytes: number }[]
+  readonly rows: readonly { readonly runs: number; readonly megabytes: number }[]
   /** Of a core, for one node. */
   readonly idleShare: number
 }
@@ -18,8 +18,8 @@ export function show({ rows, idleShare }: SleepingResult): string {
   return [
     'Clients start runs that sleep for three days, on three nodes with default flags. The memory is that of one node while the load lasts, without the pages of its database, which the kernel can take back.',
     table(
-      ['sleeping runs', 'starts a second', 'memory, MB'],
-      rows.map(({ runs, perSecond, megabytes }) => [runs, perSecond, megabytes])
+      ['sleeping runs', 'memory, MB'],
+      rows.map(({ runs, megabytes }) => [runs, megabytes])
     ),
     `Afterwards a node uses ${percent(idleShare)} of a core.`
   ].join('\n\n')

@@ -1,7 +1,7 @@
-// Runs a network at half of its highest load for a long time. Memory, open files and latencies must not grow, and no request may fail.
+// Runs a network at half of its highest load for a long time. Memory, open files and CPU time must not grow, and no request may fail.
 //
-// Other programs on the machine change latencies as well. So at the end, the old nodes and those of a new network are measured alternately,
-// under the same load: only what differs then is due to age.
+// Other programs on the machine change its speed. So at the end, the CPU time of the old nodes and that of a new network are measured
+// alternately, under the same load: only what differs then is due to age.
 //
 // The first node receives gets and puts of passive objects, and the second one gets that a handler answers. Each kind runs at a quarter of
 // its highest rate.
@@ -11,9 +11,12 @@ import {
   figure,
   type Latency,
   latencyOf,
+  type Medians,
   mean,
   mediansOf,
   percent,
+  showMedian,
+  showRounds,
   sum,
   table
 } from '../figures.ts'
@@ -56,10 +59,8 @@ export interface SoakResult {
   readonly beside: { readonly old: Turn; readonly fresh: Turn }
 }
 
-interface Turn extends Latency {
-  /** CPU time of all nodes for one request. */
-  readonly cpuMs: number
-}
+/** CPU time of all nodes for one request. */
+type Turn = Medians<'cpuMs'>
 
 export async function bench(input = '30', isShort = false): Promise<SoakResult> {
   const minutes = isShort ? 0.1 : Number(input)
@@ -125,15 +126,14 @@ async function besideNew(
     const { result, cpuSeconds } = await watch(network.pids, () =>
       ask(network, perSecond, seconds, `turn ${turn}`)
     )
-    return { ...latencyOf(result.latencies), cpuMs: (1_000 * cpuSeconds) / result.latencies.length }
+    return { cpuMs: (1_000 * cpuSeconds) / result.latencies.length }
   }
   // Negative turns warm up the new nodes.
   for (let turn = -turns; turn < 0; turn++) await take(fresh, turn)
   for (let turn = 0; turn < turns; turn++)
     for (const name of turn % 2 === 0 ? (['old', 'fresh'] as const) : (['fresh', 'old'] as const))
       found[name].push(await take(networks[name], turn))
-  const middle = (all: readonly Turn[]): Turn => mediansOf(all, 'p50Ms', 'p99Ms', 'cpuMs')
-  return { old: middle(found.old), fresh: middle(found.fresh) }
+  return { old: mediansOf(found.old, 'cpuMs'), fresh: mediansOf(found.fresh, 'cpuMs') }
 }
 
 function loadOf(objects: Objects, pace: Pace, seed: string) {
@@ -159,23 +159,15 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
   const late = slices.slice(Math.floor(slices.length / 3))
   const failures = failuresOf(slices)
   return [
-    `${NODES} nodes ran at half their peak throughput for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for plain values and ${count(perSecond.active)} for active objects. Growth is a least-squares fit over the last two thirds. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
+    `${NODES} nodes ran at half their peak throughput for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for plain values and ${count(perSecond.active)} for active objects. The table covers the last two thirds of that time, after the caches have filled. Growth is how much a figure rose in them, by a least-squares fit. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
     table(
-      ['', 'mean', 'growth'],
+      ['', 'median', 'growth'],
       WATCHED.map(([what, name]) => {
         const values = late.map((slice) => slice[name])
-        return [what, figure(mean(values)), percent(growthOf(values))]
+        return [what, showRounds(values), percent(Number(growthOf(values).toFixed(2)))]
       })
     ),
-    'Afterwards, beside a new network under the same load:',
-    table(
-      ['', `after ${count(minutes)} minutes`, 'new'],
-      [
-        ['median latency, ms', beside.old.p50Ms, beside.fresh.p50Ms],
-        ['p99 latency, ms', beside.old.p99Ms, beside.fresh.p99Ms],
-        ['CPU of a request, ms', beside.old.cpuMs, beside.fresh.cpuMs]
-      ]
-    )
+    `Afterwards a request took ${showMedian(beside.old, 'cpuMs')} ms of CPU, and ${showMedian(beside.fresh, 'cpuMs')} ms in a new network beside it.`
   ].join('\n\n')
 }
 

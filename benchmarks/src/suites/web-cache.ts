@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { freePort, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { count, figure, table } from '../figures.ts'
+import { count, figure, type Medians, showMedian, table } from '../figures.ts'
 import { temporaryFolder } from '../nodes.ts'
 import { inTurns } from '../requests.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -14,15 +14,10 @@ const PAGE_BYTES = 10_000
 const CLIENTS = 64
 const PATHS = { hits: '/page', uncacheable: '/private/page' }
 
-/** Requests a second. */
-type Rates = Record<keyof typeof PATHS, number>
+/** Requests a second. nginx runs with its defaults, and `tuned` to keep its connections to the site open. */
+type Rates = Medians<'halley' | 'nginx' | 'tuned'>
 
-export interface WebCacheResult {
-  readonly halley: Rates
-  /** With its defaults, and with connections to the site kept open. */
-  readonly nginx: Rates
-  readonly tuned: Rates
-}
+export type WebCacheResult = Readonly<Record<keyof typeof PATHS, Rates>>
 
 export async function bench(_input?: string, isShort = false): Promise<WebCacheResult> {
   if (!isInstalled('wrk') || !isInstalled('nginx'))
@@ -76,21 +71,23 @@ export async function bench(_input?: string, isShort = false): Promise<WebCacheR
     return inTurns({ rounds }, { halley, nginx, tuned }, (proxy) => rate(urlOf(proxy)))
   }
   const [hits, uncacheable] = [await ratesOf(PATHS.hits), await ratesOf(PATHS.uncacheable)]
-  const of = (proxy: keyof WebCacheResult): Rates => ({ hits: hits[proxy], uncacheable: uncacheable[proxy] })
-  return { halley: of('halley'), nginx: of('nginx'), tuned: of('tuned') }
+  return { hits, uncacheable }
 }
 
-export function show({ halley, nginx, tuned }: WebCacheResult): string {
-  const row = (name: string, of: keyof Rates) => [
+export function show({ hits, uncacheable }: WebCacheResult): string {
+  const row = (name: string, rates: Rates) => [
     name,
-    halley[of],
-    ...[nginx, tuned].flatMap((peer) => [peer[of], figure(halley[of] / peer[of])])
+    showMedian(rates, 'halley'),
+    ...(['nginx', 'tuned'] as const).flatMap((peer) => [
+      showMedian(rates, peer),
+      figure(rates.halley / rates[peer])
+    ])
   ]
   return [
     `These are the requests a second from \`wrk\` with ${CLIENTS} clients, for a page of ${count(PAGE_BYTES)} bytes, as medians of 3 rounds. The [web cache](../../examples/web-cache/README.md) and nginx each have one process. The site is another nginx.`,
     table(
       ['', 'Halley', 'nginx', 'ratio', 'nginx with `keepalive` to the site', 'ratio'],
-      [row('hits', 'hits'), row('a private page', 'uncacheable')]
+      [row('hits', hits), row('a private page', uncacheable)]
     )
   ].join('\n\n')
 }

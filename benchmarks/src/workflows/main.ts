@@ -107,10 +107,9 @@ async function measureSleepers(url: string): Promise<SleepingResult> {
   const rows = []
   let runs = 0
   for (const until of [total / 4, total / 2, total]) {
-    const { seconds } = await watch([], () => repeat(until - runs, 192, startSleeper))
-    const perSecond = figure((until - runs) / seconds)
+    await repeat(until - runs, 192, startSleeper)
     runs = until
-    rows.push({ runs, perSecond, megabytes: memoryOf(pids).anonymousMb })
+    rows.push({ runs, megabytes: memoryOf(pids).anonymousMb })
   }
   // The nodes first write their logs to their databases.
   await setTimeout(isShort ? 1_000 : 12_000)
