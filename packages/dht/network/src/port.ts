@@ -94,7 +94,7 @@ export interface Network {
   /** The UDP ports that this node wants, and another program has. */
   readonly takenUdpPorts?: readonly number[]
 
-  /** Closes everything. Frames that were sent to connected peers get a moment to arrive. No callback is called any more. May be called again. */
+  /** Closes everything. Frames that still wait for connected peers get a moment to arrive. No callback is called any more. May be called again. */
   stop(): Promise<void>
 }
 

@@ -1,5 +1,7 @@
 // What becomes of the frames that a node sends right before it stops.
+import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
+import { createIdentity } from '../src/identity.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
@@ -36,4 +38,12 @@ it('a last frame arrives although the peer writes to the closed socket', async (
     for (const text of ['one', 'two']) if (stream.writeStatus === 'writable') stream.send(bytes(text))
   })
   await sayFarewell()
+})
+
+it('a stop dials nobody for a last frame', async (t) => {
+  const a = await startNode(new Recorder())
+  const dial = t.mock.method(a.libp2p, 'dial')
+  a.send((await createIdentity()).id, bytes('farewell'))
+  await a.stop()
+  assert.equal(dial.mock.callCount(), 0)
 })

@@ -28,7 +28,7 @@ const MAX_IDLE_LINKS = 4096
 /** The longest backoff. With an election after it, a Raft group serves within 3 s of a partition's end. */
 const BACKOFF_MS = 500
 
-/** How long a stop waits until the frames that were sent before it are delivered, in milliseconds. */
+/** How long a stop waits for the delivery of the frames that are still queued, in milliseconds. */
 const LAST_FRAMES_MS = 300
 
 /** The errors by which libp2p says that a connection is being closed. */
@@ -109,6 +109,7 @@ export class Links implements LinkParent {
   }
 
   openStream(link: Link): void {
+    if (this.#stopped && !this.#isConnected(link.peer)) return link.giveUp(stoppedError())
     if (this.#opening.has(link.peer)) return
     this.#opening.add(link.peer)
     this.#open(link)
@@ -146,15 +147,16 @@ export class Links implements LinkParent {
   /** Gives the frames that wait for connected peers a moment to be delivered, then ends all streams. */
   async stop(): Promise<void> {
     this.#stopped = true
-    const connected = new Set(this.#init.libp2p.getPeers().map(String))
-    const finish = async (link: Link, signal: AbortSignal): Promise<void> => {
-      if (connected.has(link.peer)) await link.finish(signal)
-      link.abort(new NetworkError('STOPPED', 'the network was stopped'))
-    }
     await withPatience(LAST_FRAMES_MS, (signal) =>
-      Promise.all([...this.#links.values()].map((link) => finish(link, signal)))
+      Promise.all([...this.#links.values()].map((link) => link.finish(signal)))
     )
+    for (const link of this.#links.values()) link.abort(stoppedError())
     this.#links.clear()
+  }
+
+  #isConnected(peer: NodeId): boolean {
+    const connections = this.#init.libp2p.getConnections()
+    return connections.some(({ status, remotePeer }) => status === 'open' && remotePeer.toString() === peer)
   }
 
   async #open(link: Link): Promise<void> {
@@ -174,7 +176,7 @@ export class Links implements LinkParent {
       stream = await connection.newStream(this.#protocol, { signal, negotiateFully })
     } catch (error) {
       // For a moment libp2p still offers a connection that is being closed. The peer itself may have restarted already.
-      if (!CLOSING.has((error as Error).name)) throw error
+      if (this.#stopped || !CLOSING.has((error as Error).name)) throw error
       connection = await libp2p.dial(peer, { signal, force: true })
       await admitted(connection)
       stream = await connection.newStream(this.#protocol, { signal })
@@ -238,6 +240,10 @@ export class Links implements LinkParent {
     )
     this.#backoffs.set(peer, { untilMs: steadyMs() + lengthMs, lengthMs, reason })
   }
+}
+
+function stoppedError(): NetworkError {
+  return new NetworkError('STOPPED', 'the network was stopped')
 }
 
 function openingError(peer: NodeId, error: unknown): NetworkError {
