@@ -172,7 +172,7 @@ class Editor {
 export function show(result: HeavyResult): string {
   const row = (name: string, { median, p99, worst }: Latencies) => [name, median, p99, worst]
   return [
-    `A call that builds and sorts ${count(RECORDS)} records takes ${result.sortMs} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the latency of a short call on a node that is alone, in milliseconds.`,
+    `A call that builds and sorts ${count(RECORDS)} records takes ${result.sortMs} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the worst case: the latency of a short call beside endless ones, on a lone node, in milliseconds.`,
     table(
       ['while other instances', 'median', 'p99', 'worst'],
       [row('get short calls', result.alone), row('loop without end', result.besideLoops)]

@@ -159,7 +159,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
   const late = slices.slice(Math.floor(slices.length / 3))
   const failures = failuresOf(slices)
   return [
-    `${NODES} nodes ran at half their peak throughput for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for plain values and ${count(perSecond.active)} for active objects. The table covers the last two thirds of that time, after the caches have filled. Growth is how much a figure rose in them, by a least-squares fit. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
+    `${NODES} nodes ran at half their peak throughput for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for plain values and ${count(perSecond.active)} for active objects. The table has the samples of the last two thirds of that time, after the caches have filled. Growth is the rise of a least-squares line through them. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
     table(
       ['', 'median', 'growth'],
       WATCHED.map(([what, name]) => {

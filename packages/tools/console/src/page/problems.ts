@@ -22,7 +22,7 @@ export function problemsOf(health: HealthView): Problems {
   const isComplete = copies.short.every((count) => count === 0) && copies.unknown === 0 && isServing
   const isWorking = isComplete && failing === undefined
   const trouble = failing === undefined ? summary : `requests fail: ${failing.join('; ')}`
-  // The headline is the worst news.
+  // Good news is the headline only if there is no other.
   const [first = '', ...others] = namingNodesOnce(
     isWorking ? [...warnings, 'all copies are where they belong'] : [trouble, ...warnings]
   )
