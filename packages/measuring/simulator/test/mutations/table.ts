@@ -138,7 +138,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'checked',
     what: 'accepts a checked get although the second home knows more',
-    caughtBy: 461,
+    caughtBy: 98,
     file: 'dht/request-path/src/request/checked-read.ts',
     find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
     replace: 'true'
@@ -417,7 +417,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'needs no permission for a put with conditions',
-    caughtBy: 291,
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return edits.length > 0',
     replace: 'return edits.length < 0'
