@@ -11,6 +11,9 @@ const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 /** A release simulates worlds that nobody has run before. */
 const FRESH = randomInt(1_000_000, 1_000_000_000)
 
+/** A filler may have to wait for all other jobs of its tier. */
+const WAIT_MINUTES = { long: 45, release: 120 }
+
 /** Variants of the parts that run with each change, and the large networks. */
 const FURTHER_NAT = /ring|no-relay|lookups|rendezvous|crawl/
 
@@ -49,11 +52,11 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   ],
   release: [
     // The simulator checks that every way of a request was taken only in runs of 300 seeds or more.
-    simulation('plain', FRESH, 1_000),
-    simulation('plain', FRESH + 1_000, 1_000),
-    simulation('ordered', FRESH, 1_000),
-    simulation('dishonest', FRESH, 100),
-    simulation('odd', FRESH, 100),
+    simulation('plain', FRESH, 1_000, WAIT_MINUTES.release),
+    simulation('plain', FRESH + 1_000, 1_000, WAIT_MINUTES.release),
+    simulation('ordered', FRESH, 1_000, WAIT_MINUTES.release),
+    simulation('dishonest', FRESH, 100, WAIT_MINUTES.release),
+    simulation('odd', FRESH, 100, WAIT_MINUTES.release),
     step('compatibility', 'node test/compatibility/main.ts --all', 120, /^dist\//),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
     ...RELEASES.toReversed().map((commit) =>
@@ -71,13 +74,18 @@ function step(name: string, command: string, minutes: number, needs?: RegExp): J
   return { name, command: command.split(' '), minutes, ...(needs && { needs }) }
 }
 
-function simulation(family: 'plain' | 'ordered' | 'dishonest' | 'odd', from: number, count: number): Job {
+function simulation(
+  family: 'plain' | 'ordered' | 'dishonest' | 'odd',
+  from: number,
+  count: number,
+  waitMinutes = WAIT_MINUTES.long
+): Job {
   const seeds = `${from}..${from + count - 1}`
   const words = `${family === 'plain' ? '' : `--${family} `}--seeds ${seeds} --workers 1`
   const command = `node packages/measuring/simulator/src/main.ts ${words}`
   const job = step(`simulator ${family} ${seeds}`, command, 5 + count / 20)
-  // A filler may have to wait for all other jobs, which the few seeds of the quick tier are not worth.
-  return count < 10 ? job : { ...job, minutes: job.minutes + 45, isFiller: true }
+  // The few seeds of the quick tier are not worth a filler's wait.
+  return count < 10 ? job : { ...job, minutes: job.minutes + waitMinutes, isFiller: true }
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {
