@@ -87,8 +87,8 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/unseen.ts')
   },
   'round-trips': {
-    what: 'how many round trips a new program waits for its first request, beside hyperdht, also with loss; needs nft and wirefilter',
-    takes: '11 min',
+    what: 'how many round trips a new program waits for its first request, beside hyperdht and kad-dht, also with loss; needs nft and wirefilter',
+    takes: '15 min',
     input: 'the folder of another checkout, which is measured instead; its result is not kept',
     isPart: (input) => input !== undefined,
     heading: 'Round trips',
@@ -108,7 +108,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   scale: {
     what: 'how the cost of a request scales with nodes, clients, objects, versions, copies, larger values',
-    takes: '9 min',
+    takes: '7 min',
     input:
       'what to vary, by default nodes,clients,valueBytes; also keys,versions,copies; a choice is not kept',
     isPart: (input) => input !== undefined,
@@ -117,7 +117,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   footprint: {
     what: 'what a node uses when idle, with many objects, and to start',
-    takes: '10 min',
+    takes: '11 min',
     input: 'a number of objects, by default 1000000',
     heading: 'At rest',
     load: () => import('./suites/footprint.ts')
@@ -144,7 +144,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   restarts: {
     what: 'how soon ordered objects serve again after all five nodes were killed, and after a partition; needs nft',
-    takes: '5 min',
+    takes: '7 min',
     heading: 'After a restart of all nodes',
     load: () => import('./suites/restarts.ts')
   },

@@ -21,22 +21,24 @@ const calls = {
     const visitor = await system.visit()
     await visitor.joined()
     // On a slow machine, a request may time out while a sandbox starts.
-    for (const [verb, key] of requests) await eventually<unknown>(() => visitor[verb](key))
+    for (const [verb, key] of requests) await eventually<unknown>(() => visitor[verb]!(key))
   },
 
   /** The milliseconds of a new visitor's first request, or null if that has failed. */
   async time(verb: Verb, key: string, withJoin: boolean): Promise<number | null> {
     const startedAt = performance.now()
-    const visitor = await system.visit()
-    if (!withJoin) await visitor.joined().then(() => setTimeout(IDLE_MS))
-    const begunAt = withJoin ? startedAt : performance.now()
-    const outcome = await visitor[verb](key).catch((error: Error) => {
-      process.stderr.write(`${name}: ${verb} has failed: ${error.message}\n`)
-      return false
-    })
-    const ms = performance.now() - begunAt
-    await visitor.stop()
-    return outcome === false ? null : ms
+    let visitor: Visitor | undefined
+    try {
+      visitor = await system.visit()
+      if (!withJoin) await visitor.joined().then(() => setTimeout(IDLE_MS))
+      const begunAt = withJoin ? startedAt : performance.now()
+      return (await visitor[verb]!(key)) === false ? null : performance.now() - begunAt
+    } catch (error) {
+      process.stderr.write(`${name}: ${verb} has failed: ${(error as Error).message}\n`)
+      return null
+    } finally {
+      await visitor?.stop()
+    }
   }
 }
 

@@ -2,18 +2,11 @@
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { enterInternet, Internet, isInside, type Machine } from '../../../test/nat/internet.ts'
-import {
-  LOSSES,
-  type Plan,
-  ROUND_TRIP_MS,
-  ROWS,
-  type RoundTripsResult,
-  type Row
-} from '../suites/round-trips.ts'
+import { type Plan, ROUND_TRIP_MS, ROWS, type RoundTripsResult, type Row } from '../suites/round-trips.ts'
 import type { Calls, Verb } from './machine.ts'
 
 /** Each system has its own range of ports. */
-const PORTS = { halley: 4_000, hyperdht: 5_000 }
+const PORTS = { halley: 4_000, hyperdht: 5_000, 'kad-dht': 6_000 }
 const ipOf = (server: number): string => `203.0.113.${11 + server}`
 
 if (!isInside()) process.exit(enterInternet())
@@ -22,6 +15,7 @@ const internet = new Internet()
 const servers: Machine[] = []
 for (let at = 0; at < plan.machines; at++) servers.push(await internet.server(`server ${at}`, 11 + at))
 const [author, client] = [await internet.server('author', 21), await internet.server('client', 22)]
+const rowsOfPlan = plan.rows.map((row): [string, Row] => [row, ROWS[row]])
 const samples = [...Array(plan.samples).keys()]
 const keyOf = (row: string, loss: number, sample: number): string => `${row}, ${loss}, ${sample}`
 
@@ -51,22 +45,22 @@ async function startNetwork(system: keyof typeof PORTS) {
     'putObject',
     `object ${at}`
   ])
-  for (const [row, { needs }] of Object.entries<Row>(ROWS))
-    for (const loss of LOSSES)
+  for (const [row, { needs }] of rowsOfPlan)
+    for (const loss of plan.losses)
       if (needs !== undefined) for (const sample of samples) requests.push([needs, keyOf(row, loss, sample)])
   await startAt(author, system)('write', requests)
   return { system, call: startAt(client, system) }
 }
 
-const networks = await Promise.all([startNetwork('halley'), startNetwork('hyperdht')])
+const networks = await Promise.all(plan.systems.map(startNetwork))
 internet.delay(ROUND_TRIP_MS)
 const columns: RoundTripsResult['columns'][number][] = []
-for (const loss of LOSSES) {
+for (const loss of plan.losses) {
   internet.filter(`numgen random mod 100 < ${loss} drop`)
   // The systems are measured at the same time. Both mostly wait.
   const measured = networks.map(async ({ system, call }) => {
     const rows: Record<string, (number | null)[]> = {}
-    for (const [row, { verb, withJoin = false }] of Object.entries<Row>(ROWS)) {
+    for (const [row, { verb, withJoin = false }] of rowsOfPlan) {
       rows[row] = []
       for (const sample of samples) {
         const ms = await call('time', verb, keyOf(row, loss, sample), withJoin)
@@ -79,5 +73,5 @@ for (const loss of LOSSES) {
   columns.push(...(await Promise.all(measured)))
 }
 await internet.close()
-console.log(JSON.stringify({ plan: { ...plan, from: undefined }, columns }))
+console.log(JSON.stringify(columns))
 process.exit(0)

@@ -10,12 +10,12 @@ export interface Endpoint {
 /** Each rejects if it fails. The reads resolve to whether they have found what was written. */
 export interface Visitor {
   put(key: string): Promise<unknown>
-  putObject(key: string): Promise<unknown>
   get(key: string): Promise<boolean>
-  announce(topic: string): Promise<unknown>
-  find(topic: string): Promise<boolean>
+  putObject?(key: string): Promise<unknown>
+  announce?(topic: string): Promise<unknown>
+  find?(topic: string): Promise<boolean>
   /** Resolves when the node has joined. */
-  joined(): Promise<void>
+  joined(): Promise<unknown>
   stop(): Promise<void>
 }
 
@@ -27,22 +27,24 @@ export interface System {
 }
 
 const VALUE = 'value'
+const ANY_ADDRESS = '/ip4/0.0.0.0/tcp/0'
+
+const addressOf = ({ host, port }: Endpoint): string => `/ip4/${host}/tcp/${port}`
 
 /** @param from the module of Halley */
 async function halley(first: Endpoint, from: string): Promise<System> {
   const { createNode } = (await import(from)) as typeof import('halley')
-  const addressOf = ({ host, port }: Endpoint) => [`/ip4/${host}/tcp/${port}`]
-  const bootstrap = addressOf(first)
+  const bootstrap = [addressOf(first)]
   return {
     serve: (at, isFirst) =>
       createNode({
-        listen: addressOf(at),
+        listen: [addressOf(at)],
         bootstrap: isFirst ? [] : bootstrap,
         workers: 1,
         tuning: { probationMs: 1_000 }
       }),
     async visit() {
-      const node = await createNode({ bootstrap, visitor: true, listen: ['/ip4/0.0.0.0/tcp/0'] })
+      const node = await createNode({ bootstrap, visitor: true, listen: [ANY_ADDRESS] })
       return {
         put: (key) => node.put(key, { value: VALUE }),
         putObject: (key) => node.put(key, { code: `export default { onGet: () => '${VALUE}' }` }),
@@ -83,4 +85,22 @@ async function hyperdht(first: Endpoint): Promise<System> {
   }
 }
 
-export const SYSTEMS = { halley, hyperdht }
+async function kadDht(first: Endpoint): Promise<System> {
+  const { startAt } = await import('../systems/kad-dht.ts')
+  // With libp2p's pings of all connections, the nodes use up the cores, and requests would wait for those.
+  const pings = { enabled: false }
+  const bootstrap = [addressOf(first)]
+  return {
+    serve: (at, isFirst) => startAt(addressOf(at), isFirst ? [] : bootstrap, false, pings),
+    async visit() {
+      const node = await startAt(ANY_ADDRESS, bootstrap, true, pings)
+      return {
+        ...node,
+        put: (key) => node.put(key, Buffer.from(VALUE)),
+        get: async (key) => Buffer.from(VALUE).equals((await node.get(key)) as Uint8Array)
+      }
+    }
+  }
+}
+
+export const SYSTEMS = { halley, hyperdht, 'kad-dht': kadDht }

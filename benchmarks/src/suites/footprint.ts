@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createNode } from 'halley'
 import { eventually } from '../../../test/support/wait.ts'
-import { count, figure, median, percent, table } from '../figures.ts'
+import { count, figure, type Medians, mediansOf, showMedian, table } from '../figures.ts'
 import { fill } from '../network/load.ts'
 import { memoryOf, watch } from '../network/usage.ts'
 import { ALONE, startNodes, temporaryFolder } from '../nodes.ts'
@@ -14,7 +14,7 @@ import { startHalley } from '../systems/halley-http.ts'
 import { httpClient } from '../systems/program.ts'
 import { HANDLERS } from './peers.ts'
 
-const STARTS = 5
+const ROUNDS = { idle: 3, starts: 5 }
 /** The time until V8 has optimised an idle node's code. */
 const COMPILE_SECONDS = 60
 /** Longer than the time between two pings on a connection, which are the rarest regular messages. */
@@ -23,22 +23,14 @@ const WATCH_SECONDS = 40
 export interface FootprintResult {
   readonly objects: number
   /** One node of a network of three. */
-  readonly idle: {
-    readonly residentMb: number
-    readonly anonymousMb: number
-    readonly coreEach: number
-    readonly sentBytesPerHour: number
-  }
+  readonly idle: Medians<'residentMb' | 'anonymousMb' | 'cpuMsPerSecond' | 'sentMbPerHour'>
   /** The difference between a node with the objects and one without. */
   readonly bytesPerObject: { readonly onDisk: number }
   readonly start: { readonly none: Started; readonly all: Started }
 }
 
 /** Milliseconds from the start of the process until it says that it is up, and until it answers a get. */
-interface Started {
-  readonly upMs: number
-  readonly answersMs: number
-}
+type Started = Medians<'upMs' | 'answersMs'>
 
 export async function bench(input = '1000000', isShort = false): Promise<FootprintResult> {
   const objects = isShort ? 1_000 : Number(input)
@@ -64,14 +56,16 @@ async function watchIdle(shorter: number): Promise<FootprintResult['idle']> {
   await using nodes = await startNodes(3)
   const { pids } = nodes
   await setTimeout(1_000 * COMPILE_SECONDS * shorter)
-  const { cpuSeconds, sentBytes, seconds } = await watch(pids, () =>
-    setTimeout(1_000 * WATCH_SECONDS * shorter)
-  )
-  return {
-    ...memoryOf(pids),
-    coreEach: figure(cpuSeconds / seconds / pids.length),
-    sentBytesPerHour: figure((3_600 * sentBytes) / seconds / pids.length)
-  }
+  const rounds = await Array.fromAsync({ length: ROUNDS.idle }, async () => {
+    const used = await watch(pids, () => setTimeout(1_000 * WATCH_SECONDS * shorter))
+    const nodeSeconds = used.seconds * pids.length
+    return {
+      ...memoryOf(pids),
+      cpuMsPerSecond: (1_000 * used.cpuSeconds) / nodeSeconds,
+      sentMbPerHour: (3_600 * used.sentBytes) / nodeSeconds / 1e6
+    }
+  })
+  return mediansOf(rounds, 'residentMb', 'anonymousMb', 'cpuMsPerSecond', 'sentMbPerHour')
 }
 
 async function putObjects(data: string, objects: number): Promise<void> {
@@ -85,21 +79,19 @@ async function putObjects(data: string, objects: number): Promise<void> {
   await node.stop()
 }
 
-/** Medians of several starts. */
 async function timeStarts(data: string): Promise<Started> {
-  const [up, answers]: [number[], number[]] = [[], []]
-  for (let at = 0; at < STARTS; at++) {
+  const rounds = await Array.fromAsync({ length: ROUNDS.starts }, async () => {
     const begun = performance.now()
     await using node = await startHalley(data, [], ALONE)
-    up.push(performance.now() - begun)
+    const upMs = performance.now() - begun
     using http = httpClient(node.http)
     await eventually(async () => {
       const { status } = await http.ask('GET', '/v1/objects/object-0')
       if (status !== 200) throw new Error(`HTTP ${status}`)
     })
-    answers.push(performance.now() - begun)
-  }
-  return { upMs: figure(median(up)), answersMs: figure(median(answers)) }
+    return { upMs, answersMs: performance.now() - begun }
+  })
+  return mediansOf(rounds, 'upMs', 'answersMs')
 }
 
 /** Disk blocks of the files in a folder: a database file may be sparse. */
@@ -111,19 +103,19 @@ async function sizeOf(folder: string): Promise<number> {
 }
 
 export function show({ objects, idle, bytesPerObject, start }: FootprintResult): string {
-  const { residentMb, anonymousMb, coreEach, sentBytesPerHour } = idle
-  const times = ({ upMs, answersMs }: Started) =>
-    `${count(upMs)} ms, first answer after ${count(answersMs)} ms`
+  const times = (one: Started) =>
+    `${showMedian(one, 'upMs')}; first answer after ${showMedian(one, 'answersMs')}`
   const takes = {
-    'memory of a node at rest': `${count(residentMb)} MB, ${count(anonymousMb)} MB of them without mapped files`,
-    'CPU of a node at rest': `${percent(coreEach)} of a core`,
-    'sent by a node at rest': `${count(figure(sentBytesPerHour / 1e6))} MB an hour`,
-    'disk of one more object': `${count(bytesPerObject.onDisk)} bytes`,
-    'start without objects': times(start.none),
-    'start with all objects': times(start.all)
+    'memory at rest, MB': showMedian(idle, 'residentMb'),
+    '… without mapped files': showMedian(idle, 'anonymousMb'),
+    'CPU at rest, ms a second': showMedian(idle, 'cpuMsPerSecond'),
+    'sent at rest, MB an hour': showMedian(idle, 'sentMbPerHour'),
+    'disk of one more object, bytes': bytesPerObject.onDisk,
+    'start without objects, ms': times(start.none),
+    'start with all objects, ms': times(start.all)
   }
   return [
-    `The first three rows are of an idle node in a network of three. The others are of a single node with ${count(objects)} active objects.`,
-    table(['', 'takes'], Object.entries(takes))
+    `The rows at rest are of one \`halley start\` in a network of three, in ${ROUNDS.idle} rounds of ${WATCH_SECONDS} s. Its process has costs that the nodes of [one process](#unseen-keys) share. The other rows are of a single node with ${count(objects)} active objects, which starts ${ROUNDS.starts} times.`,
+    table(['', 'a node takes'], Object.entries(takes))
   ].join('\n\n')
 }

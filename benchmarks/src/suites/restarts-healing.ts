@@ -3,14 +3,12 @@
 //
 // Its arguments are the lengths of the partitions in seconds. It prints its rows as JSON.
 import { execFileSync } from 'node:child_process'
-import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import type { Counter } from '../../../test/support/class-code.ts'
-import { figure } from '../figures.ts'
 import { printIsolated } from '../isolated.ts'
-import { HOST, PATIENT_MS, prepare, type Row, UP_MS } from './restarts.ts'
+import { HOST, PATIENT_MS, prepare, ROUNDS, type Row, type Times, UP_MS } from './restarts.ts'
 
 const PARTITION = `table ip partition {
   chain input { type filter hook input priority 0; ip daddr ${HOST} drop; ip saddr ${HOST} drop; }
@@ -27,8 +25,7 @@ await printIsolated(async () => {
   const urls = nodes.map(({ http }) => http)
   const { putAll, callAll } = await prepare(first, nodes, urls)
   const client = createClient({ nodes: first.http, timeoutMs: PATIENT_MS })
-  const rows: Row[] = []
-  for (const seconds of process.argv.slice(2).map(Number)) {
+  const heal = async (seconds: number): Promise<Times> => {
     await setTimeout(UP_MS)
     await callAll()
     execFileSync('nft', ['-f', '-'], { input: PARTITION })
@@ -37,12 +34,16 @@ await printIsolated(async () => {
     execFileSync('nft', ['delete', 'table', 'ip', 'partition'])
     const healedAt = performance.now()
     const time = (work: Promise<unknown>): Promise<number> =>
-      work.then(() => figure(performance.now() - healedAt))
+      work.then(() => Math.round(performance.now() - healedAt))
     const [putMs, httpMs, clientMs] = await Promise.all([time(putAll()), time(callAll()), time(called)])
-    const load = figure(loadavg()[0] as number)
-    const fault = `partition of ${seconds} s`
-    rows.push({ placement: 'xor', fault, startMs: null, putMs, httpMs, clientMs, load })
+    return { putMs, httpMs, clientMs }
   }
+  const rows: Row[] = []
+  for (const seconds of process.argv.slice(2).map(Number))
+    rows.push({
+      fault: `partition of ${seconds} s`,
+      rounds: await Array.fromAsync({ length: ROUNDS }, () => heal(seconds))
+    })
   client.close()
   return rows
 })

@@ -1,7 +1,6 @@
-// Measures how soon a class serves again after all five nodes were killed, three times in a row, and after a partition has healed
+// Measures how soon a class serves again after all five nodes were killed, and after a partition has healed
 // (restarts-healing.ts). The nodes keep their ports.
 
-import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { instanceKey, orderedKey } from '../../../packages/dht/model/src/index.ts'
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
@@ -10,19 +9,21 @@ import { acquainted, Processes, type Started } from '../../../test/force/process
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { freePort } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { count, figure, table } from '../figures.ts'
+import { meaningOfSpread, showRounds, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import { ask } from '../nodes.ts'
 
 /** Outgoing sockets are not bound to this address. So a node's ports stay free while the node is down. */
 export const HOST = '127.0.0.2'
+/** How long the nodes are down in each round. */
 const DOWN_MS = [4_000, 1_000, 4_000]
+export const ROUNDS = DOWN_MS.length
 export const UP_MS = 4_000
 /** A busy machine yields a bad figure instead of an error. */
 export const PATIENT_MS = 240_000
 
 /** In seconds. TCP retransmits after about 13 s and then not before 26 s, so the second one is its worst case. */
-const PARTITIONS = ['5', '15', '60']
+const PARTITIONS = ['5', '15']
 
 /** Of the five nodes, the first is the bootstrap node of the others. */
 const FAULTS = {
@@ -39,34 +40,37 @@ const RUNS = [
   ['ring', 'all return']
 ] as const
 
-/** The longest time of each kind, over all restarts. */
-export interface Row {
-  readonly placement: string
-  readonly fault: string
+export interface Times {
   /** From the launch of the processes until the last node has started. The other times count from there, or from the end of a partition. */
-  readonly startMs: number | null
+  readonly startMs?: number
   /** Until each group has stored a value, which needs no sandbox. */
   readonly putMs: number
   readonly httpMs: number
   readonly clientMs: number
-  /** The machine's load average over the last minute. */
-  readonly load: number
+}
+
+export interface Row {
+  readonly fault: string
+  readonly rounds: readonly Times[]
 }
 
 export type RestartsResult = readonly Row[]
 
 export async function bench(_input?: string, isShort = false): Promise<RestartsResult> {
-  const once = DOWN_MS.slice(0, 1)
-  if (isShort) return [await measure('xor', 'all return', once)]
+  if (isShort)
+    return [{ fault: 'all return', rounds: await measure('xor', 'all return', DOWN_MS.slice(0, 1)) }]
   const rows: Row[] = []
   for (const [placement, fault] of RUNS) {
-    rows.push(await measure(placement, fault, fault === 'all return' ? DOWN_MS : once))
+    // Once a node has stayed away, the network is no longer the same, so the next round needs a new one.
+    const networks = fault === 'all return' ? [DOWN_MS] : DOWN_MS.map((ms) => [ms])
+    const rounds = await Array.fromAsync(networks, (downMs) => measure(placement, fault, downMs))
+    rows.push({ fault: placement === 'ring' ? `${fault}, in a ring` : fault, rounds: rounds.flat() })
     process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
   }
   return [...rows, ...(await runIsolated<Row[]>('suites/restarts-healing.ts', PARTITIONS))]
 }
 
-async function measure(placement: string, fault: Fault, downMs: readonly number[]): Promise<Row> {
+async function measure(placement: string, fault: Fault, downMs: readonly number[]): Promise<Times[]> {
   const { returning, isPaused } = FAULTS[fault]
   await using opened = new AsyncDisposableStack()
   const processes = opened.adopt(await Processes.create(), (all) => all.close())
@@ -86,32 +90,33 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
   await acquainted(nodes)
   const survivors = nodes.filter((_, at) => returning.includes(at))
   const { ids, putAll, callAll } = await prepare(first, survivors, urls)
-  const longest = { startMs: 0, putMs: 0, httpMs: 0, clientMs: 0 }
-  const note = (name: keyof typeof longest, fromMs: number, untilMs = performance.now()): void => {
-    longest[name] = Math.max(longest[name], figure(untilMs - fromMs))
-  }
+  const rounds: Times[] = []
   for (const ms of downMs) {
     await setTimeout(UP_MS)
     if (isPaused) first.process.kill('SIGSTOP')
     await processes.kill(...nodes.filter((node) => !isPaused || node !== first))
     const clientsServed = Promise.all(
       clients.map((client) => client.object<Counter>('counter', ids[0] as string).add())
-    ).then(() => performance.now())
-    const restart = async (): Promise<number> => {
+    )
+    const restart = async () => {
       await setTimeout(ms)
       const launchedAt = performance.now()
       nodes = await Promise.all(returning.map((at) => start(at, first)))
       const startedAt = performance.now()
-      note('startMs', launchedAt)
-      const puts = putAll().then(() => note('putMs', startedAt))
-      await Promise.all([puts, callAll().then(() => note('httpMs', startedAt))])
-      return startedAt
+      const time = (work: Promise<unknown>) => work.then(() => Math.round(performance.now() - startedAt))
+      const [putMs, httpMs, clientMs] = await Promise.all([
+        time(putAll()),
+        time(callAll()),
+        time(clientsServed)
+      ])
+      return { startMs: Math.round(startedAt - launchedAt), putMs, httpMs, clientMs }
     }
-    const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
-    note('clientMs', startedAt, servedAt)
+    // A client that fails while the nodes are down ends the suite too.
+    const [times] = await Promise.all([restart(), clientsServed])
+    rounds.push(times)
   }
   if (isPaused) await processes.kill(first)
-  return { placement, fault, ...longest, load: figure(loadavg()[0] as number) }
+  return rounds
 }
 
 /** Deploys a class. Returns the requests to each group that has a majority among `nodes`, which go to `urls`. */
@@ -163,13 +168,14 @@ function send(method: string, url: string, body: object): Promise<void> {
 export function show(result: RestartsResult): string {
   return [
     'This table shows how soon five nodes serve again after a power cut or a partition. In a power cut, all five are killed together. If some then stay down or are paused, the bootstrap node is among them. In a partition, each node is cut off from all others.',
-    'The times count from the start of the last node, or from the end of the partition. "Puts" and "calls" are the times until every Raft group with a majority has answered one over HTTP. "Clients" is the time until all clients that have waited throughout the fault, each at one node, have their response. The case in which all return shows the worst of three runs, and the others one run. The placement `xor` is the overlay.',
+    `The processes start together on two cores. The other times count from when the last is up, or from the end of the partition. "Puts" and "calls" end when every Raft group with a majority has answered one over HTTP. "Clients" ends when all that have waited throughout the fault have their response. ${meaningOfSpread(ROUNDS)}`,
     table(
-      ['', 'placement', 'start, ms', 'puts, ms', 'calls, ms', 'clients, ms', 'load average'],
-      result.map(({ fault, placement, startMs, putMs, httpMs, clientMs, load }) => [
+      ['milliseconds', 'start of the processes', 'puts', 'calls', 'clients'],
+      result.map(({ fault, rounds }) => [
         fault,
-        placement,
-        ...[startMs, putMs, httpMs, clientMs, load].map((value) => count(value))
+        ...(['startMs', 'putMs', 'httpMs', 'clientMs'] as const).map((name) =>
+          showRounds(rounds.map((round) => round[name]))
+        )
       ])
     )
   ].join('\n\n')

@@ -4,10 +4,9 @@ import { resolve } from 'node:path'
 import { median, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import type { Verb } from '../round-trips/machine.ts'
+import type { SYSTEMS } from '../round-trips/systems.ts'
 
 export const ROUND_TRIP_MS = 200
-/** The percentages of packets that are dropped. */
-export const LOSSES = [0, 5]
 
 export interface Row {
   readonly verb: Verb
@@ -28,8 +27,14 @@ export const ROWS = {
 const FULL = { machines: 4, nodesEach: 16, settleMs: 15_000, objects: 150, samples: 7 }
 const SHORT = { machines: 2, nodesEach: 3, settleMs: 2_000, objects: 5, samples: 1 }
 
-/** `from` is the module of Halley. */
-export type Plan = typeof FULL & { readonly from: string }
+export type Plan = typeof FULL & {
+  /** The module of Halley. */
+  readonly from: string
+  readonly systems: readonly (keyof typeof SYSTEMS)[]
+  readonly rows: readonly (keyof typeof ROWS)[]
+  /** The percentages of packets that are dropped. */
+  readonly losses: readonly number[]
+}
 
 export interface RoundTripsResult {
   readonly plan: typeof FULL
@@ -45,15 +50,32 @@ export async function bench(checkout?: string, isShort = false): Promise<RoundTr
   const from = checkout === undefined ? 'halley' : resolve(checkout, 'dist/index.js')
   if (checkout !== undefined && !existsSync(from))
     throw new RangeError(`${checkout} is no installed checkout`)
-  const plan: Plan = { ...(isShort ? SHORT : FULL), from }
-  return runIsolated('round-trips/main.ts', [JSON.stringify(plan)])
+  const plan = isShort ? SHORT : FULL
+  const run = (part: Partial<Plan>): Promise<RoundTripsResult['columns']> =>
+    runIsolated('round-trips/main.ts', [JSON.stringify({ ...plan, from, ...part })])
+  // The nodes of kad-dht would take the CPU from the others.
+  const alone = await run({
+    systems: ['kad-dht'],
+    rows: ['join, and a first get', 'get of a value', 'put'],
+    losses: [0],
+    objects: 0
+  })
+  const together = await run({
+    systems: ['halley', 'hyperdht'],
+    rows: Object.keys(ROWS) as (keyof typeof ROWS)[],
+    losses: [0, 5]
+  })
+  return { plan, columns: [...together, ...alone].sort((a, b) => a.loss - b.loss) }
 }
 
 export function show({ plan: { machines, nodesEach, samples }, columns }: RoundTripsResult): string {
   const heads = columns.map(({ system, loss }) => (loss === 0 ? system : `${system}, ${loss} % of loss`))
-  const rows = Object.keys(ROWS).map((row) => [row, ...columns.map(({ rows }) => cellOf(rows[row] ?? []))])
+  const rows = Object.keys(ROWS).map((row) => [
+    row,
+    ...columns.map(({ rows }) => rows[row] && cellOf(rows[row]))
+  ])
   return [
-    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. hyperdht has no objects, so it gets a value instead. [The overlay](../internals/overlay.md#round-trips) says what the round trips are spent on.`,
+    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. hyperdht has no objects, so it gets a value instead. kad-dht runs on its own, without libp2p’s pings, which would use up the cores. [The overlay](../internals/overlay.md#round-trips) says what the round trips are spent on.`,
     table(['round trips', ...heads], rows)
   ].join('\n\n')
 }

@@ -4,7 +4,7 @@
 // All nodes share this machine, so throughput says little about a network of many machines, whereas the cost per request carries over. The
 // usage of idle nodes is subtracted.
 import { setTimeout } from 'node:timers/promises'
-import { count, figure, median, spreadOf, sum, table } from '../figures.ts'
+import { count, figure, meaningOfSpread, median, spreadOf, sum, table, withSpread } from '../figures.ts'
 import type { Objects } from '../network/load.ts'
 import { Network, settle } from '../network/network.ts'
 import { watch } from '../network/usage.ts'
@@ -12,8 +12,6 @@ import type { StartOptions } from '../systems/system.ts'
 
 const IN_FLIGHT = 32
 const ROUNDS = 3
-/** In a network with more nodes than this, the first requests wait for lookups, and a node admits only so many slow ones. */
-const [BUCKET, FIRST_REQUESTS] = [20, 16]
 const PLAIN: Objects = { prefix: 'plain', count: 1_000, valueBytes: 128 }
 const NODES_FOR_COPIES = 7
 const ALONE = { n: 1, r: 1, w: 1 } as const
@@ -62,8 +60,9 @@ interface Plan {
 }
 
 const MEASURES: Readonly<Record<Varied, (plan: Plan) => AsyncIterable<Row>>> = {
+  // More processes would starve each other on two cores. The suite `unseen` measures larger networks.
   async *nodes(plan) {
-    for (const at of plan.some([5, 20, 50])) {
+    for (const at of plan.some([5, 10, 20])) {
       await using network = await start(at, plan)
       yield { at, costs: await costsOf(network, PLAIN, plan) }
     }
@@ -99,8 +98,9 @@ const MEASURES: Readonly<Record<Varied, (plan: Plan) => AsyncIterable<Row>>> = {
   },
   async *valueBytes(plan) {
     await using network = await start(3, plan)
+    // New nodes are slower, which would make the smallest values seem dearer than the next ones.
+    await costsOf(network, { prefix: 'v100', count: 1_000, valueBytes: 100 }, plan)
     for (const [at, count] of plan.some([
-      [100, 1_000],
       [1_000, 1_000],
       [10_000, 500],
       [100_000, 100]
@@ -143,7 +143,7 @@ async function costsOf(
   isFresh = true
 ): Promise<Cost[]> {
   const objects = { ...all, count: Math.ceil(all.count / fewer) }
-  if (isFresh) await network.call(0, 'fill', objects, network.size > BUCKET ? FIRST_REQUESTS : IN_FLIGHT)
+  if (isFresh) await network.call(0, 'fill', objects, IN_FLIGHT)
   const idle = await watch(network.pids, () => setTimeout(1_000 * seconds))
   const costs: Cost[] = []
   for (const op of ['get', 'put'] as const) {
@@ -183,8 +183,7 @@ export function show(result: ScaleResult): string {
       const [cost, first] = [row, rows[0]].map((one) => one?.costs.find((cost) => cost.op === op))
       const factor =
         cost && first?.cpuMs ? `× ${count(Number((cost.cpuMs / first.cpuMs).toPrecision(2)))}` : '–'
-      const spread = cost?.cpuPlusMinus === undefined ? '' : ` ± ${count(cost.cpuPlusMinus)}`
-      return [`${count(cost?.cpuMs)}${spread}`, factor, cost?.networkBytes]
+      return [withSpread(cost?.cpuMs, cost?.cpuPlusMinus), factor, cost?.networkBytes]
     }
     return rows.map((row) => [
       `${VARIED[name]}: ${count(row.at)}`,
@@ -193,7 +192,7 @@ export function show(result: ScaleResult): string {
     ])
   })
   return [
-    `This table shows what one request costs all nodes together, in milliseconds of CPU and in bytes sent. A figure with ± is the median of ${ROUNDS} rounds, and half their range. Factors are relative to the first row of each group. Unless a row says otherwise, 3 nodes hold ${count(PLAIN.count)} objects of ${PLAIN.valueBytes} bytes, and ${IN_FLIGHT} requests are in flight. A put creates an object.`,
+    `This table shows what one request costs all nodes together, in milliseconds of CPU and in bytes sent. ${meaningOfSpread(ROUNDS)} Factors are relative to the first row of each group. Unless a row says otherwise, 3 nodes hold ${count(PLAIN.count)} objects of ${PLAIN.valueBytes} bytes, and ${IN_FLIGHT} requests are in flight. A put creates an object. Larger networks need [lookups](performance-clusters.md#unseen-keys).`,
     table(['', 'get: CPU ms', '', 'sent', 'put: CPU ms', '', 'sent'], lines)
   ].join('\n\n')
 }

@@ -7,14 +7,23 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import type { StartInMemory } from './system.ts'
+import type { StartInMemory, System } from './system.ts'
 
-export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => {
+export const start: StartInMemory = ({ bootstrap, isVisitor = false }) =>
+  startAt('/ip4/127.0.0.1/tcp/0', bootstrap, isVisitor)
+
+export async function startAt(
+  address: string,
+  bootstrap: readonly string[],
+  isVisitor: boolean,
+  connectionMonitor = { enabled: true }
+): Promise<System & { joined(): Promise<unknown> }> {
   const node = await createLibp2p({
-    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+    addresses: { listen: [address] },
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
+    connectionMonitor,
     connectionManager: { inboundConnectionThreshold: 1_000 },
     services: {
       identify: identify(),
@@ -28,12 +37,19 @@ export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => 
       })
     }
   })
-  for (const address of bootstrap) await node.dial(multiaddr(address))
+  try {
+    for (const address of bootstrap) await node.dial(multiaddr(address))
+  } catch (error) {
+    await node.stop()
+    throw error
+  }
   const encoder = new TextEncoder()
   return {
     addresses: node.getMultiaddrs().map(String),
     put: (key, value) => node.contentRouting.put(encoder.encode(`/bench/${key}`), value),
     get: (key) => node.contentRouting.get(encoder.encode(`/bench/${key}`)),
+    // No event says that a node has joined, but a lookup waits for that.
+    joined: () => Array.fromAsync(node.peerRouting.getClosestPeers(node.peerId.toMultihash().bytes)),
     connections: () => node.getConnections().length,
     stop: async () => node.stop()
   }
