@@ -1,7 +1,9 @@
 // What becomes of the frames that a node sends right before it stops.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { createIdentity } from '../src/identity.ts'
+import { startEcho } from './child.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
@@ -46,4 +48,19 @@ it('a stop dials nobody for a last frame', async (t) => {
   a.send((await createIdentity()).id, bytes('farewell'))
   await a.stop()
   assert.equal(dial.mock.callCount(), 0)
+})
+
+it('a stop ends although the peer never reads the last frame', async (t) => {
+  const at = new Recorder()
+  // Otherwise an unanswered ping would end the connection, and the wait with it.
+  const a = await startNode(at, { heartbeatMs: 600_000, dialTimeoutMs: 120_000 })
+  const echo = await startEcho(a.addresses())
+  t.after(() => echo.kill())
+  await at.until('the echo', () => at.connected.has(echo.id))
+  a.send(echo.id, bytes('hello'))
+  await at.until('its answer', () => at.frames.length === 1)
+  echo.pause()
+  a.send(echo.id, bytes('farewell'))
+  const outcome = await Promise.race([a.stop(), setTimeout(20_000, 'it still waits', { ref: false })])
+  assert.equal(outcome, undefined)
 })
