@@ -69,7 +69,9 @@ export function showRounds(rounds: readonly (number | null | undefined)[]): stri
 
 /** How `showRounds` is read. */
 export function meaningOfSpread(rounds: number): string {
-  return `Each figure is the median of ${rounds} rounds, ± half their range.`
+  return rounds === 1
+    ? 'The figures come from a single round.'
+    : `Each figure is the median of ${rounds} rounds, ± half their range.`
 }
 
 /** Such as `120 ± 14 (2.4)`, with the multiple of `base` in brackets. */

@@ -71,8 +71,8 @@ export const NAMES = ['a', 'b', 'c']
 export type Proxied = Awaited<ReturnType<typeof startProxied>>
 
 /** Starts three nodes behind proxies, which can delay and cut their links. */
-export async function startProxied(seed: string, flags: readonly string[] = []) {
-  const cluster = await Cluster.start({ names: NAMES, placement: 'xor', seed, flags })
+export async function startProxied(seed: string) {
+  const cluster = await Cluster.start({ names: NAMES, placement: 'xor', seed })
   return Object.assign(cluster, {
     url: (name: string) => cluster.http(name) as string,
     pids: () => NAMES.map((name) => cluster.pid(name) as number),

@@ -96,7 +96,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
-    takes: '2 min',
+    takes: '5 min',
     heading: 'Importing',
     load: () => import('./suites/bulk.ts')
   },
@@ -130,15 +130,15 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   rooms: {
     what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',
-    takes: '5 min',
+    takes: '15 min',
     input: 'parts, of moves,broadcast,keystrokes; a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'Rooms',
     load: () => import('./suites/rooms.ts')
   },
   ordered: {
-    what: 'ordered objects: failover, changes a second, reads, and the cost of idle groups',
-    takes: '4 min',
+    what: 'ordered objects: the time of a failover, and of a read between distant nodes',
+    takes: '2 min',
     heading: 'Ordered objects',
     load: () => import('./suites/ordered.ts')
   },
@@ -150,45 +150,45 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   classes: {
     what: 'classes: the disk of an instance, and a rollout under load and through a partition',
-    takes: '6 min',
+    takes: '18 min',
     input: 'a number of instances, by default 100000',
     heading: 'Classes',
     load: () => import('./suites/classes.ts')
   },
   workflows: {
     what: 'steps a second of workflows beside Temporal, and the cost of the last step of a long run; needs temporal',
-    takes: '3 min',
+    takes: '9 min',
     heading: 'Workflows',
     load: () => import('./suites/workflows.ts')
   },
   sleeping: {
     what: 'the memory and CPU of three nodes with many sleeping runs of a workflow',
-    takes: '3 min',
+    takes: '9 min',
     input: 'a number of runs, by default 100000',
     heading: 'Sleeping runs',
     load: () => import('./suites/sleeping.ts')
   },
   heavy: {
     what: 'a call that sorts 50,000 records, short calls beside endless ones, and keystrokes on a cached Yjs document; needs Linux',
-    takes: '4 min',
+    takes: '12 min',
     heading: 'Heavy calls',
     load: () => import('./suites/heavy.ts')
   },
   shares: {
     what: 'the latency of a page’s visitors while one of them sends the most expensive requests',
-    takes: '2 min',
+    takes: '6 min',
     heading: 'A heavy visitor',
     load: () => import('./suites/shares.ts')
   },
   rows: {
     what: 'the cost of adding a row to a small and to a large object',
-    takes: '3 min',
+    takes: '8 min',
     heading: 'Rows',
     load: () => import('./suites/rows.ts')
   },
   indexes: {
     what: 'a page of an index beside an ordered read, and a build under load; needs Linux',
-    takes: '5 min',
+    takes: '6 min',
     input: 'a number of instances, by default 50000',
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')
@@ -201,7 +201,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   replacement: {
     what: 'the time and memory in which a new member copies a large object while it is written',
-    takes: '9 min',
+    takes: '27 min',
     input: 'megabytes of the object, by default 1000',
     heading: 'Replacing a member',
     load: () => import('./suites/replacement.ts')

@@ -7,7 +7,15 @@ import { setTimeout } from 'node:timers/promises'
 import { figure, mediansOf, sum } from '../figures.ts'
 import { printIsolated } from '../isolated.ts'
 import { temporaryFolder } from '../nodes.ts'
-import { type Cost, type Figures, MEASURED, ROUNDS, type Row, WARM_SECONDS } from '../suites/counters.ts'
+import {
+  type Cost,
+  type Figures,
+  MEASURED,
+  ROUNDS,
+  type Row,
+  WARM_SECONDS,
+  WORK
+} from '../suites/counters.ts'
 import { type Contender, FIRST_COUNTER, type Layout, raise, untilServing } from './contender.ts'
 import { startEtcd } from './etcd.ts'
 import { startHalley } from './halley.ts'
@@ -34,8 +42,6 @@ interface Trial {
   /** Whether a case needs it. Its rounds are then longer. */
   readonly isCase: boolean
   readonly rounds: Figures[]
-  /** The CPU time of a call in the first seconds, if this load was the first that the nodes met. */
-  firstCpuUs?: number
 }
 
 async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; costs: Cost[] }> {
@@ -66,17 +72,15 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
   await run(trials, layout, script)
   const rows: Row[] = []
   for (const { system, contender, columns } of lines) {
-    const figures = columns.map(summary)
-    const perSecond = figures.map((one) => one.perSecond)
-    const failed = sum(figures.map((one) => one.failed))
-    rows.push({ system, ...layout, perSecond, failed, pauseMs: await timePause(contender) })
+    const rates = columns.map(({ rounds }) => mediansOf(rounds, 'perSecond'))
+    const failed = sum(columns.map((one) => summary(one).failed))
+    rows.push({ system, ...layout, rates, failed, pauseMs: await timePause(contender) })
   }
   for (const contender of systems.values()) await contender.stop()
   const costs = pairs.map(({ name, ours, theirs }) => ({
     name,
     halley: summary(ours),
-    ...(theirs && { peer: summary(theirs) }),
-    ...(ours.firstCpuUs !== undefined && { firstCpuUs: ours.firstCpuUs })
+    ...(theirs && { peer: summary(theirs) })
   }))
   return { rows, costs }
 }
@@ -98,7 +102,7 @@ async function startSystems(
 /** The trials take turns in each round, so that noise hits all alike. */
 async function run(trials: readonly Trial[], { rttMs }: Layout, script: string): Promise<void> {
   for (const { contender, load } of trials) await untilServing(contender, load.className)
-  // With distant nodes the round trip decides, so neither noise nor the compiler matters much.
+  // With distant nodes the round trip decides, so the compiler matters little.
   const isBrief = isShort || rttMs > 0
   for (const own of Map.groupBy(trials, (trial) => trial.contender).values()) {
     // The heaviest load warms the system up.
@@ -109,7 +113,7 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
     if (isBrief || !isHalley) await measure(first, isShort ? 1 : 4, script)
     else await warm(first, rest, script)
   }
-  const rounds = isBrief ? 1 : ROUNDS
+  const rounds = isShort ? 1 : ROUNDS
   for (let round = 0; round < rounds; round++)
     for (const trial of trials)
       trial.rounds.push(await measure(trial, trial.isCase || rttMs > 0 ? 2 : 1, script))
@@ -117,16 +121,14 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
 
 /** A call costs much more until V8 has compiled its path. A lone client takes another path, and needs long for the same number of calls. */
 async function warm(first: Trial, rest: readonly Trial[], script: string): Promise<void> {
-  first.firstCpuUs = figure((await measure(first, WARM_SECONDS.first, script)).cpuUs)
-  await measure(first, WARM_SECONDS.all - WARM_SECONDS.first, script)
+  await measure(first, WARM_SECONDS.heaviest, script)
   const loneSeconds = WARM_SECONDS.lone * first.contender.urls.length
   for (const trial of rest)
     if (trial.isCase) await measure(trial, trial.load.clients === 1 ? loneSeconds : 2, script)
 }
 
 function summary({ rounds }: Trial): Figures {
-  const hasWork = rounds[0]?.commits !== undefined
-  const work = hasWork ? (['messages', 'commits', 'writtenKb'] as const) : []
+  const work = rounds[0]?.commits === undefined ? [] : WORK
   return {
     ...mediansOf(rounds as Required<Figures>[], ...MEASURED, ...work),
     failed: sum(rounds.map((round) => round.failed))

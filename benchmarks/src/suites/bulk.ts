@@ -2,9 +2,10 @@
 
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { count, figure, table } from '../figures.ts'
+import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { cpuSecondsOf, watch } from '../network/usage.ts'
 import { startNodes, temporaryFolder } from '../nodes.ts'
+import { across, byRow, type Runs, repeated } from '../runs.ts'
 
 const VALUE_BYTES = 100
 
@@ -16,7 +17,7 @@ interface Row {
   readonly nodesMs: number
 }
 
-export async function bench(_input?: string, isShort = false): Promise<readonly Row[]> {
+export const bench = repeated(async (_input, isShort): Promise<readonly Row[]> => {
   const objects = isShort ? 200 : 50_000
   await using folder = await temporaryFolder()
   const file = join(folder.path, 'objects.jsonl')
@@ -24,7 +25,7 @@ export async function bench(_input?: string, isShort = false): Promise<readonly 
   const lines = Array.from({ length: objects }, (_, at) => `${JSON.stringify({ key: `k${at}`, value })}\n`)
   await writeFile(file, lines.join(''))
   return [await measure(1, file, objects), await measure(3, file, objects)]
-}
+})
 
 async function measure(nodes: number, file: string, objects: number): Promise<Row> {
   await using network = await startNodes(nodes)
@@ -38,12 +39,15 @@ async function measure(nodes: number, file: string, objects: number): Promise<Ro
   return { nodes, objects, perSecond: figure(objects / seconds), commandMs, nodesMs: each(cpuSeconds) }
 }
 
-export function show(rows: readonly Row[]): string {
+export function show(runs: Runs<readonly Row[]>): string {
   return [
-    `\`halley import\` of ${count(rows[0]?.objects ?? 0)} values of ${VALUE_BYTES} bytes into new nodes. \`restore\` sends its objects in the same way.`,
+    `\`halley import\` of ${count(runs[0][0]?.objects)} values of ${VALUE_BYTES} bytes into new nodes. \`restore\` sends its objects in the same way. ${meaningOfSpread(runs.length)}`,
     table(
       ['nodes', 'objects a second', 'CPU of the command for each, ms', 'of all nodes, ms'],
-      rows.map(({ nodes, perSecond, commandMs, nodesMs }) => [count(nodes), perSecond, commandMs, nodesMs])
+      byRow(runs, (rows) => rows).map((row) => [
+        count(row[0].nodes),
+        ...(['perSecond', 'commandMs', 'nodesMs'] as const).map((name) => across(row, (run) => run[name]))
+      ])
     )
   ].join('\n\n')
 }

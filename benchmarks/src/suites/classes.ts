@@ -5,9 +5,10 @@ import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
-import { count, figure, table } from '../figures.ts'
+import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { ask, deploy, NAMES, type Proxied, startProxied } from '../nodes.ts'
 import { repeat } from '../requests.ts'
+import { across, type Runs, repeated, total } from '../runs.ts'
 
 const INSTANCES = 100_000
 /** Requests in flight while instances are created, and during the rollout. */
@@ -28,8 +29,8 @@ export interface ClassesResult {
   }
 }
 
-export async function bench(input = String(INSTANCES), isShort = false): Promise<ClassesResult> {
-  const instances = isShort ? 1_000 : Number(input)
+export const bench = repeated(async (input, isShort): Promise<ClassesResult> => {
+  const instances = isShort ? 1_000 : Number(input ?? INSTANCES)
   await using cluster = await startProxied('classes')
   using opened = new DisposableStack()
   const urls = NAMES.map(cluster.url)
@@ -42,7 +43,7 @@ export async function bench(input = String(INSTANCES), isShort = false): Promise
   await spread(clients, instances, (client, at) => counterAt(client, at).add())
   const bytesEach = figure(((await compactedBytes(cluster)) - before) / instances)
   return { instances, bytesEach, rollout: await rollOut(cluster, clients, instances) }
-}
+})
 
 /** The node that deploys, and so most likely sweeps, is cut off soon after. */
 async function rollOut(
@@ -100,16 +101,19 @@ function spread(clients: readonly Client[], times: number, request: Request): Pr
   return repeat(times, AT_ONCE, (at) => request(clients[at % clients.length] as Client, at))
 }
 
-export function show({ instances, bytesEach, rollout }: ClassesResult): string {
+export function show(runs: Runs<ClassesResult>): string {
   const measured = {
-    'disk of an instance at one node, with its state and the receipt of its first call': `${count(bytesEach)} bytes`,
-    'time to upgrade all instances': `${count(rollout.seconds)} s`,
-    'instances that were left out': rollout.outdated,
-    [`failed calls meanwhile, of ${count(rollout.calls)}`]: rollout.failed,
-    'the slowest of these calls': `${count(rollout.longestMs)} ms`
+    'disk of an instance at one node, with its state and the receipt of its first call': `${across(runs, (run) => run.bytesEach)} bytes`,
+    'time to upgrade all instances': `${across(runs, (run) => run.rollout.seconds)} s`,
+    'instances that were left out': total(runs, (run) => run.rollout.outdated),
+    [`failed calls meanwhile, of ${count(total(runs, (run) => run.rollout.calls))}`]: total(
+      runs,
+      (run) => run.rollout.failed
+    ),
+    'the slowest call of an upgrade': `${across(runs, (run) => run.rollout.longestMs)} ms`
   }
   return [
-    `This table shows what an instance costs, and how a deploy reaches many. Three nodes with default flags hold ${count(instances)} ordered instances of a counter. While a new version is rolled out, ${LOAD} clients call random instances, and the node that deployed is cut off for ${SPLIT_MS / 1_000} s.`,
+    `This table shows what an instance costs, and how a deploy reaches many. Three nodes with default flags hold ${count(runs[0].instances)} ordered instances of a counter. While a new version is rolled out, ${LOAD} clients call random instances, and the node that deployed is cut off for ${SPLIT_MS / 1_000} s. ${meaningOfSpread(runs.length)}`,
     table(['', 'measured'], Object.entries(measured))
   ].join('\n\n')
 }

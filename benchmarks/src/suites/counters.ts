@@ -11,17 +11,18 @@ export interface Row {
   readonly nodes: number
   readonly rttMs: number
   /** For each of COLUMNS. */
-  readonly perSecond: readonly number[]
+  readonly rates: readonly Medians<'perSecond'>[]
   readonly failed: number
   /** From the death of the leader until a change succeeds. */
   readonly pauseMs: number
 }
 
 export const MEASURED = ['perSecond', 'medianMs', 'p99Ms', 'cpuUs'] as const
+export const WORK = ['messages', 'commits', 'writtenKb'] as const
 
 export interface Figures
   extends Omit<Rate, 'succeeded'>,
-    Pick<Medians<(typeof MEASURED)[number]>, 'plusMinus'> {
+    Pick<Medians<(typeof MEASURED | typeof WORK)[number]>, 'plusMinus'> {
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
   /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
@@ -35,8 +36,6 @@ export interface Cost {
   readonly name: string
   readonly halley: Figures
   readonly peer?: Figures
-  /** Of Halley, in the first seconds of new nodes. */
-  readonly firstCpuUs?: number
 }
 
 export interface CountersResult {
@@ -47,8 +46,8 @@ export interface CountersResult {
 }
 
 export const ROUNDS = 3
-/** The warm-up of Halley: its `first` seconds, which are measured apart, `all` of it, and that of the `lone` client at each node. */
-export const WARM_SECONDS = { first: 10, all: 30, lone: 7 }
+/** The warm-up of Halley: under the `heaviest` load, and under the `lone` client at each node. */
+export const WARM_SECONDS = { heaviest: 30, lone: 7 }
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']
 
@@ -75,7 +74,7 @@ export async function runContenders(words: readonly string[], isShort: boolean):
 export function show({ etcd, workerd, costs }: CountersResult): string {
   return [
     `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, and workerd ${workerd} one of a single Durable Object with SQLite, because it is slower with many. etcd ${etcd} makes a plain put. A change is acknowledged when it is synced to the one disk, or to two of three.`,
-    `Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and then by the lone client for ${WARM_SECONDS.lone} s at each node, so that V8 compiles its code. Each figure is the median of ${ROUNDS} rounds, in which the systems take turns.`,
+    `Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.heaviest} s, and then by the lone client for ${WARM_SECONDS.lone} s at each node, so that V8 compiles its code. Each figure is the median of ${ROUNDS} rounds, in which the systems take turns.`,
     ...showCosts(costs)
   ].join('\n\n')
 }
@@ -84,20 +83,21 @@ function showCosts(costs: readonly Cost[]): string[] {
   const cells = (one: Figures) => MEASURED.map((name) => showMedian(one, name))
   const heads = ['calls a second', 'median, ms', 'p99, ms', 'CPU, µs']
   const [compared, work, alone]: [Cell[][], Cell[][], Cell[][]] = [[], [], []]
-  for (const { name, halley, peer, firstCpuUs } of costs) {
+  for (const { name, halley, peer } of costs) {
     const { title, nodes } = CASES[name] as Case
     if (peer === undefined) {
       alone.push([title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed])
       continue
     }
     const theirs = [nodes === 1 ? 'workerd' : 'etcd', ...cells(peer), figure(peer.cpuUs / halley.cpuUs)]
-    compared.push([title, ...cells(halley), firstCpuUs, ...theirs, halley.failed + peer.failed])
-    if (halley.commits !== undefined) work.push([title, halley.messages, halley.commits, halley.writtenKb])
+    compared.push([title, ...cells(halley), ...theirs, halley.failed + peer.failed])
+    if (halley.commits !== undefined)
+      work.push([title, ...WORK.map((name) => showMedian(halley as Required<Figures>, name))])
   }
   return [
     ...introduced(
-      'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
-      ['', ...heads, `first ${WARM_SECONDS.first} s`, 'peer', ...heads, 'ratio', 'failed'],
+      'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+      ['', ...heads, 'peer', ...heads, 'ratio', 'failed'],
       compared
     ),
     ...introduced(

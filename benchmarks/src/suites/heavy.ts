@@ -6,10 +6,11 @@ import { fileURLToPath } from 'node:url'
 import type { Client } from '@halley/client'
 import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
-import { count, figure, median, quantile, table } from '../figures.ts'
+import { count, figure, meaningOfSpread, median, quantile, table } from '../figures.ts'
 import { cpuMsEach } from '../network/usage.ts'
 import { startNodes } from '../nodes.ts'
 import { latenciesOf, repeat } from '../requests.ts'
+import { across, type Runs, repeated, total } from '../runs.ts'
 
 const RECORDS = 50_000
 const CHARACTERS = 100_000
@@ -91,7 +92,7 @@ export interface HeavyResult extends Typing {
 
 type CpuMs = (times: number, work: (time: number) => Promise<unknown>) => Promise<number>
 
-export async function bench(_input?: string, isShort = false): Promise<HeavyResult> {
+export const bench = repeated(async (_input, isShort): Promise<HeavyResult> => {
   await using nodes = await startNodes(1, { classes: { worker: WORKER, notebook: NOTEBOOK } })
   const client = nodes.client()
   const cpuMs: CpuMs = async (times, work) =>
@@ -106,7 +107,7 @@ export async function bench(_input?: string, isShort = false): Promise<HeavyResu
   const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
   const typing = await measureTyping(client, cpuMs, isShort ? 300 : 3_000)
   return { sortMs, alone, besideLoops, ...typing }
-}
+})
 
 async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unknown>): Promise<Latencies> {
   const samples = await latenciesOf(call, work)
@@ -169,23 +170,28 @@ class Editor {
   }
 }
 
-export function show(result: HeavyResult): string {
-  const row = (name: string, { median, p99, worst }: Latencies) => [name, median, p99, worst]
+export function show(runs: Runs<HeavyResult>): string {
+  const heads = ['median', 'p99', 'worst'] as const
+  const row = (name: string, of: 'alone' | 'besideLoops') => [
+    name,
+    ...heads.map((head) => across(runs, (run) => run[of][head]))
+  ]
+  const ms = (of: 'sortMs' | keyof Typing) => across(runs, (run) => run[of])
   return [
-    `A call that builds and sorts ${count(RECORDS)} records takes ${result.sortMs} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the worst case: the latency of a short call beside endless ones, on a lone node, in milliseconds.`,
+    `A call that builds and sorts ${count(RECORDS)} records takes ${ms('sortMs')} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the worst case: the latency of a short call beside endless ones, on a lone node, in milliseconds. ${meaningOfSpread(runs.length)}`,
     table(
-      ['while other instances', 'median', 'p99', 'worst'],
-      [row('get short calls', result.alone), row('loop without end', result.besideLoops)]
+      ['while other instances', ...heads],
+      [row('get short calls', 'alone'), row('loop without end', 'besideLoops')]
     ),
-    `An instance keeps a Yjs document of ${count(CHARACTERS)} characters, typed at 10,000 places, in its cache, and stores each update in a row. The table shows the node's CPU time for a whole call. The refused calls have changed the document before they threw, and caused ${result.rebuilds} rebuilds.`,
+    `An instance keeps a Yjs document of ${count(CHARACTERS)} characters, typed at 10,000 places, in its cache, and stores each update in a row. The table shows the node's CPU time for a whole call. The refused calls have changed the document before they threw, and caused ${total(runs, (run) => run.rebuilds)} rebuilds.`,
     table(
       ['call', 'CPU, ms'],
       [
-        ['the first, which builds the document', result.loadMs],
-        ['a keystroke', result.keystrokeMs],
-        ['a keystroke, if two documents take turns', result.alternatingMs],
-        ['a keystroke that is refused', result.refusalMs],
-        ['storing an update, without a document', result.plainMs]
+        ['the first, which builds the document', ms('loadMs')],
+        ['a keystroke', ms('keystrokeMs')],
+        ['a keystroke, if two documents take turns', ms('alternatingMs')],
+        ['a keystroke that is refused', ms('refusalMs')],
+        ['storing an update, without a document', ms('plainMs')]
       ]
     )
   ].join('\n\n')

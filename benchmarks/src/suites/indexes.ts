@@ -5,7 +5,7 @@ import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
-import { count, figure, type Medians, median, quantile, showMedian, table } from '../figures.ts'
+import { count, figure, type Medians, median, mediansOf, quantile, showMedian, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
 import { ask, deploy, startNodes } from '../nodes.ts'
 import { inTurns, latenciesOf, repeat } from '../requests.ts'
@@ -17,6 +17,8 @@ const SCORES = 1_000_000
 const AT_ONCE = 96
 const LOAD = 4
 const ROUNDS = { count: 7, requests: 300 }
+/** The keys of the indexes that are built, one after the other. */
+const FURTHER = ["['country', 'score']", "['name', 'score']", "['score', 'country']"]
 
 const player = (indexes: string) => `import { indexes, query } from 'halley-dht/object'
 export default class Player {
@@ -40,7 +42,7 @@ export interface IndexesResult {
   readonly instances: number
   /** Medians, with one request in flight: of a method that reads, and of a page among few and among many instances. */
   readonly ms: Medians<'read' | 'few' | 'many'>
-  readonly build: { readonly seconds: number; readonly p99Ms: number; readonly calmP99Ms: number }
+  readonly build: Medians<'seconds' | 'p99Ms' | 'calmP99Ms'>
 }
 
 export async function bench(input = String(MANY), isShort = false): Promise<IndexesResult> {
@@ -72,16 +74,21 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     const loads = Array.from({ length: LOAD }, () => latenciesOf(play('many'), work))
     return figure(quantile((await Promise.all(loads)).flat(), 0.99))
   }
-  const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
-  const built = async (): Promise<void> => {
-    const source = player(`${BEST}, local: { key: ['country', 'score'] }`)
-    await deploy(nodes.url(), 'many', await classCode(source))
+  const built = async (declared: string): Promise<void> => {
+    await deploy(nodes.url(), 'many', await classCode(player(declared)))
     const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
     while (!(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(isReady))
       await setTimeout(200)
   }
-  const { result: p99Ms, seconds } = await watch([], () => p99While(built()))
-  return { instances, ms, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
+  const builds = []
+  let declared = BEST
+  for (const [at, key] of FURTHER.entries()) {
+    declared += `, further${at}: { key: ${key} }`
+    const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
+    const { result: p99Ms, seconds } = await watch([], () => p99While(built(declared)))
+    builds.push({ seconds, p99Ms, calmP99Ms })
+  }
+  return { instances, ms, build: mediansOf(builds, 'seconds', 'p99Ms', 'calmP99Ms') }
 }
 
 export function show({ instances, ms, build }: IndexesResult): string {
@@ -96,6 +103,6 @@ export function show({ instances, ms, build }: IndexesResult): string {
         row(`… among ${count(instances)}`, 'many')
       ]
     ),
-    `A second index of the ${count(instances)} instances was built in ${count(build.seconds)} s, while the deploy upgraded them and ${LOAD} clients changed them. The p99 of those calls was ${count(build.p99Ms)} ms, and ${count(build.calmP99Ms)} ms before.`
+    `A further index of the ${count(instances)} instances was built in ${showMedian(build, 'seconds')} s, while the deploy upgraded them and ${LOAD} clients changed them. The p99 of those calls was ${showMedian(build, 'p99Ms')} ms, and ${showMedian(build, 'calmP99Ms')} ms before.`
   ].join('\n\n')
 }

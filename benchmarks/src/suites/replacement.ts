@@ -2,9 +2,10 @@
 
 import { setTimeout } from 'node:timers/promises'
 import type { GroupView } from 'halley'
-import { count, figure } from '../figures.ts'
+import { count, figure, meaningOfSpread } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { ask, NAMES } from '../nodes.ts'
+import { across, type Runs, repeated } from '../runs.ts'
 import { startShelves } from './shelves.ts'
 
 const MB = 1_000_000
@@ -17,8 +18,8 @@ export interface ReplacementResult {
   readonly memoryMb: { readonly before: number; readonly during: number }
 }
 
-export async function bench(input = '1000', isShort = false): Promise<ReplacementResult> {
-  const mb = isShort ? 2 : Number(input)
+export const bench = repeated(async (input, isShort): Promise<ReplacementResult> => {
+  const mb = isShort ? 2 : Number(input ?? 1_000)
   if (!(mb >= 1 && mb <= 1_050)) throw new RangeError('An object holds 1 to 1050 MB of rows.')
   await using shelves = await startShelves()
   const { cluster, add, check } = shelves
@@ -48,8 +49,8 @@ export async function bench(input = '1000', isShort = false): Promise<Replacemen
   const seconds = figure((performance.now() - begun) / 1_000)
   await check('large')
   return { mb, seconds, writes, memoryMb: { before, during: figure(during) } }
-}
+})
 
-export function show({ mb, seconds, writes, memoryMb }: ReplacementResult): string {
-  return `An empty node replaced a member of a Raft group that held an object of ${count(mb)} MB. That took ${count(seconds)} s, during which a client made ${count(writes)} changes. The largest node had ${count(memoryMb.before)} MB of memory before, and at most ${count(memoryMb.during)} MB meanwhile, without its mapped database.`
+export function show(runs: Runs<ReplacementResult>): string {
+  return `An empty node replaced a member of a Raft group that held an object of ${count(runs[0].mb)} MB. That took ${across(runs, (run) => run.seconds)} s, during which a client made ${across(runs, (run) => run.writes)} changes. The largest node had ${across(runs, (run) => run.memoryMb.before)} MB of memory before, and at most ${across(runs, (run) => run.memoryMb.during)} MB meanwhile, without its mapped database. ${meaningOfSpread(runs.length)}`
 }

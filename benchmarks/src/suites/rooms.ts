@@ -3,11 +3,12 @@
 
 import { join } from 'node:path'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
-import { count, percent, table, tableOfRecords } from '../figures.ts'
+import { count, meaningOfSpread, table, tableOfRecords } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
 import { type Broadcast, measureBroadcast } from '../rooms/broadcast.ts'
 import { type Keystrokes, measureKeystrokes } from '../rooms/keystrokes.ts'
 import { MOVES_PER_SECOND, type Moves, movesOnHalley, movesOnWorkerd, USERS } from '../rooms/moves.ts'
+import { across, byRow, type Runs, repeated } from '../runs.ts'
 
 const PARTS = ['moves', 'broadcast', 'keystrokes']
 
@@ -36,7 +37,7 @@ export interface RoomsResult {
   readonly keystrokes: readonly Keystrokes[]
 }
 
-export async function bench(input?: string, isShort = false): Promise<RoomsResult> {
+export const bench = repeated(async (input, isShort): Promise<RoomsResult> => {
   const parts = input?.toLowerCase().split(',') ?? PARTS
   if (!parts.every((part) => PARTS.includes(part)))
     throw new RangeError(`${input} is not a list of parts (${PARTS.join(', ')}).`)
@@ -60,43 +61,66 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
   return parts.includes('broadcast')
     ? { ...result, broadcast: await measureBroadcast(nodes, isShort) }
     : result
-}
+})
 
-export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): string {
+export function show(runs: Runs<RoomsResult>): string {
+  const moves = byRow(runs, (run) => run.moves)
+  const keystrokes = byRow(runs, (run) => run.keystrokes)
+  const broadcasts = byRow(runs, ({ broadcast }) => (broadcast ? [broadcast] : []))
   const cursors = [
-    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets, or collects those of 10 ms in one message, as Halley does by itself. A system that falls behind shows its moves too late to count. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
+    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${runs[0].workerd}, one Durable Object sends each move to the other WebSockets, or collects those of 10 ms in one message, as Halley does by itself. A system that falls behind shows its moves too late to count. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
     table(
-      ['', 'nodes', 'p50, ms', 'p99, ms', 'moves shown', 'CPU', 'for a move, µs', 'bytes written to disk'],
-      moves.map(({ system, nodes, p50Ms, p99Ms, shown, cores, cpuUs, diskBytes }) => [
-        ...[system, nodes, p50Ms, p99Ms],
-        ...[percent(shown), percent(cores), cpuUs, diskBytes]
-      ])
+      [
+        '',
+        'nodes',
+        'p50, ms',
+        'p99, ms',
+        'moves shown, %',
+        'CPU, %',
+        'for a move, µs',
+        'bytes written to disk'
+      ],
+      moves.map((row) => {
+        const cell = (name: Exclude<keyof Moves, 'system'>) => across(row, (run) => run[name])
+        const shares = (['shown', 'cores'] as const).map((name) => across(row, (run) => 100 * run[name]))
+        return [
+          row[0].system,
+          row[0].nodes,
+          cell('p50Ms'),
+          cell('p99Ms'),
+          ...shares,
+          cell('cpuUs'),
+          cell('diskBytes')
+        ]
+      })
     )
   ]
   const typing = [
     'Users type in a Yjs document on one node, and each waits until its keystroke is stored. A lone writer has one reader. The CPU time is the node’s, and includes the broadcasts and the compactions.',
     table(
       ['characters of the document', 'writers', 'CPU for a keystroke, ms'],
-      keystrokes.map(({ characters, writers, cpuMs }) => [count(characters), writers, cpuMs])
+      keystrokes.map((row) => [count(row[0].characters), row[0].writers, across(row, (run) => run.cpuMs)])
     )
   ]
   return [
     ...(moves.length === 0 ? [] : cursors),
-    ...(broadcast === undefined ? [] : showBroadcast(broadcast)),
-    ...(keystrokes.length === 0 ? [] : typing)
+    ...broadcasts.flatMap(showBroadcast),
+    ...(keystrokes.length === 0 ? [] : typing),
+    meaningOfSpread(runs.length)
   ].join('\n\n')
 }
 
-function showBroadcast(broadcast: Broadcast): string[] {
+function showBroadcast(runs: Runs<Broadcast>): string[] {
+  const cell = (name: keyof Broadcast) => across(runs, (run) => run[name])
   return [
-    `A method broadcasts to ${count(broadcast.listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
+    `A method broadcasts to ${count(runs[0].listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
     tableOfRecords([
       {
-        'gateways besides the leader': broadcast.gateways,
-        'messages of the leader': broadcast.messages,
-        'ms until the last listener has it': broadcast.lastMs,
-        'CPU of all nodes, ms': broadcast.cpuMs,
-        'joins a second': broadcast.joinsPerSecond
+        'gateways besides the leader': cell('gateways'),
+        'messages of the leader': cell('messages'),
+        'ms until the last listener has it': cell('lastMs'),
+        'CPU of all nodes, ms': cell('cpuMs'),
+        'joins a second': cell('joinsPerSecond')
       }
     ])
   ]

@@ -3,9 +3,10 @@
 
 import { setTimeout } from 'node:timers/promises'
 import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
-import { count, figure, table } from '../figures.ts'
+import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { repeat } from '../requests.ts'
+import { across, type Runs, repeated } from '../runs.ts'
 import { startShelves } from './shelves.ts'
 
 const LARGE_MB = 100
@@ -26,7 +27,7 @@ export interface RowsResult {
   readonly scattered: Cost
 }
 
-export async function bench(_input?: string, isShort = false): Promise<RowsResult> {
+export const bench = repeated(async (_input, isShort): Promise<RowsResult> => {
   const comparedMb = isShort ? 2 : LARGE_MB
   await using shelves = await startShelves()
   const { cluster } = shelves
@@ -53,14 +54,17 @@ export async function bench(_input?: string, isShort = false): Promise<RowsResul
   const [appended, scattered] = [await cost('large', false), await cost('large', true)]
   await shelves.check('large')
   return { comparedMb, small, appended, scattered }
-}
+})
 
-export function show({ comparedMb, small, appended, scattered }: RowsResult): string {
-  const row = (name: string, of: keyof Cost) => [name, small[of], appended[of], scattered[of]]
+export function show(runs: Runs<RowsResult>): string {
+  const row = (name: string, of: keyof Cost) => [
+    name,
+    ...(['small', 'appended', 'scattered'] as const).map((column) => across(runs, (run) => run[column][of]))
+  ]
   return [
-    `Adding a row to a large object costs about as much as adding it to a small one. The table shows what three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. Appended rows share the pages of the database, whereas a row at a random place rewrites a page of 4 KiB on each node.`,
+    `Adding a row to a large object costs about as much as adding it to a small one. The table shows what three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. Appended rows share the pages of the database, whereas a row at a random place rewrites a page of 4 KiB on each node. ${meaningOfSpread(runs.length)}`,
     table(
-      ['', 'from 1 KB of rows', `from ${comparedMb} MB, at the end`, 'at random places'],
+      ['', 'from 1 KB of rows', `from ${runs[0].comparedMb} MB, at the end`, 'at random places'],
       [row('CPU, ms', 'cpuMs'), row('network, bytes', 'networkBytes')]
     )
   ].join('\n\n')

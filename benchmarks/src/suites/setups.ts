@@ -1,5 +1,5 @@
 // The counters of the suite `counters` in other setups of three nodes: always-writable, far apart, and after the death of their leader.
-import { count, table } from '../figures.ts'
+import { count, showMedian, table } from '../figures.ts'
 import { COLUMNS, type CountersResult, type Row, runContenders } from './counters.ts'
 
 export function bench(_input?: string, isShort = false): Promise<CountersResult> {
@@ -17,8 +17,13 @@ export function show({ rows }: CountersResult): string {
     table(
       ['', 'round trip, ms', ...COLUMNS, 'failed'],
       rows
-        .filter(({ perSecond }) => perSecond.length > 0)
-        .map(({ system, rttMs, perSecond, failed }) => [nameOf(system), rttMs, ...perSecond, failed])
+        .filter(({ rates }) => rates.length > 0)
+        .map(({ system, rttMs, rates, failed }) => [
+          nameOf(system),
+          rttMs,
+          ...rates.map((rate) => showMedian(rate, 'perSecond')),
+          failed
+        ])
     ),
     'Changes pause when the node that orders them is killed. That node is killed twice: once without a delay between the nodes, and once with it.',
     table(['', 'pause, ms'], pauses)

@@ -5,8 +5,9 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import { count, figure, quantile, table } from '../figures.ts'
+import { figure, meaningOfSpread, quantile, table } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
+import { across, byRow, type Runs, repeated, total } from '../runs.ts'
 import { type HttpClient, httpClient } from '../systems/program.ts'
 import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } from './heavy-visitor.ts'
 
@@ -26,7 +27,7 @@ export interface SharesResult {
   readonly floods: readonly (Latency & Tally & { readonly flood: Flood; readonly burstMs: number })[]
 }
 
-export async function bench(_input: string | undefined, isShort = false): Promise<SharesResult> {
+export const bench = repeated(async (_input, isShort): Promise<SharesResult> => {
   await using nodes = await startNodes(1, {
     flags: ['--http-proxy', '127.0.0.1'],
     files: { '--tokens': `operate ${OPERATOR}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n` },
@@ -49,7 +50,7 @@ export async function bench(_input: string | undefined, isShort = false): Promis
     floods.push({ flood, burstMs, ...latencyOf(await phase('flooded')), ...(await tell<Tally>('stop')) })
   }
   return { quiet: latencyOf(quiet), floods }
-}
+})
 
 /** Sends calls at a steady rate, whether or not earlier ones are answered. Returns their latencies; NaN for those that failed. */
 async function visit(client: HttpClient, ms: number): Promise<number[]> {
@@ -75,16 +76,22 @@ function latencyOf(samples: readonly number[]): Latency {
   return { p50: figure(quantile(served, 0.5)), p99: figure(quantile(served, 0.99)), failed }
 }
 
-export function show({ quiet, floods }: SharesResult): string {
-  const ms = (value: number): string => `${count(value)} ms`
-  const ofOthers = ['p50', 'p99', 'failed', 'slowest at first']
+export function show(runs: Runs<SharesResult>): string {
+  const latencies = (row: Runs<Latency>) => [
+    across(row, ({ p50 }) => p50),
+    across(row, ({ p99 }) => p99),
+    total(row, ({ failed }) => failed)
+  ]
+  const ofOthers = ['p50, ms', 'p99, ms', 'failed', 'slowest at first, ms']
   const heads = ['the heavy visitor sends', ...ofOthers, 'flood: served', 'flood: BUSY']
-  const rows = floods.map(({ flood, p50, p99, failed, burstMs, taken, refused }) => {
-    const others = [ms(p50), ms(p99), failed, ms(burstMs)]
-    return [FLOODS[flood], ...others, taken, refused]
-  })
+  const quiet = byRow(runs, (run) => [run.quiet]).map((row) => ['nothing', ...latencies(row), '', '', ''])
+  const floods = byRow(runs, (run) => run.floods).map((row) => [
+    FLOODS[row[0].flood],
+    ...latencies(row),
+    ...(['burstMs', 'taken', 'refused'] as const).map((name) => across(row, (run) => run[name]))
+  ])
   return [
-    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out.`,
-    table(heads, [['nothing', ms(quiet.p50), ms(quiet.p99), quiet.failed, '', '', ''], ...rows])
+    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out. ${meaningOfSpread(runs.length)}`,
+    table(heads, [...quiet, ...floods])
   ].join('\n\n')
 }

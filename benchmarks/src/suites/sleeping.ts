@@ -1,6 +1,7 @@
 // Measures what the sleeping runs of a workflow take of their nodes.
-import { percent, table } from '../figures.ts'
+import { meaningOfSpread, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
+import { across, byRow, type Runs, repeated } from '../runs.ts'
 
 export interface SleepingResult {
   readonly rows: readonly { readonly runs: number; readonly megabytes: number }[]
@@ -8,19 +9,22 @@ export interface SleepingResult {
   readonly idleShare: number
 }
 
-export function bench(input = '100000', isShort = false): Promise<SleepingResult> {
-  const runs = isShort ? 4_000 : Number(input)
+export const bench = repeated((input, isShort): Promise<SleepingResult> => {
+  const runs = isShort ? 4_000 : Number(input ?? 100_000)
   if (!(runs > 0 && runs % 4 === 0)) throw new RangeError(`${input} is not a number of runs that 4 divides`)
   return runIsolated('workflows/main.ts', ['sleeping', `${runs}`, ...(isShort ? ['--short'] : [])])
-}
+})
 
-export function show({ rows, idleShare }: SleepingResult): string {
+export function show(results: Runs<SleepingResult>): string {
   return [
-    'Clients start runs that sleep for three days, on three nodes with default flags. The memory is that of one node while the load lasts, without the pages of its database, which the kernel can take back.',
+    `Clients start runs that sleep for three days, on three nodes with default flags. The memory is that of one node while the load lasts, without the pages of its database, which the kernel can take back. ${meaningOfSpread(results.length)}`,
     table(
       ['sleeping runs', 'memory, MB'],
-      rows.map(({ runs, megabytes }) => [runs, megabytes])
+      byRow(results, ({ rows }) => rows).map((row) => [
+        row[0].runs,
+        across(row, ({ megabytes }) => megabytes)
+      ])
     ),
-    `Afterwards a node uses ${percent(idleShare)} of a core.`
+    `Afterwards a node uses ${across(results, ({ idleShare }) => 100 * idleShare)} % of a core.`
   ].join('\n\n')
 }

@@ -1,0 +1,32 @@
+// Gives a spread to a suite that measures each thing once: the whole suite runs several times, with new nodes.
+import { showRounds, sum } from './figures.ts'
+
+const RUNS = 3
+
+/** The results of a suite's runs. Those of 0.6.0 have only one. */
+export type Runs<Result> = readonly [Result, ...Result[]]
+
+/** Makes a suite's `bench` of the function that measures once. */
+export function repeated<Result>(measure: (input: string | undefined, isShort: boolean) => Promise<Result>) {
+  return async (input?: string, isShort = false): Promise<Runs<Result>> => {
+    const runs: [Result, ...Result[]] = [await measure(input, isShort)]
+    while (!isShort && runs.length < RUNS) runs.push(await measure(input, isShort))
+    return runs
+  }
+}
+
+/** Such as `120 ± 14`, for one figure of each run. */
+export function across<Result>(runs: Runs<Result>, of: (run: Result) => number | undefined): string {
+  return showRounds(runs.map(of))
+}
+
+/** Failures are added up, because a median would hide those of a single run. */
+export function total<Result>(runs: Runs<Result>, of: (run: Result) => number): number {
+  return sum(runs.map(of))
+}
+
+/** The runs of each row of a table. All runs have the same rows. */
+export function byRow<Result, Row>(runs: Runs<Result>, rowsOf: (run: Result) => readonly Row[]): Runs<Row>[] {
+  const [first, ...others] = runs
+  return rowsOf(first).map((row, at) => [row, ...others.map((run) => rowsOf(run)[at] as Row)])
+}
