@@ -64,14 +64,15 @@ export function spreadOf(rounds: readonly number[]): Spread {
 export function showRounds(rounds: readonly (number | null | undefined)[]): string {
   const measured = rounds.filter((one) => Number.isFinite(one)) as number[]
   const { median, plusMinus } = spreadOf(measured)
-  return withSpread(median, plusMinus)
+  const isPartial = measured.length > 0 && measured.length < rounds.length
+  return `${withSpread(median, plusMinus)}${isPartial ? ` (in ${measured.length} of ${rounds.length})` : ''}`
 }
 
 /** How `showRounds` is read. */
 export function meaningOfSpread(rounds: number): string {
   return rounds === 1
     ? 'The figures come from a single round.'
-    : `Each figure is the median of ${rounds} rounds, ± half their range.`
+    : `A figure with ± is the median of ${rounds} rounds, and half their range.`
 }
 
 /** Such as `120 ± 14 (2.4)`, with the multiple of `base` in brackets. */

@@ -88,8 +88,7 @@ async function run(name: string, input: string | undefined): Promise<void> {
     if (!(error instanceof RangeError) && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     return refuse((error as Error).message)
   }
-  process.stdout.write(`\n${suite.show(result)}\n`)
-  if (isShort || isPart?.(input)) return
+  const isKept = !isShort && !isPart?.(input)
   const machine = {
     node: process.version,
     cores: cpus().length,
@@ -97,8 +96,10 @@ async function run(name: string, input: string | undefined): Promise<void> {
     memoryBytes: totalmem(),
     busyBefore
   }
-  writeResult(name, { at: new Date().toISOString(), version: manifest.version, input, machine, result })
-  await renewPage()
+  if (isKept)
+    writeResult(name, { at: new Date().toISOString(), version: manifest.version, input, machine, result })
+  process.stdout.write(`\n${suite.show(result)}\n`)
+  if (isKept) await renewPage()
 }
 
 /** Share of all cores that are busy, over a few seconds in which this process does nothing. */

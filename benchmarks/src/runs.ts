@@ -1,5 +1,5 @@
 // Gives a spread to a suite that measures each thing once: the whole suite runs several times, with new nodes.
-import { showRounds, sum } from './figures.ts'
+import { count, showRounds, sum } from './figures.ts'
 
 const RUNS = 3
 
@@ -10,19 +10,28 @@ export type Runs<Result> = readonly [Result, ...Result[]]
 export function repeated<Result>(measure: (input: string | undefined, isShort: boolean) => Promise<Result>) {
   return async (input?: string, isShort = false): Promise<Runs<Result>> => {
     const runs: [Result, ...Result[]] = [await measure(input, isShort)]
-    while (!isShort && runs.length < RUNS) runs.push(await measure(input, isShort))
+    while (!isShort && runs.length < RUNS) {
+      // If the next run fails, this one is still in the log.
+      process.stderr.write(`${JSON.stringify(runs.at(-1))}\n`)
+      runs.push(await measure(input, isShort))
+    }
     return runs
   }
 }
 
 /** Such as `120 ± 14`, for one figure of each run. */
-export function across<Result>(runs: Runs<Result>, of: (run: Result) => number | undefined): string {
+export function across<Result>(runs: readonly Result[], of: (run: Result) => number | undefined): string {
   return showRounds(runs.map(of))
 }
 
 /** Failures are added up, because a median would hide those of a single run. */
-export function total<Result>(runs: Runs<Result>, of: (run: Result) => number): number {
+export function total<Result>(runs: readonly Result[], of: (run: Result) => number): number {
   return sum(runs.map(of))
+}
+
+/** For a worst case, which a median would hide too. */
+export function most<Result>(runs: readonly Result[], of: (run: Result) => number): string {
+  return count(Math.max(...runs.map(of)))
 }
 
 /** The runs of each row of a table. All runs have the same rows. */

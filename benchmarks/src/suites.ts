@@ -124,7 +124,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   setups: {
     what: 'calls of always-writable classes and between distant nodes, and the pause after a leader dies; needs wrk and etcd',
-    takes: '3 min',
+    takes: '4 min',
     heading: 'Distance and failover',
     load: () => import('./suites/setups.ts')
   },
@@ -188,7 +188,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   indexes: {
     what: 'a page of an index beside an ordered read, and a build under load; needs Linux',
-    takes: '6 min',
+    takes: '10 min',
     input: 'a number of instances, by default 50000',
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')

@@ -72,8 +72,8 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
   await run(trials, layout, script)
   const rows: Row[] = []
   for (const { system, contender, columns } of lines) {
-    const rates = columns.map(({ rounds }) => mediansOf(rounds, 'perSecond'))
-    const failed = sum(columns.map((one) => summary(one).failed))
+    const rates = columns.map(summary)
+    const failed = sum(rates.map((one) => one.failed))
     rows.push({ system, ...layout, rates, failed, pauseMs: await timePause(contender) })
   }
   for (const contender of systems.values()) await contender.stop()

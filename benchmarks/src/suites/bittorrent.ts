@@ -43,10 +43,9 @@ const GATEWAY = ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0', '--a
 const OPENTRACKER = 'opentracker'
 const DURABLE = 'Halley, on 2 of 3 disks'
 
-export interface BittorrentCase extends Medians<'perSecond'> {
+export interface BittorrentCase extends Medians<'perSecond' | 'p50Ms'> {
   readonly what: string
   readonly system: string
-  readonly p50Ms: number
   /** Share of the requests that were not answered in time. */
   readonly lostShare: number
   readonly faults: Readonly<Record<string, number>>
@@ -189,14 +188,17 @@ async function runRound(client: Client, { kind, inFlight, pids }: Trial, seconds
 }
 
 function summary(what: string, system: string, rounds: readonly Round[]): BittorrentCase {
-  const latencies = rounds.flatMap((round) => round.latencies)
+  const answered = sum(rounds.map((round) => round.latencies.length))
   const lost = sum(rounds.map((round) => round.lost))
   return {
     what,
     system,
-    ...mediansOf(rounds, 'perSecond'),
-    p50Ms: figure(median(latencies)),
-    lostShare: figure(lost / (latencies.length + lost)),
+    ...mediansOf(
+      rounds.map((round) => ({ ...round, p50Ms: median(round.latencies) })),
+      'perSecond',
+      'p50Ms'
+    ),
+    lostShare: figure(lost / (answered + lost)),
     faults: failuresOf(rounds),
     cpuUs: mediansOf(rounds, 'gateway', 'others')
   }
@@ -214,7 +216,7 @@ export function show({ rounds, seconds, cases, memory }: BittorrentResult): stri
         '': one.what,
         tracker: one.system,
         'a second': showMedian(one, 'perSecond'),
-        'p50 ms': one.p50Ms,
+        'p50 ms': showMedian(one, 'p50Ms'),
         lost: percent(one.lostShare),
         refused: failed(one.faults),
         'CPU µs': showMedian(one.cpuUs, 'gateway'),

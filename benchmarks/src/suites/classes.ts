@@ -8,7 +8,7 @@ import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { ask, deploy, NAMES, type Proxied, startProxied } from '../nodes.ts'
 import { repeat } from '../requests.ts'
-import { across, type Runs, repeated, total } from '../runs.ts'
+import { across, most, type Runs, repeated, total } from '../runs.ts'
 
 const INSTANCES = 100_000
 /** Requests in flight while instances are created, and during the rollout. */
@@ -110,7 +110,7 @@ export function show(runs: Runs<ClassesResult>): string {
       runs,
       (run) => run.rollout.failed
     ),
-    'the slowest call of an upgrade': `${across(runs, (run) => run.rollout.longestMs)} ms`
+    'the slowest of these calls': `${most(runs, (run) => run.rollout.longestMs)} ms`
   }
   return [
     `This table shows what an instance costs, and how a deploy reaches many. Three nodes with default flags hold ${count(runs[0].instances)} ordered instances of a counter. While a new version is rolled out, ${LOAD} clients call random instances, and the node that deployed is cut off for ${SPLIT_MS / 1_000} s. ${meaningOfSpread(runs.length)}`,

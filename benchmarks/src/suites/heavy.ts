@@ -10,7 +10,7 @@ import { count, figure, meaningOfSpread, median, quantile, table } from '../figu
 import { cpuMsEach } from '../network/usage.ts'
 import { startNodes } from '../nodes.ts'
 import { latenciesOf, repeat } from '../requests.ts'
-import { across, type Runs, repeated, total } from '../runs.ts'
+import { across, most, type Runs, repeated, total } from '../runs.ts'
 
 const RECORDS = 50_000
 const CHARACTERS = 100_000
@@ -171,16 +171,17 @@ class Editor {
 }
 
 export function show(runs: Runs<HeavyResult>): string {
-  const heads = ['median', 'p99', 'worst'] as const
   const row = (name: string, of: 'alone' | 'besideLoops') => [
     name,
-    ...heads.map((head) => across(runs, (run) => run[of][head]))
+    across(runs, (run) => run[of].median),
+    across(runs, (run) => run[of].p99),
+    most(runs, (run) => run[of].worst)
   ]
   const ms = (of: 'sortMs' | keyof Typing) => across(runs, (run) => run[of])
   return [
     `A call that builds and sorts ${count(RECORDS)} records takes ${ms('sortMs')} ms of CPU. Long calls have threads of their own, so they delay other instances only by taking a share of the cores. The table shows the worst case: the latency of a short call beside endless ones, on a lone node, in milliseconds. ${meaningOfSpread(runs.length)}`,
     table(
-      ['while other instances', ...heads],
+      ['while other instances', 'median', 'p99', 'worst'],
       [row('get short calls', 'alone'), row('loop without end', 'besideLoops')]
     ),
     `An instance keeps a Yjs document of ${count(CHARACTERS)} characters, typed at 10,000 places, in its cache, and stores each update in a row. The table shows the node's CPU time for a whole call. The refused calls have changed the document before they threw, and caused ${total(runs, (run) => run.rebuilds)} rebuilds.`,

@@ -3,6 +3,7 @@
 
 import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
+import type { ClassStatus } from 'halley'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { count, figure, type Medians, median, mediansOf, quantile, showMedian, table } from '../figures.ts'
@@ -80,10 +81,16 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     while (!(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(isReady))
       await setTimeout(200)
   }
+  const isSwept = async (): Promise<boolean> =>
+    (await ask<{ classes: ClassStatus[] }>(`${nodes.url()}/v1/classes`)).classes.every(
+      ({ state }) => state === 'current'
+    )
   const builds = []
   let declared = BEST
   for (const [at, key] of FURTHER.entries()) {
     declared += `, further${at}: { key: ${key} }`
+    // The last deploy may still be upgrading instances.
+    while (!(await isSwept())) await setTimeout(1_000)
     const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
     const { result: p99Ms, seconds } = await watch([], () => p99While(built(declared)))
     builds.push({ seconds, p99Ms, calmP99Ms })

@@ -5,7 +5,7 @@ import { eventually, until } from '../../../test/support/wait.ts'
 import { figure, meaningOfSpread, median, table } from '../figures.ts'
 import { ask, NAMES, type Proxied, startProxied } from '../nodes.ts'
 import { latenciesOf } from '../requests.ts'
-import { across, type Runs, repeated } from '../runs.ts'
+import { across, most, type Runs, repeated } from '../runs.ts'
 import { openHttp } from '../systems/http-connection.ts'
 
 /** Round trips between nodes. */
@@ -78,7 +78,7 @@ function put(cluster: Proxied, name: string, path: string, body: object): Promis
 export function show(runs: Runs<OrderedResult>): string {
   const roundTrips = ({ readMs }: OrderedResult) => (readMs.far - readMs.near) / (RTT_MS.far - RTT_MS.near)
   const measured = {
-    'service resumes after a leader is paused, at worst': `${across(runs, (run) => run.resumesMs)} ms`,
+    'service resumes after a leader is paused, at worst': `${most(runs, (run) => run.resumesMs)} ms`,
     [`median read through a follower, round trip ${RTT_MS.near} ms`]: `${across(runs, (run) => run.readMs.near)} ms`,
     [`… ${RTT_MS.far} ms`]: `${across(runs, (run) => run.readMs.far)} ms`,
     'round trips of a read, from the difference': across(runs, roundTrips)

@@ -331,16 +331,14 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
   const linesOf = ({ name, acknowledged, hasHandlers }: Peer): string[][] => {
     if (failures?.[name] !== undefined)
       return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
-    const latency = (step: string) => {
-      const found = rowOf(rows, name, step, IN_FLIGHT[0])
-      return found === undefined ? '–' : `${showMedian(found, 'p50Ms')} / ${showMedian(found, 'p99Ms')}`
-    }
-    const rate = (step: string) => {
-      const found = rowOf(rows, name, step, IN_FLIGHT[1])
+    const cell = (step: string, inFlight: number, ...figures: ('p50Ms' | 'p99Ms' | 'perSecond')[]) => {
+      const found = rowOf(rows, name, step, inFlight)
       if (found === undefined) return '–'
-      const isFailing = sum(Object.values(found.failures)) > 0
-      return `${showMedian(found, 'perSecond')}${isFailing ? ` (failed: ${failed(found.failures)})` : ''}`
+      const shown = figures.map((one) => showMedian(found, one)).join(' / ')
+      return sum(Object.values(found.failures)) > 0 ? `${shown} (failed: ${failed(found.failures)})` : shown
     }
+    const latency = (step: string) => cell(step, IN_FLIGHT[0], 'p50Ms', 'p99Ms')
+    const rate = (step: string) => cell(step, IN_FLIGHT[1], 'perSecond')
     const timings = [latency('get'), latency('put'), rate('get'), rate('put')]
     const line = [name, ...timings, acknowledged, count(residentMb[name])]
     const active = Object.keys(HANDLERS).map((kind) => {

@@ -5,7 +5,7 @@ import type { GroupView } from 'halley'
 import { count, figure, meaningOfSpread } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { ask, NAMES } from '../nodes.ts'
-import { across, type Runs, repeated } from '../runs.ts'
+import { across, most, type Runs, repeated } from '../runs.ts'
 import { startShelves } from './shelves.ts'
 
 const MB = 1_000_000
@@ -52,5 +52,5 @@ export const bench = repeated(async (input, isShort): Promise<ReplacementResult>
 })
 
 export function show(runs: Runs<ReplacementResult>): string {
-  return `An empty node replaced a member of a Raft group that held an object of ${count(runs[0].mb)} MB. That took ${across(runs, (run) => run.seconds)} s, during which a client made ${across(runs, (run) => run.writes)} changes. The largest node had ${across(runs, (run) => run.memoryMb.before)} MB of memory before, and at most ${across(runs, (run) => run.memoryMb.during)} MB meanwhile, without its mapped database. ${meaningOfSpread(runs.length)}`
+  return `An empty node replaced a member of a Raft group that held an object of ${count(runs[0].mb)} MB. That took ${across(runs, (run) => run.seconds)} s, during which a client made ${across(runs, (run) => run.writes)} changes. The largest node had ${across(runs, (run) => run.memoryMb.before)} MB of memory before, and at most ${most(runs, (run) => run.memoryMb.during)} MB meanwhile, without its mapped database. ${meaningOfSpread(runs.length)}`
 }

@@ -77,14 +77,14 @@ function latencyOf(samples: readonly number[]): Latency {
 }
 
 export function show(runs: Runs<SharesResult>): string {
-  const latencies = (row: Runs<Latency>) => [
+  const latencies = (row: readonly Latency[]) => [
     across(row, ({ p50 }) => p50),
     across(row, ({ p99 }) => p99),
     total(row, ({ failed }) => failed)
   ]
   const ofOthers = ['p50, ms', 'p99, ms', 'failed', 'slowest at first, ms']
   const heads = ['the heavy visitor sends', ...ofOthers, 'flood: served', 'flood: BUSY']
-  const quiet = byRow(runs, (run) => [run.quiet]).map((row) => ['nothing', ...latencies(row), '', '', ''])
+  const quiet = ['nothing', ...latencies(runs.map((run) => run.quiet)), '', '', '']
   const floods = byRow(runs, (run) => run.floods).map((row) => [
     FLOODS[row[0].flood],
     ...latencies(row),
@@ -92,6 +92,6 @@ export function show(runs: Runs<SharesResult>): string {
   ])
   return [
     `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out. ${meaningOfSpread(runs.length)}`,
-    table(heads, [...quiet, ...floods])
+    table(heads, [quiet, ...floods])
   ].join('\n\n')
 }
