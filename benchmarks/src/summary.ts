@@ -27,10 +27,11 @@ export function summaryOf(
     return samples && cell(count(median(answered)), samples.length - answered.length)
   }
   const lines = {
-    'first get: round trips': roundTrips('get of a value'),
-    'first put: round trips': roundTrips('put'),
-    [`get, ${nodes} nodes: median`]: known('get', 'p50Ms'),
-    [`put, ${nodes} nodes: median`]: known('put', 'p50Ms'),
+    'join and get: round trips': roundTrips('join, and a first get'),
+    'get after joining: round trips': roundTrips('get of a value'),
+    'put after joining: round trips': roundTrips('put'),
+    [`get, ${nodes} nodes: median time`]: known('get', 'p50Ms'),
+    [`put, ${nodes} nodes: median time`]: known('put', 'p50Ms'),
     [`get, ${nodes} nodes: CPU`]: known('get', 'cpuMs'),
     [`put, ${nodes} nodes: CPU`]: known('put', 'cpuMs'),
     [`get, ${UNSEEN_NODES} nodes: CPU`]: cpu('getCpuMs'),

@@ -10,7 +10,7 @@ export default {
     if (++this.reads === 1) comet.setTimer('burn', { after: '2s' })
     return `${this.text} You are reader ${this.reads}.`
   },
-  onUpdate: () => null, // or a stranger's deploy could read the text
+  onUpdate: () => null, // refuses puts, whose code could read the text
   onTimer() {
     comet.deleteSelf()
   }

@@ -80,7 +80,7 @@ export function show(result: ArchiveResult): string {
   return [
     `restic backs up and restores ${MEGABYTES} MB of random bytes. Each figure is the median of ${ROUNDS} rounds. The [archive](../../examples/archive/README.md) keeps three copies, and its three nodes share the cores with restic. \`rclone serve restic\` keeps one.`,
     table(
-      ['', 'Halley, s', 'rclone, s', 'ratio', 'Halley, ms of CPU per MB', 'rclone, ms of CPU per MB'],
+      ['', 'Halley, s', 'rclone, s', 'times as long', 'Halley, ms of CPU per MB', 'rclone, ms of CPU per MB'],
       rows
     )
   ].join('\n\n')

@@ -5,7 +5,7 @@ import { combined, failuresOf, type Measured, measure, Network, settle } from '.
 
 const NODES = 5
 const IN_FLIGHT = 32
-const VARIED_IN_FLIGHT = [1, 8, 32, 128, 512]
+const VARIED_IN_FLIGHT = [1, 8, 128, 512]
 const SIZES = [
   { valueBytes: 128, count: 10_000 },
   { valueBytes: 1_000, count: 10_000 },
@@ -73,7 +73,7 @@ export function show({ rounds, inFlight, cases }: LoadResult): string {
   return [
     `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. With \`BUSY\`, an overloaded node refuses a request.`,
     table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
-    `With more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
+    `With fewer or more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
     table(
       ['in flight', ...heads],
       inFlight.map((one) => [count(one.inFlight), ...cells(one), failed(one.failures)])

@@ -84,7 +84,7 @@ export function show(runs: Runs<OrderedResult>): string {
     'round trips of a read, from the difference': across(runs, roundTrips)
   }
   return [
-    `This table shows how soon a group recovers from the loss of its leader, and what distance between nodes costs. Three nodes with default flags are asked over HTTP, and proxies set the round trip between them. ${meaningOfSpread(runs.length)}`,
+    `This table shows how soon a group recovers when its leader hangs, and what distance between nodes costs. Three nodes with default flags are asked over HTTP, and proxies set the round trip between them. ${meaningOfSpread(runs.length)}`,
     table(['', 'measured'], Object.entries(measured))
   ].join('\n\n')
 }
