@@ -2,7 +2,8 @@
 // cannot replace them, because a change that breaks a program usually adapts that program's test too.
 //
 //   npm run compatibility                 what today's quick and long tiers do not run word for word
-//   npm run compatibility -- --all        everything, with the tests of the release tier
+//   npm run compatibility -- --release    the same for the tests that wait for a release
+//   npm run compatibility -- --all        everything
 //   npm run compatibility -- FILE …       these files of the release
 import { globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,7 +33,7 @@ const PUBLIC = [
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { all: { type: 'boolean' } }
+  options: { all: { type: 'boolean' }, release: { type: 'boolean' } }
 })
 
 const interruption = new AbortController()
@@ -78,17 +79,23 @@ function withoutDifferences(job: Job): Job {
 async function selectJobs(): Promise<Job[]> {
   const filesOf = ({ jobsOfTier }: typeof tiers, tier: Tier) =>
     jobsOfTier(tier).map(({ files = [] }) => files)
+  const ofChanges: readonly Tier[] = ['quick', 'long']
   process.chdir(ROOT)
-  const today = new Set([filesOf(tiers, 'quick'), filesOf(tiers, 'long')].flat(2))
+  const today = new Set((flags.release ? TIERS : ofChanges).flatMap((tier) => filesOf(tiers, tier).flat()))
 
   process.chdir(folder)
   const released: typeof tiers = await import(pathToFileURL('test/runner/tiers.ts').href)
   const isNeeded = (file: string) => flags.all || !today.has(file) || !isRetained(file, folder, ROOT)
   const waiting = new Set([...globSync(READERS), ...globSync(PUBLIC).filter(isNeeded)])
   for (const { file, test } of DIFFERENCES) if (test === undefined) waiting.delete(file)
-  return TIERS.filter((tier) => flags.all || tier !== 'release')
+  const withEachChange = new Set(ofChanges.flatMap((tier) => filesOf(released, tier).flat()))
+  const testsOf = ([file = '']: readonly string[]) => {
+    if (flags.all || !withEachChange.has(file)) return 'all'
+    return flags.release ? 'tagged' : 'untagged'
+  }
+  return (flags.all ? TIERS : flags.release ? (['release'] as const) : ofChanges)
     .flatMap((tier) => filesOf(released, tier))
     .map((files) => files.filter((file) => waiting.delete(file)))
     .filter((files) => files.length > 0)
-    .map((files) => jobOfFiles(files, flags.all ? 'all' : 'untagged'))
+    .map((files) => jobOfFiles(files, testsOf(files)))
 }

@@ -57,7 +57,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('ordered', FRESH, 1_000, WAIT_MINUTES.release),
     simulation('dishonest', FRESH, 100, WAIT_MINUTES.release),
     simulation('odd', FRESH, 100, WAIT_MINUTES.release),
-    step('compatibility', 'node test/compatibility/main.ts --all', 120, /^dist\//),
+    step('compatibility', 'node test/compatibility/main.ts --release', 120, /^dist\//),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
     ...RELEASES.toReversed().map((commit) =>
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
