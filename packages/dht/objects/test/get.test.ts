@@ -248,8 +248,8 @@ describe('get: where there are too many versions', () => {
 })
 
 describe('get: the replies of many versions', () => {
-  /** A get of 40 versions, each of which has answered with this many bytes. */
-  function step(replyBytes: number) {
+  /** A get of 40 versions, each of which has answered with this many bytes. The first `rivals` of them are outranked. */
+  function step(replyBytes: number, rivals = 0) {
     const object = record(`{a40} ${Array.from({ length: 40 }, (_, at) => `a${at + 1}=v${at}!get`).join(' ')}`)
     const outcome: Outcome = {
       ok: true,
@@ -267,7 +267,8 @@ describe('get: the replies of many versions', () => {
       request: { op: 'get', key: 'k' },
       caller: { id: 'client' },
       record: object,
-      live: object.siblings,
+      live: object.siblings.map((version, at) => (at < rivals ? { ...version, born: 'rival' } : version)),
+      ...(rivals > 0 && { rivalry: { outranked: new Set(['rival']), passedOver: [] } }),
       local: null,
       ...timeless,
       quorum: { n: 3, r: 2, w: 2 },
@@ -280,6 +281,12 @@ describe('get: the replies of many versions', () => {
   }
 
   const max = Math.floor(RECORD_BYTES / 40) - 128
+
+  it('leave out those of a rival, if they would fail the get', () => {
+    const { object, step: done } = step(max + 1, 38)
+    assert.ok(done.do === 'commit')
+    assert.equal(done.answer(object, []).replies?.length, 2)
+  })
 
   it('that take no more than a record together fit into one message', () => {
     const { object, step: done } = step(max)

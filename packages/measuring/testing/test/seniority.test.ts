@@ -179,6 +179,23 @@ test('a rival does not answer in place of an object that throws', async () => {
   await assert.rejects(owner.get(key), { code: 'HANDLER_THREW' })
 })
 
+test('a rival whose change exceeds a limit is still a sibling', async () => {
+  await using network = await open()
+  const code = `export default {
+    onGet ({ payload }) {
+      if (!payload) for (let at = 0; at < 17; at++) comet.setTimer('t' + at, { after: '1h' })
+      return 'theirs'
+    },
+    onTimer () {}
+  }`
+  const { owner, key } = await contest(network, { theirs: { code } })
+  assert.deepEqual(
+    (await owner.get(key)).siblings?.map(({ value }) => value),
+    ['theirs', 'mine']
+  )
+  for (const { timers = [] } of (await owner.inspect(key)).versions) assert.ok(timers.length <= 1)
+})
+
 test('a rival cannot give copies of the key away', async () => {
   await using network = await open()
   const code = `export default {

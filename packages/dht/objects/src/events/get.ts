@@ -57,22 +57,29 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
   }
   const step = answerStep(facts, withOnGet, ignored)
   if (facts.rivalry === undefined) return step
-  // A rival's reply or change may exceed a limit, which must not fail the object's get.
-  const fits = step.do === 'commit' && !step.edits.some(({ content }) => timersFull(content?.timers))
-  return fits
-    ? step
-    : answerStep(facts, withOnGet, [...ignored, ...live.filter((one) => !hasSay(facts, one))])
+  // A rival's change or reply may exceed a limit, which must not fail the object's get. The reply is given up last, because a put with the
+  // context of this get supersedes the rival, whether or not the client has seen it.
+  if (fits(step)) return step
+  const rivals = live.filter((one) => !hasSay(facts, one))
+  const withReplies = answerStep(facts, withOnGet, ignored, rivals)
+  return fits(withReplies) ? withReplies : answerStep(facts, withOnGet, [...ignored, ...rivals])
+}
+
+function fits(step: Step): boolean {
+  return step.do === 'commit' && !step.edits.some(({ content }) => timersFull(content?.timers))
 }
 
 /**
  * The step that builds the replies and the edits, after all handlers have run.
  * @param withOnGet the versions that the outcomes belong to
  * @param ignored the versions of a rival (an independently created object under the same key, ../rivals.ts) that are left out
+ * @param unchanged those that reply, but whose changes are dropped
  */
 function answerStep(
   facts: EventFacts<GetOrCall>,
   withOnGet: readonly Sibling[],
-  ignored: readonly Sibling[]
+  ignored: readonly Sibling[],
+  unchanged: readonly Sibling[] = []
 ): Step {
   const { request, live, outcomes } = facts
   // If the get changed several versions of one object (`party`), only the latest one is rewritten, as in put.ts.
@@ -90,7 +97,7 @@ function answerStep(
     replies.push(reply)
     // What the handler has changed. A version without onGet is still written if onMerge has just made it.
     const edit = ran === undefined ? mergeEdit(facts, sibling) : ownEdit(facts, sibling, ran)
-    if (edit !== undefined && !request.alone && !isForWatcher(request)) {
+    if (edit !== undefined && !unchanged.includes(sibling) && !request.alone && !isForWatcher(request)) {
       const party = partyOf(facts, sibling)
       rewritten = rewritten.filter((one) => one.party !== party)
       rewritten.push({ party, edit, reply })
