@@ -139,8 +139,12 @@ interface ObjectsInit {
   readonly classGuard?: ClassGuard | undefined
   /** Verifies the signatures of owners. Default: no object has one. */
   readonly isSigned?: IsSigned | undefined
-  /** Whether one of the `n` homes of this list comes after this node, and is up. Default: no. */
-  readonly hasSuccessor?: (list: readonly NodeId[], n: number) => boolean
+  /** Whether one of the `n` homes of this list comes after this node, is up, and would get to run the event. Default: no. */
+  readonly hasSuccessor?: (
+    list: readonly NodeId[],
+    n: number,
+    event: Pick<Turn, 'request' | 'caller'>
+  ) => boolean
 }
 
 export class Objects {
@@ -406,7 +410,7 @@ export class Objects {
 
   /** Why this node leaves the event to the next home (own-settings.ts). The leader of an ordered object hands over its group instead. */
   #settingInTheWay(
-    { request, invocation, options, facts, list = [] }: Turn,
+    { request, caller, invocation, options, facts, list = [] }: Turn,
     result: Outcome | Waiting
   ): Failure | undefined {
     const failure = settingInTheWay(invocation as Invocation, result, options)
@@ -414,7 +418,7 @@ export class Objects {
     // An outranked rival must not move the object's events to another node.
     const { rivalry, quorum } = facts as EventFacts
     if (rivalry?.outranked.has(invocation?.rival ?? '')) return undefined
-    return this.#init.hasSuccessor?.(list, quorum.n) ? failure : undefined
+    return this.#init.hasSuccessor?.(list, quorum.n, { request, caller }) ? failure : undefined
   }
 
   #declineToWait(turn: Turn, waiting: Waiting): Failed | undefined {

@@ -205,9 +205,13 @@ export class Node {
       classOf: init.classOf,
       classGuard: init.classGuard,
       isSigned: verifier?.isSigned,
-      hasSuccessor: (list, n) => {
-        // An origin gives up once N nodes have declined.
-        const homes = list.slice(0, Math.min(n, options.quorum.n)).filter((node) => !this.isDown(node))
+      hasSuccessor: (list, n, { request, caller }) => {
+        // An origin of 0.4.0 gives up at the first decline, and a later one once N nodes have declined.
+        if (parts.isEarlier(caller.id)) return false
+        // A home of 0.4.0 sends a request with conditions back to the first.
+        const wouldRun = (node: NodeId) =>
+          !this.isDown(node) && !('conditions' in request && parts.isEarlier(node))
+        const homes = list.slice(0, Math.min(n, options.quorum.n)).filter(wouldRun)
         return homes.slice(0, -1).includes(self)
       },
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
@@ -299,7 +303,7 @@ export class Node {
       ...parts,
       answer: (id, response) => origin.answered(id, self, response)
     })
-    this.#backgroundEvents = new BackgroundEvents(parts)
+    this.#backgroundEvents = new BackgroundEvents({ ...parts, locks: this.#coordinator.locks })
     this.#calls = new Calls({
       ...parts,
       origin,
