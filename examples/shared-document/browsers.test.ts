@@ -7,6 +7,7 @@ import { readObject } from 'halley-dht/object'
 import type { Page } from 'playwright-core'
 import { build, type Rolldown } from 'vite'
 import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import { startProxy } from '../../packages/interfaces/client/test/proxy.ts'
 import { Processes, type Started } from '../../test/force/processes.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
 import { eventually, until } from '../../test/support/wait.ts'
@@ -73,21 +74,21 @@ test('shared document: two browsers keep all edits through the loss of the leade
 
   // Each page has a browser context of its own, and so shares nothing with the other.
   const browser = await startBrowser(t)
-  const open = async (name: string, ...gateways: Started[]) => {
+  const open = async (name: string, ...gateways: string[]) => {
     served = html.replace(
       /["']http:\/\/127\.0\.0\.1:7070["'](?=\])/,
-      gateways.map(({ http }) => `"${http}"`).join()
+      gateways.map((url) => `"${url}"`).join()
     )
     const page = await browser.newPage()
-    // A client begins at a random one of its nodes.
-    await page.addInitScript('const { random } = Math; Math.random = () => random() / 2')
     await page.goto(origin)
     await page.fill('[name=name]', name)
     await page.focus('.cm-content')
     return page
   }
-  // Ann loses her gateway together with the leader.
-  const [ann, bob] = [await open('Ann', leader, third), await open('<b>Bob</b>', second)]
+  // Ann loses her gateway together with the leader. Her spare one opens only shortly before, because a slow leader would send her there.
+  const spare = await startProxy(t, third.http)
+  spare.badGateways = Number.POSITIVE_INFINITY
+  const [ann, bob] = [await open('Ann', leader.http, spare.url), await open('<b>Bob</b>', second.http)]
   await ann.keyboard.type('milk\ntea')
   await shows([ann, bob], 'milk\ntea')
   const { connections } = await ask(second, 'GET', 'rooms/shared-document/notes')
@@ -102,6 +103,7 @@ test('shared document: two browsers keep all edits through the loss of the leade
   const [hers, his] = [', two eggs, butter and a loaf of bread', ', coffee, cocoa and some orange juice']
   const typing = Promise.all([ann.keyboard.type(hers, { delay: 60 }), bob.keyboard.type(his, { delay: 60 })])
   await until(async () => (await textOf(bob)).includes('two'))
+  spare.badGateways = 0
   await processes.kill(leader)
   await typing
   const text = `milk${hers}\ntea${his}`

@@ -69,5 +69,10 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     file: 'packages/interfaces/library/test/visitor-counts.test.ts',
     reason: 'It gives the private health monitor a stub of a node, which lacks a new private method.'
+  },
+  {
+    file: 'examples/shared-document/browsers.test.ts',
+    reason:
+      "It expects a client to stay with its first node, however slow that is. Today's file runs the same page."
   }
 ]
