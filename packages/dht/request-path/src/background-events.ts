@@ -3,35 +3,27 @@
 import { type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Parts } from './parts.ts'
-import type { Locks } from './request/locks.ts'
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
 
-interface Init extends Parts {
-  readonly locks: Pick<Locks, 'acquire' | 'release'>
-}
-
 export class BackgroundEvents {
-  readonly #init: Init
+  readonly #init: Parts
   readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' }>()
 
-  constructor(init: Init) {
+  constructor(init: Parts) {
     this.#init = init
   }
 
   /** This node's copy has concurrent versions, or a timer that is due. */
   run(event: MergeOrTimer, now: Millis): void {
-    const { objects, locks, self, declines, nextTurn } = this.#init
+    const { objects, self, declines, nextTurn } = this.#init
     const { key } = event
     const turn = nextTurn()
     this.#byTurn.set(turn, event)
     if (declines() !== undefined) return this.ended(turn, false, now)
     const request =
       event.type === 'merge' ? { op: 'merge' as const, key } : { op: 'tick' as const, key, on: event.on }
-    const arrive = (): void => objects.arrive(turn, request, { id: self }, this.#init.now())
-    // Without the lock, the event would write beside a request that this node has left to the next home. A replica's tick writes no version.
-    if (event.type === 'timer' && event.on === 'replica') arrive()
-    else locks.acquire(turn, key, undefined, arrive)
+    objects.arrive(turn, request, { id: self }, now)
   }
 
   /** The object wants to choose the nodes for its extra copies. Only its coordinator runs that event. */
@@ -52,8 +44,7 @@ export class BackgroundEvents {
     const event = this.#byTurn.get(turn)
     this.#byTurn.delete(turn)
     if (event === undefined) return this.#init.broken('a background event ended twice')
-    const { replication, locks } = this.#init
-    locks.release(turn)
+    const { replication } = this.#init
     if (event.type === 'merge') replication.background(now).merges.merged(event.key, done)
     if (event.type === 'timer') replication.background(now).timers.ran(event.key, done)
   }

@@ -303,7 +303,7 @@ export class Node {
       ...parts,
       answer: (id, response) => origin.answered(id, self, response)
     })
-    this.#backgroundEvents = new BackgroundEvents({ ...parts, locks: this.#coordinator.locks })
+    this.#backgroundEvents = new BackgroundEvents(parts)
     this.#calls = new Calls({
       ...parts,
       origin,

@@ -179,21 +179,37 @@ test('a rival does not answer in place of an object that throws', async () => {
   await assert.rejects(owner.get(key), { code: 'HANDLER_THREW' })
 })
 
+const EXCESSIVE = `export default {
+  onGet ({ payload }) {
+    if (!payload) for (let at = 0; at < 17; at++) comet.setTimer('t' + at, { after: '1h' })
+    return 'theirs'
+  },
+  onTimer () {}
+}`
+
 test('a rival whose change exceeds a limit is still a sibling', async () => {
   await using network = await open()
-  const code = `export default {
-    onGet ({ payload }) {
-      if (!payload) for (let at = 0; at < 17; at++) comet.setTimer('t' + at, { after: '1h' })
-      return 'theirs'
-    },
-    onTimer () {}
-  }`
-  const { owner, key } = await contest(network, { theirs: { code } })
+  const { owner, key } = await contest(network, { theirs: { code: EXCESSIVE } })
   assert.deepEqual(
     (await owner.get(key)).siblings?.map(({ value }) => value),
     ['theirs', 'mine']
   )
   for (const { timers = [] } of (await owner.inspect(key)).versions) assert.ok(timers.length <= 1)
+})
+
+test('a rival whose change exceeds a limit does not keep another rival from changing', async () => {
+  await using network = await open()
+  const { owner, key } = await contest(network, { theirs: { code: EXCESSIVE } })
+  const late = await network.join()
+  network.partition([late])
+  await network.advance('90s')
+  await late.put(key, { r: 1, w: 1, code: 'export default { reads: 0, onGet () { return ++this.reads } }' })
+  network.heal()
+  await network.advance('2m')
+  for (const reads of [1, 2]) {
+    const { siblings = [] } = await owner.get(key)
+    assert.deepEqual(new Set(siblings.map(({ value }) => value)), new Set(['mine', 'theirs', reads]))
+  }
 })
 
 test('a rival cannot give copies of the key away', async () => {

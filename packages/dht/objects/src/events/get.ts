@@ -61,7 +61,15 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
   // context of this get supersedes the rival, whether or not the client has seen it.
   if (fits(step)) return step
   const rivals = live.filter((one) => !hasSay(facts, one))
-  const withReplies = answerStep(facts, withOnGet, ignored, rivals)
+  const changingOnly = (rival: Sibling) =>
+    answerStep(
+      facts,
+      withOnGet,
+      ignored,
+      rivals.filter((one) => one !== rival)
+    )
+  const excessive = rivals.filter((rival) => !fits(changingOnly(rival)))
+  const withReplies = answerStep(facts, withOnGet, ignored, excessive)
   return fits(withReplies) ? withReplies : answerStep(facts, withOnGet, [...ignored, ...rivals])
 }
 

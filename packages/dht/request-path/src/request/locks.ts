@@ -1,7 +1,7 @@
 // Per-key locks that keep two coordinators that are both up from deciding about one object at the same time. Each node has a lock for each key, and can lend
 // it to a peer. One node holds a lock at a time, for any number of its turns (executions of events).
 //
-//   - A coordinator holds its own lock during every turn that may write, also for a merge or a tick.
+//   - A coordinator holds its own lock during every turn that may write.
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
 //     list that is up. So that node still orders these requests, although it does not serve them.
 //   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.

@@ -1,6 +1,7 @@
 // Checks that the timers of objects fire when they should in a simulated run. A timer belongs either to the object or to each replica.
 //
-// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node.
+// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node,
+//    unless that node has left requests for the key to the next home.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 import {
   decodeValue,
@@ -29,9 +30,11 @@ export const timers: Checker = (story, plan) => [
 function* runTwice({ only }: Story, { keys }: Plan): Iterable<Violation> {
   // Any put may add a sibling to these, and each sibling runs the tick that clears its timer.
   const withSiblings = keys.filter(({ program = '' }) => TICKING.has(program)).map(({ key }) => key)
+  // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then yields to that put, and runs again.
+  const lent = new Set(only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : [])))
   const ran = new Set<string>()
   for (const event of only('invoking')) {
-    if (event.tick?.on !== 'primary' || withSiblings.includes(event.key)) continue
+    if (event.tick?.on !== 'primary' || withSiblings.includes(event.key) || lent.has(event.key)) continue
     const { key, node, at, tick } = event
     const name = `the timer event of ${key} that was due at ${tick.due}`
     if (ran.has(name)) yield { check, message: `${name} runs again, at ${node}`, at }
