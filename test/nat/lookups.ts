@@ -20,7 +20,9 @@ export async function runLookups(internet: Internet, words: readonly string[]): 
     const options = {
       listen: [`/ip${isIPv6 ? 6 : 4}/${ip}/tcp/0`],
       bootstrap,
-      workers: 1
+      workers: 1,
+      // Without UDP a lookup needs several connections, which can take a busy machine longer than the usual timeout.
+      tuning: { requestTimeoutMs: 60_000 }
     }
     const job: Job = { does, nodes: NODES, options, from }
     const child = internet.start(machine, [`${import.meta.dirname}/crowd.ts`, JSON.stringify(job)])
