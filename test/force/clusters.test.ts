@@ -52,7 +52,7 @@ test('a node of one cluster that is given an address of another one stays in its
       log += text
     }
   })
-  await says(() => log, /it belongs to another cluster.*Correct --bootstrap/)
+  await says(() => log, /it belongs to another cluster.*correct --bootstrap/)
   await acquainted([staying, wrong])
   await setTimeout(2_000)
   for (const node of [...production, staying, wrong]) assert.equal(await membersAt(node), 2)
