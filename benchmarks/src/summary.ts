@@ -1,7 +1,7 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
-import { count, median, showMedian, showRounds, sum, table } from './figures.ts'
+import { count, showMedian, showRounds, sum, table } from './figures.ts'
 import { IN_FLIGHT, type OneSize, PEERS, rowOf } from './suites/peers.ts'
-import type { RoundTripsResult } from './suites/round-trips.ts'
+import { type RoundTripsResult, showTrips } from './suites/round-trips.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 
 const SYSTEMS = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': 'kad-dht' }
@@ -23,8 +23,7 @@ export function summaryOf(
   }
   const roundTrips = (row: string) => (name: string) => {
     const samples = trips.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
-    const answered = samples?.filter((one) => one !== null) ?? []
-    return samples && cell(count(median(answered)), samples.length - answered.length)
+    return samples && showTrips(samples)
   }
   const lines = {
     'join and get: round trips': roundTrips('join, and a first get'),

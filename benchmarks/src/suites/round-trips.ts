@@ -72,7 +72,7 @@ export function show({ plan: { machines, nodesEach, samples }, columns }: RoundT
   const heads = columns.map(({ system, loss }) => (loss === 0 ? system : `${system}, ${loss} % of loss`))
   const rows = Object.keys(ROWS).map((row) => [
     row,
-    ...columns.map(({ rows }) => rows[row] && cellOf(rows[row]))
+    ...columns.map(({ rows }) => rows[row] && showTrips(rows[row]))
   ])
   return [
     `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. hyperdht has no objects, so it gets a value instead. kad-dht runs on its own, without libp2p’s pings, which would use up the cores. [The overlay](../internals/overlay.md#round-trips) says what the round trips are spent on.`,
@@ -80,7 +80,8 @@ export function show({ plan: { machines, nodesEach, samples }, columns }: RoundT
   ].join('\n\n')
 }
 
-function cellOf(samples: readonly (number | null)[]): string {
+/** Such as `5.2 (4.3–6.1)`. */
+export function showTrips(samples: readonly (number | null)[]): string {
   const trips = samples.filter((one) => one !== null)
   const failures = samples.length - trips.length
   const spread = `${median(trips)} (${Math.min(...trips)}–${Math.max(...trips)})`
