@@ -16,6 +16,11 @@ export function figure(value: number): number {
   return Number(value.toPrecision(3))
 }
 
+/** Two significant figures, because both operands have a spread. */
+export function ratio(dividend: number, divisor: number): number {
+  return Number((dividend / divisor).toPrecision(2))
+}
+
 export interface Latency {
   readonly p50Ms: number
   readonly p99Ms: number
@@ -25,9 +30,10 @@ export function latencyOf(samplesMs: ArrayLike<number>): Latency {
   return { p50Ms: figure(median(samplesMs)), p99Ms: figure(quantile(samplesMs, 0.99)) }
 }
 
-/** The medians of several rounds, and half the range of each. Results of 0.6.0 have only the medians. */
+/** The medians of several rounds, and the spread of each. */
 export type Medians<Name extends string> = Readonly<Record<Name, number>> & {
   readonly plusMinus?: Readonly<Partial<Record<Name, number>>>
+  readonly wide?: Readonly<Partial<Record<Name, Spread['wide']>>>
 }
 
 /** Several rounds as one. */
@@ -37,15 +43,16 @@ export function mediansOf<Name extends string>(
 ): Medians<Name> {
   const each = (part: keyof Spread) =>
     Object.fromEntries(names.map((name) => [name, spreadOf(rounds.map((round) => round[name]))[part]]))
-  return { ...each('median'), plusMinus: each('plusMinus') } as Medians<Name>
+  return { ...each('median'), plusMinus: each('plusMinus'), wide: each('wide') } as Medians<Name>
 }
 
 /** Such as `120 ± 14`. */
 export function showMedian<Name extends string>(medians: Medians<NoInfer<Name>>, name: Name): string {
-  return withSpread(medians[name], medians.plusMinus?.[name])
+  return withSpread(medians[name], medians.plusMinus?.[name], medians.wide?.[name])
 }
 
-export function withSpread(value: number | undefined, plusMinus = 0): string {
+export function withSpread(value: number | undefined, plusMinus = 0, wide?: Spread['wide']): string {
+  if (wide !== undefined) return `${count(value)} (${wide.map(count).join('–')})`
   return plusMinus > 0 ? `${count(value)} ± ${count(plusMinus)}` : count(value)
 }
 
@@ -53,19 +60,25 @@ export function withSpread(value: number | undefined, plusMinus = 0): string {
 export interface Spread {
   readonly median: number
   readonly plusMinus: number
+  /** The lowest and the highest, if the range exceeds the median. `197 ± 470` would suggest negative rates. */
+  readonly wide?: readonly [number, number]
 }
 
 export function spreadOf(rounds: readonly number[]): Spread {
-  const half = (Math.max(...rounds) - Math.min(...rounds)) / 2
-  return { median: figure(median(rounds)), plusMinus: Number(half.toPrecision(2)) }
+  const [least, middle, most] = [Math.min(...rounds), median(rounds), Math.max(...rounds)]
+  return {
+    median: figure(middle),
+    plusMinus: Number(((most - least) / 2).toPrecision(2)),
+    ...(most - least > Math.abs(middle) && { wide: [figure(least), figure(most)] })
+  }
 }
 
 /** Such as `120 ± 14`, for the figures of several rounds. A dash if they were not measured. */
 export function showRounds(rounds: readonly (number | null | undefined)[]): string {
   const measured = rounds.filter((one) => Number.isFinite(one)) as number[]
-  const { median, plusMinus } = spreadOf(measured)
+  const { median, plusMinus, wide } = spreadOf(measured)
   const isPartial = measured.length > 0 && measured.length < rounds.length
-  return `${withSpread(median, plusMinus)}${isPartial ? ` (in ${measured.length} of ${rounds.length})` : ''}`
+  return `${withSpread(median, plusMinus, wide)}${isPartial ? ` (in ${measured.length} of ${rounds.length})` : ''}`
 }
 
 /** How `showRounds` is read. */

@@ -3,7 +3,7 @@ import { count, showRounds, sum } from './figures.ts'
 
 const RUNS = 3
 
-/** The results of a suite's runs. Those of 0.6.0 have only one. */
+/** The results of a suite's runs. With `--short` there is only one. */
 export type Runs<Result> = readonly [Result, ...Result[]]
 
 /** Makes a suite's `bench` of the function that measures once. */

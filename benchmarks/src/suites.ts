@@ -34,7 +34,7 @@ export const EXPERIMENTS: Readonly<Record<string, string>> = {
 export const SUITES: Readonly<Record<string, Entry>> = {
   counters: {
     what: 'rate, p99 and CPU time of calls beside workerd and etcd, also with large states; needs wrk and etcd',
-    takes: '5 min',
+    takes: '4 min',
     input:
       'rows, of one,many,lone,socket,one3,many3,lone3,socket3,10kb,90kb,cores,zod; each takes 1 min, and a choice is not kept',
     isPart: (input) => input !== undefined,
@@ -51,7 +51,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
-    takes: '8 min',
+    takes: '11 min',
     input:
       'numbers of nodes, by default 3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
@@ -60,7 +60,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   dht: {
     what: 'the same among 20 nodes, for the hash tables only',
-    takes: '11 min',
+    takes: '10 min',
     heading: 'Among 20 nodes',
     load: () => import('./suites/dht.ts')
   },
@@ -75,7 +75,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   load: {
     what: 'latencies and rates with more requests in flight, larger values, more puts, popular keys',
-    takes: '6 min',
+    takes: '4 min',
     heading: 'Under load',
     load: () => import('./suites/load.ts')
   },
@@ -96,7 +96,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
-    takes: '5 min',
+    takes: '4 min',
     heading: 'Importing',
     load: () => import('./suites/bulk.ts')
   },
@@ -124,13 +124,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   setups: {
     what: 'calls of always-writable classes and between distant nodes, and the pause after a leader dies; needs wrk and etcd',
-    takes: '4 min',
+    takes: '3 min',
     heading: 'Distance and failover',
     load: () => import('./suites/setups.ts')
   },
   rooms: {
     what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',
-    takes: '15 min',
+    takes: '14 min',
     input: 'parts, of moves,broadcast,keystrokes; a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'Rooms',
@@ -157,7 +157,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   workflows: {
     what: 'steps a second of workflows beside Temporal, and the cost of the last step of a long run; needs temporal',
-    takes: '9 min',
+    takes: '7 min',
     heading: 'Workflows',
     load: () => import('./suites/workflows.ts')
   },
@@ -170,7 +170,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   heavy: {
     what: 'a call that sorts 50,000 records, short calls beside endless ones, and keystrokes on a cached Yjs document; needs Linux',
-    takes: '12 min',
+    takes: '8 min',
     heading: 'Heavy calls',
     load: () => import('./suites/heavy.ts')
   },
@@ -182,13 +182,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   rows: {
     what: 'the cost of adding a row to a small and to a large object',
-    takes: '8 min',
+    takes: '4 min',
     heading: 'Rows',
     load: () => import('./suites/rows.ts')
   },
   indexes: {
     what: 'a page of an index beside an ordered read, and a build under load; needs Linux',
-    takes: '10 min',
+    takes: '6 min',
     input: 'a number of instances, by default 50000',
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')
@@ -215,7 +215,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   bittorrent: {
     what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',
-    takes: '6 min',
+    takes: '5 min',
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
   },

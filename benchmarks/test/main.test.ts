@@ -56,7 +56,7 @@ test('each bar of the chart is a rate in the table that the chart cites', () => 
   const table = read('reference/performance-classes.md').split('\n## ')[1]!
   const rates = [...read(CHART).matchAll(/>(?:Halley|workerd|etcd) ([\d,]*\d)/g)].map(([, rate]) => rate)
   assert.equal(rates.length, 12)
-  for (const rate of rates) assert.ok(new RegExp(` ${rate} [|±]`).test(table), rate)
+  for (const rate of rates) assert.ok(new RegExp(` ${rate} [|±(]`).test(table), rate)
 })
 
 test('the pages on performance, their chart and the README’s table agree with the results; npm run bench -- page renews them', async (t) => {

@@ -25,14 +25,15 @@ test('a row has the median of its runs with their spread, and all their failures
     quiet: { p50: 1, p99: 2, failed: 0 },
     floods: [{ flood: 'small' as const, p50, p99: 20, failed, burstMs: 30, taken: 40, refused: 50 }]
   })
-  const shown = show([run(9, 0), run(3, 7), run(4, 0)])
+  const shown = show([run(7, 0), run(3, 7), run(4, 0)])
   assert.match(shown, /median of 3 rounds/)
-  assert.match(shown, /\| ordinary calls +\| +4 ± 3 \| +20 \| +7 \|/)
+  assert.match(shown, /\| ordinary calls +\| +4 ± 2 \| +20 \| +7 \|/)
   assert.match(show([run(9, 0)]), /a single round/)
 })
 
 test('neither the worst run nor one without a figure is hidden', () => {
   assert.equal(most([2_000, 9_000, 2_050], Number), '9,000')
+  assert.equal(across([180, 1_120, 197], Number), '197 (180–1,120)')
   assert.equal(across([Number.NaN, 5, Number.NaN], Number), '5 (in 1 of 3)')
   assert.equal(across([Number.NaN, Number.NaN], Number), '–')
 })

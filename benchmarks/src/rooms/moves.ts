@@ -11,7 +11,7 @@ import { type Nodes, temporaryFolder } from '../nodes.ts'
 export const USERS = 50
 export const MOVES_PER_SECOND = 20
 
-const DRAIN_MS = 15_000
+export const DRAIN_MS = 15_000
 
 /** What a Durable Object does with a move. The first is the usual relay; the second does by hand what Halley's gateway does. */
 const RELAYS = {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { freePort, type Program, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { figure, type Medians, mediansOf, showMedian, table } from '../figures.ts'
+import { type Medians, mediansOf, ratio, showMedian, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
 import { temporaryFolder } from '../nodes.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -73,9 +73,8 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
 export function show(result: ArchiveResult): string {
   const rows = TASKS.map((task) => {
     const { halley, rclone } = result[task]
-    const ratio = figure(halley.seconds / rclone.seconds)
     const both = (name: keyof Cost) => [showMedian(halley, name), showMedian(rclone, name)]
-    return [task, ...both('seconds'), ratio, ...both('cpuMsPerMegabyte')]
+    return [task, ...both('seconds'), ratio(halley.seconds, rclone.seconds), ...both('cpuMsPerMegabyte')]
   })
   return [
     `restic backs up and restores ${MEGABYTES} MB of random bytes. Each figure is the median of ${ROUNDS} rounds. The [archive](../../examples/archive/README.md) keeps three copies, and its three nodes share the cores with restic. \`rclone serve restic\` keeps one.`,

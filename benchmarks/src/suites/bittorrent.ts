@@ -17,6 +17,7 @@ import {
   median,
   mediansOf,
   percent,
+  ratio,
   showMedian,
   sum,
   tableOfRecords
@@ -39,6 +40,8 @@ import {
 /** The time for all nodes to find each other. */
 const SETTLE_MS = 4_000
 const WANTED_PEERS = 50
+/** An answer waits for its batch, so Halley needs many requests in flight. More would overflow the socket buffers of the others. */
+const IN_FLIGHT = { halley: 3_000, queries: 1_000, others: 128 }
 const GATEWAY = ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0', '--announce-rate-all', '1000000']
 const OPENTRACKER = 'opentracker'
 const DURABLE = 'Halley, on 2 of 3 disks'
@@ -89,8 +92,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     }
     const gateway = nodes[0] as HalleyProgram
     const [port, pids] = [portOf(gateway.bittorrent?.tracker), nodes.map(({ pid }) => pid)]
-    // An answer waits for its batch, so Halley needs many requests in flight.
-    return { system, gateway, port, pids, inFlight: 3_000 }
+    return { system, gateway, port, pids, inFlight: IN_FLIGHT.halley }
   }
   const durable = await startNetwork(DURABLE, tmpdir(), 3, [])
   const contenders: Contender[] = [durable]
@@ -126,7 +128,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   await ask(`${api}/settings`, 'POST', { joinDht: true })
   const kind = peerQueries(portOf(durable.gateway.bittorrent?.mainline[0]), few)
   await client.flood(kind, 100, 1)
-  cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: 1_000 }])))
+  cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: IN_FLIGHT.queries }])))
   return { rounds, seconds, cases, memory }
 }
 
@@ -144,7 +146,12 @@ async function startEcho(programs: Programs): Promise<Contender> {
     stderr: 'inherit'
   })
   const port = Number(/\d+$/.exec(await program.says('port'))?.[0])
-  return { system: 'Node.js, only an echo', port, pids: [program.child.pid as number], inFlight: 128 }
+  return {
+    system: 'Node.js, only an echo',
+    port,
+    pids: [program.child.pid as number],
+    inFlight: IN_FLIGHT.others
+  }
 }
 
 /** Debian's build serves only the torrents of its list. */
@@ -160,8 +167,7 @@ async function startOpentracker(
   const place = ['-i', '127.0.0.1', '-p', `${port}`, '-P', `${port}`]
   const words = [...place, '-d', folder, '-u', 'nobody', '-w', 'list']
   const program = programs.start(OPENTRACKER, words, { stderr: 'inherit' })
-  // More would overflow its socket's buffer.
-  return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: 128 }
+  return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: IN_FLIGHT.others }
 }
 
 /** All peers join before the measurement, which also warms up. On a busy machine, a new gateway may answer nothing for a whole round. */
@@ -207,10 +213,10 @@ function summary(what: string, system: string, rounds: readonly Round[]): Bittor
 export function show({ rounds, seconds, cases, memory }: BittorrentResult): string {
   const ratioOf = ({ what, cpuUs }: BittorrentCase) => {
     const rival = cases.find((one) => one.what === what && one.system === OPENTRACKER)
-    return rival === undefined ? '' : figure(rival.cpuUs.gateway / cpuUs.gateway)
+    return rival === undefined ? '' : ratio(rival.cpuUs.gateway, cpuUs.gateway)
   }
   return [
-    `The gateway answers announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT. Each figure is the median of ${rounds} rounds of ${seconds} s. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory. The echo is a program that answers each packet without reading it, which is the least that any tracker can cost in Node.js.`,
+    `The gateway answers announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT. Each figure is the median of ${rounds} rounds of ${seconds} s. Halley answers in batches, so it gets ${count(IN_FLIGHT.halley)} announcements or ${count(IN_FLIGHT.queries)} queries in flight, and its p50 is mostly time in that queue. The others get up to ${IN_FLIGHT.others}. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory. The echo is a program that answers each packet without reading it, which is the least that any tracker can cost in Node.js.`,
     tableOfRecords(
       cases.map((one) => ({
         '': one.what,

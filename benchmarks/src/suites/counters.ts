@@ -2,7 +2,7 @@
 import { Program } from '../../../test/support/program.ts'
 import { CASES, type Case, type Rate } from '../counters/loads.ts'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
-import { type Cell, figure, type Medians, showMedian, table } from '../figures.ts'
+import { type Cell, figure, type Medians, ratio, showMedian, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import { isInstalled } from '../systems/program.ts'
 
@@ -22,7 +22,7 @@ export const WORK = ['messages', 'commits', 'writtenKb'] as const
 
 export interface Figures
   extends Omit<Rate, 'succeeded'>,
-    Pick<Medians<(typeof MEASURED | typeof WORK)[number]>, 'plusMinus'> {
+    Pick<Medians<(typeof MEASURED | typeof WORK)[number]>, 'plusMinus' | 'wide'> {
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
   /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
@@ -89,7 +89,7 @@ function showCosts(costs: readonly Cost[]): string[] {
       alone.push([title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed])
       continue
     }
-    const theirs = [nodes === 1 ? 'workerd' : 'etcd', ...cells(peer), figure(peer.cpuUs / halley.cpuUs)]
+    const theirs = [nodes === 1 ? 'workerd' : 'etcd', ...cells(peer), ratio(peer.cpuUs, halley.cpuUs)]
     compared.push([title, ...cells(halley), ...theirs, halley.failed + peer.failed])
     if (halley.commits !== undefined)
       work.push([title, ...WORK.map((name) => showMedian(halley as Required<Figures>, name))])

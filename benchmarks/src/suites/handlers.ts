@@ -4,15 +4,15 @@
 // counts every instruction and bounds built-ins, too.
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { getQuickJS, type QuickJSWASMModule } from 'quickjs-emscripten'
-import { table, withSpread } from '../figures.ts'
+import { type Spread, table, withSpread } from '../figures.ts'
 import { inTurns } from '../requests.ts'
 import { HANDLERS } from './peers.ts'
 
 const CODE = { ...HANDLERS, 'endless loop': 'export default { onGet () { for (;;); } }' } as const
 type Handler = keyof typeof CODE
 
-const ROUNDS = 9
-const ROUND_MS = 150
+const FULL = { rounds: 5, ms: 1_000 }
+const SHORT = { rounds: 1, ms: 150 }
 const IN_FLIGHT = 100
 const PLAIN = 'plain QuickJS'
 
@@ -22,6 +22,7 @@ export interface HandlersRow {
   /** Per call. */
   readonly microseconds: number
   readonly plusMinus?: number | undefined
+  readonly wide?: Spread['wide']
 }
 
 interface Engine {
@@ -41,20 +42,23 @@ export async function bench(_input?: string, isShort = false): Promise<HandlersR
     sandboxed(`sandbox, in a worker, ${IN_FLIGHT} in flight`, await open(1), IN_FLIGHT)
   ]
   const rows = engines.flatMap((engine) => engine.handlers.map((handler) => ({ engine, handler })))
-  const turns = { rounds: isShort ? 1 : ROUNDS }
-  const medians = await inTurns(turns, Object.fromEntries(rows.entries()), microsecondsEach)
+  const plan = isShort ? SHORT : FULL
+  const medians = await inTurns(plan, Object.fromEntries(rows.entries()), ({ engine, handler }) =>
+    microsecondsEach(engine, handler, plan.ms)
+  )
   return rows.map(({ engine, handler }, at) => ({
     engine: engine.name,
     handler,
     microseconds: medians[at]!,
-    plusMinus: medians.plusMinus?.[at]
+    plusMinus: medians.plusMinus?.[at],
+    wide: medians.wide?.[at]
   }))
 }
 
-async function microsecondsEach({ engine, handler }: { engine: Engine; handler: Handler }): Promise<number> {
+async function microsecondsEach(engine: Engine, handler: Handler, ms: number): Promise<number> {
   const begun = performance.now()
   let calls = 0
-  for (; performance.now() - begun < ROUND_MS; calls += IN_FLIGHT) await engine.run(handler)
+  for (; performance.now() - begun < ms; calls += IN_FLIGHT) await engine.run(handler)
   return (1_000 * (performance.now() - begun)) / calls
 }
 
@@ -104,7 +108,7 @@ export function show(rows: readonly HandlersRow[]): string {
   const handlers = [...new Set(rows.map(({ handler }) => handler))]
   const cell = (engine: string, handler: Handler) => {
     const found = rows.find((row) => row.engine === engine && row.handler === handler)
-    return withSpread(found?.microseconds, found?.plusMinus)
+    return withSpread(found?.microseconds, found?.plusMinus, found?.wide)
   }
   return [
     'The table shows the microseconds of one call in the sandbox, without a network. Plain QuickJS has a new context for each call, which isolates objects as well but bounds less. The greeting counts its gets; an endless loop is stopped after 100,000 instructions. `npx halley try FILE` measures your own.',

@@ -113,7 +113,7 @@ interface Plan {
   readonly seconds: number
 }
 
-const FULL: Plan = { rounds: 3, warmUpSeconds: 21, leadInSeconds: 0.5, seconds: 1.5 }
+const FULL: Plan = { rounds: 3, warmUpSeconds: 21, leadInSeconds: 0.5, seconds: 3 }
 const SHORT: Plan = { rounds: 1, warmUpSeconds: 0.1, leadInSeconds: 0.1, seconds: 0.3 }
 
 /** One system in one step, such as `get greeting, 32 in flight`. */
@@ -315,7 +315,7 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   const [first] = networks
   const there = PEERS.filter(({ name }) => first?.rows.some(({ peer }) => peer === name))
   return [
-    `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
+    `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are medians with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
       tableOf(network)
@@ -331,13 +331,14 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
   const linesOf = ({ name, acknowledged, hasHandlers }: Peer): string[][] => {
     if (failures?.[name] !== undefined)
       return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
-    const cell = (step: string, inFlight: number, ...figures: ('p50Ms' | 'p99Ms' | 'perSecond')[]) => {
+    const cell = (step: string, inFlight: number, of: 'p50Ms' | 'perSecond') => {
       const found = rowOf(rows, name, step, inFlight)
       if (found === undefined) return '–'
-      const shown = figures.map((one) => showMedian(found, one)).join(' / ')
+      const shown = showMedian(found, of)
       return sum(Object.values(found.failures)) > 0 ? `${shown} (failed: ${failed(found.failures)})` : shown
     }
-    const latency = (step: string) => cell(step, IN_FLIGHT[0], 'p50Ms', 'p99Ms')
+    // A round of a slow system has too few requests for a p99.
+    const latency = (step: string) => cell(step, IN_FLIGHT[0], 'p50Ms')
     const rate = (step: string) => cell(step, IN_FLIGHT[1], 'perSecond')
     const timings = [latency('get'), latency('put'), rate('get'), rate('put')]
     const line = [name, ...timings, acknowledged, count(residentMb[name])]

@@ -62,7 +62,7 @@ export async function bench(_input?: string, isShort = false): Promise<ReadsResu
 export function show(ms: ReadsResult): string {
   const row = (name: string, way: Way) => [name, showMedian(ms, way)]
   return [
-    `Three nodes with default flags hold ${INSTANCES} projects, each with an organization. A client asks the nodes in turn, with one request in flight, after a minute of warming up. Each row changes a project.`,
+    `Three nodes with default flags hold ${INSTANCES} projects, each with an organization. A client asks the nodes in turn, with one request in flight, after a minute of warming up. Each row changes a project. The client is on the same machine, so saving it a round trip gains nothing here.`,
     table(
       ['', 'median, ms'],
       [

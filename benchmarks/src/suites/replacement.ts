@@ -21,7 +21,7 @@ export interface ReplacementResult {
 export const bench = repeated(async (input, isShort): Promise<ReplacementResult> => {
   const mb = isShort ? 2 : Number(input ?? 1_000)
   if (!(mb >= 1 && mb <= 1_050)) throw new RangeError('An object holds 1 to 1050 MB of rows.')
-  await using shelves = await startShelves()
+  await using shelves = await startShelves(['a', 'b'])
   const { cluster, add, check } = shelves
   // A tenth in many small rows, and the rest in large ones, which fill the object faster.
   for (let kb = 0; kb < 100 * mb; kb += 200) await add('large', 200, 1_000, false)

@@ -7,7 +7,14 @@ import { count, meaningOfSpread, table, tableOfRecords } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
 import { type Broadcast, measureBroadcast } from '../rooms/broadcast.ts'
 import { type Keystrokes, measureKeystrokes } from '../rooms/keystrokes.ts'
-import { MOVES_PER_SECOND, type Moves, movesOnHalley, movesOnWorkerd, USERS } from '../rooms/moves.ts'
+import {
+  DRAIN_MS,
+  MOVES_PER_SECOND,
+  type Moves,
+  movesOnHalley,
+  movesOnWorkerd,
+  USERS
+} from '../rooms/moves.ts'
 import { across, byRow, type Runs, repeated } from '../runs.ts'
 
 const PARTS = ['moves', 'broadcast', 'keystrokes']
@@ -68,7 +75,7 @@ export function show(runs: Runs<RoomsResult>): string {
   const keystrokes = byRow(runs, (run) => run.keystrokes)
   const broadcasts = byRow(runs, ({ broadcast }) => (broadcast ? [broadcast] : []))
   const cursors = [
-    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${runs[0].workerd}, one Durable Object sends each move to the other WebSockets, or collects those of 10 ms in one message, as Halley does by itself. A system that falls behind shows its moves too late to count. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
+    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${runs[0].workerd}, one Durable Object sends each move to the other WebSockets, or collects those of 10 ms in one message, as Halley does by itself. A move that is still queued ${DRAIN_MS / 1_000} s after the end does not count as shown. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that arrived meanwhile, however old.`,
     table(
       [
         '',

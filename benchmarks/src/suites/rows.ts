@@ -5,14 +5,18 @@ import { setTimeout } from 'node:timers/promises'
 import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
 import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
+import { NAMES } from '../nodes.ts'
 import { repeat } from '../requests.ts'
-import { across, type Runs, repeated } from '../runs.ts'
+import { across, type Runs } from '../runs.ts'
 import { startShelves } from './shelves.ts'
 
 const LARGE_MB = 100
 /** Rows that each measurement adds, and how many of them are in flight. */
 const ADDED = 2_000
 const AT_ONCE = 8
+const ROUNDS = 3
+/** Unmeasured batches, so that V8 has compiled the code. Without them, the first column seems the most expensive. */
+const WARM_UPS = 10
 
 /** Of all nodes, for one row of 100 bytes. */
 interface Cost {
@@ -27,34 +31,41 @@ export interface RowsResult {
   readonly scattered: Cost
 }
 
-export const bench = repeated(async (_input, isShort): Promise<RowsResult> => {
-  const comparedMb = isShort ? 2 : LARGE_MB
-  await using shelves = await startShelves()
+export async function bench(_input?: string, isShort = false): Promise<Runs<RowsResult>> {
+  const [comparedMb, times] = isShort ? [2, 100] : [LARGE_MB, ADDED]
+  // Through all nodes, because a call costs less if its node happens to lead the instance.
+  await using shelves = await startShelves(...NAMES.map((name) => [name]))
   const { cluster } = shelves
-  const times = isShort ? 100 : ADDED
+  const add = (id: string, isScattered: boolean) =>
+    repeat(times, AT_ONCE, () => shelves.add(id, 1, 100, isScattered))
   const used = async () => {
     // Each measurement begins and ends when the log has been written to the database.
     await setTimeout(isShort ? 0 : LOG_WAIT_MS + 2_000)
     return { nodes: usageOf(cluster.pids()), network: usageOf([cluster.proxies.pid]).writtenBytes }
   }
+  for (let kb = 0; kb < 1_000 * comparedMb; kb += 200) await shelves.add('large', 200, 1_000, false)
+  for (let at = 0; at < (isShort ? 1 : WARM_UPS); at++) await add('warming up', at % 2 === 0)
+  let last = await used()
   const cost = async (id: string, isScattered: boolean): Promise<Cost> => {
-    const before = await used()
-    await repeat(times, AT_ONCE, () => shelves.add(id, 1, 100, isScattered))
-    const after = await used()
-    const network = after.network - before.network
+    const before = last
+    await add(id, isScattered)
+    last = await used()
     return {
-      cpuMs: figure((1_000 * (after.nodes.cpuSeconds - before.nodes.cpuSeconds)) / times),
-      networkBytes: figure(network / times)
+      cpuMs: figure((1_000 * (last.nodes.cpuSeconds - before.nodes.cpuSeconds)) / times),
+      networkBytes: figure((last.network - before.network) / times)
     }
   }
-  await cost('warming up', false)
-  await shelves.add('small', 10, 100, false)
-  const small = await cost('small', false)
-  for (let kb = 0; kb < 1_000 * comparedMb; kb += 200) await shelves.add('large', 200, 1_000, false)
-  const [appended, scattered] = [await cost('large', false), await cost('large', true)]
+  const round = async (small: string): Promise<RowsResult> => ({
+    comparedMb,
+    small: await cost(small, false),
+    appended: await cost('large', false),
+    scattered: await cost('large', true)
+  })
+  const rounds: [RowsResult, ...RowsResult[]] = [await round('small 0')]
+  while (!isShort && rounds.length < ROUNDS) rounds.push(await round(`small ${rounds.length}`))
   await shelves.check('large')
-  return { comparedMb, small, appended, scattered }
-})
+  return rounds
+}
 
 export function show(runs: Runs<RowsResult>): string {
   const row = (name: string, of: keyof Cost) => [
@@ -64,7 +75,7 @@ export function show(runs: Runs<RowsResult>): string {
   return [
     `Adding a row to a large object costs about as much as adding it to a small one. The table shows what three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. Appended rows share the pages of the database, whereas a row at a random place rewrites a page of 4 KiB on each node. ${meaningOfSpread(runs.length)}`,
     table(
-      ['', 'from 1 KB of rows', `from ${runs[0].comparedMb} MB, at the end`, 'at random places'],
+      ['', 'to a new object', `to ${runs[0].comparedMb} MB, at the end`, 'at random places'],
       [row('CPU, ms', 'cpuMs'), row('network, bytes', 'networkBytes')]
     )
   ].join('\n\n')

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { figure, meaningOfSpread, quantile, table } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
-import { across, byRow, type Runs, repeated, total } from '../runs.ts'
+import { across, byRow, most, type Runs, repeated, total } from '../runs.ts'
 import { type HttpClient, httpClient } from '../systems/program.ts'
 import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } from './heavy-visitor.ts'
 
@@ -88,7 +88,8 @@ export function show(runs: Runs<SharesResult>): string {
   const floods = byRow(runs, (run) => run.floods).map((row) => [
     FLOODS[row[0].flood],
     ...latencies(row),
-    ...(['burstMs', 'taken', 'refused'] as const).map((name) => across(row, (run) => run[name]))
+    most(row, ({ burstMs }) => burstMs),
+    ...(['taken', 'refused'] as const).map((name) => across(row, (run) => run[name]))
   ])
   return [
     `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out. ${meaningOfSpread(runs.length)}`,

@@ -1,6 +1,6 @@
 // The setup of the suites `rows` and `replacement`: three nodes behind proxies, with a class whose instances fill up with rows.
 
-import { createClient } from '../../../packages/interfaces/client/src/index.ts'
+import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
 import { deploy, startProxied } from '../nodes.ts'
@@ -22,20 +22,23 @@ interface Shelf {
   size(): [number, number]
 }
 
-export async function startShelves() {
+/** @param asked the nodes that each client knows. The clients take turns. */
+export async function startShelves(...asked: (readonly string[])[]) {
   await using starting = new AsyncDisposableStack()
   const cluster = starting.use(await startProxied('rows'))
   await deploy(cluster.url('a'), 'shelf', await classCode(SHELF))
-  const nodes = ['a', 'b'].map(cluster.url)
-  const client = starting.adopt(createClient({ nodes, timeoutMs: 60_000 }), (one) => one.close())
+  const clients = asked.map((names) =>
+    starting.adopt(createClient({ nodes: names.map(cluster.url), timeoutMs: 60_000 }), (one) => one.close())
+  )
+  let turn = 0
+  const shelf = (id: string) => (clients[turn++ % clients.length] as Client).object<Shelf>('shelf', id)
   const opened = starting.move()
   return {
     cluster,
-    add: (id: string, ...args: Parameters<Shelf['add']>) =>
-      eventually(() => client.object<Shelf>('shelf', id).add(...args)),
+    add: (id: string, ...args: Parameters<Shelf['add']>) => eventually(() => shelf(id).add(...args)),
     /** Rejects if the instance has fewer rows than it has added. */
     async check(id: string) {
-      const [length, rows] = await eventually(() => client.object<Shelf>('shelf', id).size())
+      const [length, rows] = await eventually(() => shelf(id).size())
       if (length !== rows) throw new Error(`the object has added ${length} rows, and holds ${rows}`)
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync()

@@ -167,7 +167,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
         return [what, showRounds(values), percent(Number(growthOf(values).toFixed(2)))]
       })
     ),
-    `Afterwards a request took ${showMedian(beside.old, 'cpuMs')} ms of CPU, and ${showMedian(beside.fresh, 'cpuMs')} ms in a new network beside it.`
+    `Afterwards, at the same rates, a request took ${showMedian(beside.old, 'cpuMs')} ms of CPU, and ${showMedian(beside.fresh, 'cpuMs')} ms in a new network beside it.`
   ].join('\n\n')
 }
 

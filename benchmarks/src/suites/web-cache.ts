@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { freePort, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { count, figure, type Medians, showMedian, table } from '../figures.ts'
+import { count, type Medians, ratio, showMedian, table } from '../figures.ts'
 import { temporaryFolder } from '../nodes.ts'
 import { inTurns } from '../requests.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -80,7 +80,7 @@ export function show({ hits, uncacheable }: WebCacheResult): string {
     showMedian(rates, 'halley'),
     ...(['nginx', 'tuned'] as const).flatMap((peer) => [
       showMedian(rates, peer),
-      figure(rates.halley / rates[peer])
+      ratio(rates.halley, rates[peer])
     ])
   ]
   return [

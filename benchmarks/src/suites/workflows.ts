@@ -37,7 +37,7 @@ export function show(runs: Runs<WorkflowsResult & { server: string }>): string {
   const [{ server, rates }] = runs
   const rateAt = (run: WorkflowsResult, at: number) => run.rates.at(at) as Rate
   return [
-    `${LOAD.runs} runs are in flight at once. Each makes ${LOAD.steps} HTTP requests to a local server, one after the other, and a client awaits its result. Halley has default flags, and syncs each step to the disk. Temporal ${server} is its development server with default flags, which keeps its data in memory, and one worker of the TypeScript SDK ${SDK_VERSION}; each request is an activity. The CPU time is that of all nodes, or of server and worker. ${meaningOfSpread(runs.length)}`,
+    `${LOAD.runs} runs are in flight at once. Each makes ${LOAD.steps} HTTP requests to a local server, one after the other, and a client awaits its result. Halley has default flags, and syncs each step to the disk. Temporal ${server} is its development server with default flags, which keeps its data in memory, and one worker of the TypeScript SDK ${SDK_VERSION}; each request is an activity. The CPU time is that of all nodes, or of server and worker. The ratio is taken within each round. ${meaningOfSpread(runs.length)}`,
     tableOfRecords(
       rates.map(({ system }, at) => ({
         '': system,
