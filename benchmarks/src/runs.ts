@@ -1,4 +1,4 @@
-// Gives a spread to a suite that measures each thing once: the whole suite runs several times, with new nodes.
+// Gives a spread to a suite that measures each thing once: its measurement runs several times.
 import { count, showRounds, sum } from './figures.ts'
 
 const RUNS = 3

@@ -7,14 +7,13 @@ import { count, figure, meaningOfSpread, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { NAMES } from '../nodes.ts'
 import { repeat } from '../requests.ts'
-import { across, type Runs } from '../runs.ts'
+import { across, type Runs, repeated } from '../runs.ts'
 import { startShelves } from './shelves.ts'
 
 const LARGE_MB = 100
 /** Rows that each measurement adds, and how many of them are in flight. */
 const ADDED = 2_000
 const AT_ONCE = 8
-const ROUNDS = 3
 /** Unmeasured batches, so that V8 has compiled the code. Without them, the first column seems the most expensive. */
 const WARM_UPS = 10
 
@@ -31,7 +30,7 @@ export interface RowsResult {
   readonly scattered: Cost
 }
 
-export async function bench(_input?: string, isShort = false): Promise<Runs<RowsResult>> {
+export async function bench(input?: string, isShort = false): Promise<Runs<RowsResult>> {
   const [comparedMb, times] = isShort ? [2, 100] : [LARGE_MB, ADDED]
   // Through all nodes, because a call costs less if its node happens to lead the instance.
   await using shelves = await startShelves(...NAMES.map((name) => [name]))
@@ -55,14 +54,14 @@ export async function bench(_input?: string, isShort = false): Promise<Runs<Rows
       networkBytes: figure((last.network - before.network) / times)
     }
   }
-  const round = async (small: string): Promise<RowsResult> => ({
+  let made = 0
+  const round = async (): Promise<RowsResult> => ({
     comparedMb,
-    small: await cost(small, false),
+    small: await cost(`small ${made++}`, false),
     appended: await cost('large', false),
     scattered: await cost('large', true)
   })
-  const rounds: [RowsResult, ...RowsResult[]] = [await round('small 0')]
-  while (!isShort && rounds.length < ROUNDS) rounds.push(await round(`small ${rounds.length}`))
+  const rounds = await repeated(round)(input, isShort)
   await shelves.check('large')
   return rounds
 }
