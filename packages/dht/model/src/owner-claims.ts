@@ -4,7 +4,7 @@ import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
 import { PLAIN_VALUE_BYTES } from './limits.ts'
 import { type OwnerClaim, ownerTerms } from './record/ownership.ts'
-import type { ClientRequest, InspectRequest, PutRequest } from './request.ts'
+import type { ClientRequest, Conditions, InspectRequest, PutRequest } from './request.ts'
 import { toJson } from './values/json.ts'
 import { decodeBoxed } from './values/value.ts'
 
@@ -12,6 +12,21 @@ type AnyRequest = Pick<ClientRequest, 'key'>
 
 export function claimOf(request: AnyRequest): OwnerClaim | undefined {
   return (request as PutRequest).claim
+}
+
+/** Whether the request is an owner's put, which only creates an object. */
+export function createsOwned(request: AnyRequest): boolean {
+  const { op, claim, over } = request as PutRequest
+  return claim !== undefined && op === 'put' && over !== 'deploy' && over !== 'rehearse'
+}
+
+/**
+ * The conditions under which nodes serve the request. An owner's put implies `ifAbsent`. That is not written into the request, because a
+ * user's proof covers the conditions as the client gave them.
+ */
+export function conditionsOf(request: AnyRequest): Conditions | undefined {
+  const { conditions } = request as PutRequest
+  return createsOwned(request) ? { ...conditions, noneMatch: '*' } : conditions
 }
 
 export function demandedOwner(request: AnyRequest): string | undefined {

@@ -4,6 +4,7 @@
 
 import {
   type CallRequest,
+  conditionsOf,
   covers,
   descends,
   type Edit,
@@ -18,13 +19,7 @@ import {
   type ObjectRecord
 } from '@halley/model'
 import { bucketPutStep } from './events/bucket.ts'
-import {
-  conditionsOf,
-  pinMismatch,
-  preconditionFailure,
-  topicTakeover,
-  withImpliedContext
-} from './events/conditions.ts'
+import { pinMismatch, preconditionFailure, topicTakeover, withImpliedContext } from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
@@ -122,12 +117,10 @@ function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
 }
 
 function stepOf(facts: EventFacts): Step {
-  const mismatch =
-    preconditionFailure(facts) ??
-    ownerMismatch(facts) ??
-    pinMismatch(facts) ??
-    topicTakeover(facts) ??
-    bypassFailure(facts)
+  const unmet = preconditionFailure(facts)
+  const refusal = ownerMismatch(facts) ?? pinMismatch(facts) ?? topicTakeover(facts) ?? bypassFailure(facts)
+  // A condition that the client has given is reported first, and one that is only implied last.
+  const mismatch = 'conditions' in facts.request ? (unmet ?? refusal) : (refusal ?? unmet)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
   return afterUpgrade(facts, eventStep)
 }

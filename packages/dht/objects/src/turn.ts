@@ -7,6 +7,7 @@ import {
   type ClientResponse,
   type Commit,
   claimOf,
+  conditionsOf,
   correctForClockRollback,
   type Dot,
   distinctSiblings,
@@ -311,7 +312,8 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
 }
 
 function scopeOfPut(request: PutRequest, everyone: boolean): ReadScope {
-  const { over, conditions, pin, update, quorum } = request
+  const { over, pin, update, quorum } = request
+  const conditions = conditionsOf(request)
   const isPlainSet = over === 'set' && (conditions?.match ?? conditions?.noneMatch ?? pin) === undefined
   const maybeNew = update !== true && (conditions === undefined || isPlainSet)
   const scope =

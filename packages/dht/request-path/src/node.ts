@@ -32,6 +32,7 @@ import {
   type ClientResponse,
   type Coordinate,
   Counts,
+  conditionsOf,
   createPrng,
   type Deadline,
   earliestOf,
@@ -210,7 +211,7 @@ export class Node {
         if (parts.isEarlier(caller.id)) return false
         // A home of 0.4.0 sends a request with conditions back to the first.
         const wouldRun = (node: NodeId) =>
-          !this.isDown(node) && !('conditions' in request && parts.isEarlier(node))
+          !this.isDown(node) && !(conditionsOf(request) !== undefined && parts.isEarlier(node))
         const homes = list.slice(0, Math.min(n, options.quorum.n)).filter(wouldRun)
         return homes.slice(0, -1).includes(self)
       },

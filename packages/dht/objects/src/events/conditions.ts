@@ -1,12 +1,13 @@
 // Conditions of requests. They are checked before any handler runs, and if one does not hold, nothing is written.
 //
 // - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
-//   If-Match and If-None-Match. A deleted or expired object counts as absent. Fails with PRECONDITION_FAILED.
+//   If-Match and If-None-Match. A deleted or expired object counts as absent. An owner's put implies `noneMatch: '*'`. Fails with PRECONDITION_FAILED.
 // - `pin`: the hash of the code that the object must have. Among rivals it has selected the object already (../rivals.ts). Fails with PIN_MISMATCH.
 // - The key of a topic's bucket names its code, and takes no other. Fails with REFUSED.
 
 import {
-  type Conditions,
+  conditionsOf,
+  createsOwned,
   type DeleteRequest,
   descends,
   dotsOfEquals,
@@ -26,10 +27,6 @@ import { isPassedOver } from '../rivals.ts'
 import type { EventFacts } from '../step.ts'
 import { pinOf, type TurnRequest } from '../turn-request.ts'
 
-export function conditionsOf(request: TurnRequest): Conditions | undefined {
-  return request.op === 'put' || request.op === 'delete' ? request.conditions : undefined
-}
-
 /** The condition that does not hold, if any, and what was found. */
 export function preconditionFailure(facts: EventFacts): Failure | undefined {
   const { request, live } = facts
@@ -45,12 +42,11 @@ export function preconditionFailure(facts: EventFacts): Failure | undefined {
   if (!exists) return failure('there is no object under this key')
   const found = live.map(({ dot }) => showDot(dot)).join(', ')
   const versions = live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
-  return failure(
-    isMatchUnmet
-      ? `the object is not as the given context has it: ${versions}`
-      : `there is an object under this key already: ${versions}`,
-    { found }
-  )
+  if (isMatchUnmet) return failure(`the object is not as the given context has it: ${versions}`, { found })
+  const advice = createsOwned(request)
+    ? ", and a put with an owner's key only creates one (a deploy gives it new code)"
+    : ''
+  return failure(`there is an object under this key already${advice}: ${versions}`, { found })
 }
 
 /** Whether a condition names versions that the record lacks. Other replicas may have them. */

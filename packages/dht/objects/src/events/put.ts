@@ -68,11 +68,9 @@ export function putStep(given: EventFacts<PutRequest>): Step {
   return live.length === 0 ? createStep(facts) : updateStep(facts)
 }
 
-/** The owner's key only creates by a put, and the code of an owned object changes only by a deploy. */
+/** The code of an owned object changes only by a deploy. */
 function codeRefusal(facts: EventFacts<PutRequest>): Failure | undefined {
-  const { code, claim } = facts.request
-  if (claim !== undefined) return TAKEN
-  return code === undefined ? undefined : replacementRefusal(speakers(facts))
+  return facts.request.code === undefined ? undefined : replacementRefusal(speakers(facts))
 }
 
 /** The facts, changed so that a rival's refusal or error counts as "keep my state". Rivals are independently created objects under one key (../rivals.ts). */
@@ -292,12 +290,6 @@ function plainValue({ value }: PutRequest): EncodedValue {
 const NOTHING_THERE: Failure = {
   code: 'NOT_FOUND',
   message: 'there is no object under this key, and the put is an update: nothing was made'
-}
-
-const TAKEN: Failure = {
-  code: 'PRECONDITION_FAILED',
-  message:
-    "there is an object under this key already, and a put with an owner's key only creates one; nothing was written. A deploy gives it new code"
 }
 
 const NOT_SETTABLE: Failure = {

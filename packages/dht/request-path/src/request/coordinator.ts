@@ -15,6 +15,7 @@ import {
   type ClientRequest,
   type ClientResponse,
   Counts,
+  conditionsOf,
   type Failure,
   FORMS,
   HEDGE_DECLINED,
@@ -204,7 +205,7 @@ export class Coordinator {
       this.permissions.running(turn)
       objects.arrive(turn, request, caller, now(), after, this.#turns.get(turn)?.receivedAt)
     }
-    if ('conditions' in request) this.locks.acquire(turn, request.key, 'conditions', arrive)
+    if (conditionsOf(request) !== undefined) this.locks.acquire(turn, request.key, 'conditions', arrive)
     else if ('alone' in request || !mayTakeEffect(request)) arrive()
     else this.locks.acquire(turn, request.key, caller.declined === undefined ? undefined : 'refused', arrive)
   }

@@ -19,6 +19,7 @@
 import {
   type CausalHistory,
   type ClientRequest,
+  conditionsOf,
   type Key,
   type Message,
   type MessageId,
@@ -43,7 +44,7 @@ export type Requester =
 
 /** Whether a coordinator may make the request's write without permission, depending on the object that it finds. */
 export function mayWriteUnasked(request: ClientRequest): boolean {
-  if ('conditions' in request) return false
+  if (conditionsOf(request) !== undefined) return false
   if (request.op === 'put') return request.code === undefined || request.restored !== undefined
   return request.op === 'delete' && request.context !== undefined
 }

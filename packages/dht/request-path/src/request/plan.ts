@@ -48,7 +48,14 @@
 //   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (plan.ts, checked-read.ts)
 //   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
 //   at the origin again  declining.ts, if it has failed; replies.ts, if the client waits for a later reply
-import { type Caller, type ClientRequest, isGetOrCall, type NodeId, type Quorum } from '@halley/model'
+import {
+  type Caller,
+  type ClientRequest,
+  conditionsOf,
+  isGetOrCall,
+  type NodeId,
+  type Quorum
+} from '@halley/model'
 import type { PreferenceList } from '@halley/replication'
 import { declinedHint, type KeyHints } from './key-hints.ts'
 
@@ -152,7 +159,7 @@ function getsAnswer(request: ClientRequest): boolean {
 /** Whether the request rules out both optimistic ways. */
 function needsCoordinator(request: ClientRequest, { attempt, capability, object }: Caller): boolean {
   // Two nodes that evaluate a condition at the same time could both find it true.
-  if ('conditions' in request) return true
+  if (conditionsOf(request) !== undefined) return true
   // Only the coordinator remembers answers for retries. The first attempt at a get gets there anyway if it has a side effect.
   const isFirstGet = isGetOrCall(request) && attempt?.elapsedMs === 0 && attempt.after === undefined
   if (attempt !== undefined && !isFirstGet) return true
