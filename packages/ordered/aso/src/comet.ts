@@ -11,6 +11,8 @@ export interface Comet {
   readonly rows: Rows
   /** Milliseconds since 1970, by the clock of the node that runs the handler. */
   getSystemTime(): number
+  /** Another name for `getSystemTime`, which Comet's programs use. */
+  systemTime(): number
   /** IP address of the node. */
   getNodeIP(): string
   /** libp2p peer id of the node. */
@@ -61,6 +63,8 @@ export interface Comet {
   get(key: string, nodes: readonly (string | Neighbor)[], payload?: unknown): Promise<readonly NodeAnswer[]>
   /** Gets another object, like a client; undefined if there is none. Only for code that an operator has signed. */
   get(key: string, nodes?: undefined, payload?: unknown): Promise<unknown>
+  /** `comet.put(this, nodes)` gives copies of this object to the nodes, under its own key. */
+  put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /** Puts a value over another object. Rejects with NOT_FOUND if there is none. Only for code that an operator has signed. */
   put(key: string, data: unknown): Promise<unknown>
   /**

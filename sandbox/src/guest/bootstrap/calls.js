@@ -22,7 +22,7 @@ const waiting = create(null)
 const ask = (type, key, nodes, value, payload) => {
   const what = 'comet.' + type + '()'
   if (pure) impure(what)
-  if (typeof key !== 'string') throw new Failure(what + ' needs a key, which is text')
+  if (typeof key !== 'string') return askWithoutKey(type, key, value, nodes)
   const named = nodes === undefined ? undefined : nodeIds(what, /** @type {Nodes} */ (nodes))
   spend()
   const data = snapshot(value === undefined ? payload : value, 'the data of ' + what, true)
@@ -38,6 +38,18 @@ const ask = (type, key, nodes, value, payload) => {
   return new NativePromise((resolve, reject) => {
     waiting[id] = { __proto__: null, resolve, reject }
   })
+}
+
+/**
+ * A put defaults to the object's own key, as in Comet. `ask` finds that case, so a put with a key costs no further instructions.
+ * @type {(type: string, first: unknown, second: unknown, third: unknown) => Promise<unknown>} with the arguments of `comet.put`
+ */
+const askWithoutKey = (type, first, second, third) => {
+  if (type === 'put' && key !== undefined) {
+    if (first === self) return callMethods.put(key, self, second)
+    if (first === undefined && second === self) return callMethods.put(key, self, third)
+  }
+  throw new Failure('comet.' + type + '() needs a key, which is text')
 }
 
 /** @typedef {ArrayLike<string | { id?: unknown }>} Nodes */
@@ -63,7 +75,7 @@ export const callMethods = {
     return ask('get', key, nodes, undefined, payload)
   },
   put(other, data, nodes) {
-    if (data === undefined) throw new Failure('comet.put() needs data')
+    if (data === undefined) throw new Failure('comet.put()' + (other === self ? NEEDS_NODES : ' needs data'))
     // A put without a value stands for the object itself, under its own key.
     return ask('put', other, nodes, data === self && other === key ? undefined : data, undefined)
   },

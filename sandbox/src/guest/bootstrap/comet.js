@@ -124,6 +124,9 @@ defineProperty(api, 'id', {
   get: () => key && apply(slice, key, [apply(indexOf, key, ['/']) + 1])
 })
 
+// Comet's paper uses both names. This one is not enumerable, so that code which lists the members gets what it always has.
+defineProperty(api, 'systemTime', { __proto__: null, value: api.getSystemTime })
+
 define(world, 'comet', freeze(api), true, false)
 defineProperty(world, 'local', {
   __proto__: null,

@@ -28,6 +28,7 @@ export const workflowComet = Object.freeze({
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
   ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
+  systemTime: real.getSystemTime,
   // Rules before 0.5 ignore declared cleanup, so there the task is just run. A helper that calls `comet.cleanup` thus works under all rules.
   cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
   get signal() {
