@@ -51,6 +51,7 @@ import {
   SIGNATURE_CHARACTERS,
   sha256,
   showDot,
+  showWriteWarning,
   type Value,
   type VersionVector,
   WAIT_MS,
@@ -671,6 +672,7 @@ function toWriteResult(key: Key, response: Success): WriteResult {
   if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
   const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent, ttlIgnored } =
     response
+  const warnings = response.warnings?.map((warning) => ({ message: showWriteWarning(warning) }))
   return {
     versions: dots.map(showDot),
     ...encodedContext(key, context),
@@ -679,6 +681,7 @@ function toWriteResult(key: Key, response: Success): WriteResult {
     ...defined({ signed, value: value && decodeValue(value, 'the answer'), code }),
     ...(codeKept ? { codeKept } : {}),
     ...(ttlIgnored && { ttlIgnored }),
+    ...(warnings && { warnings }),
     ...(concurrent === undefined ? {} : { concurrent: concurrent.map(showDot) })
   }
 }

@@ -1,6 +1,6 @@
 // The version that a node announces to a peer when they connect: its release, and its protocol level.
 //
-//   halley/0.8.0 forms/39
+//   halley/0.8.0 forms/40
 //
 // A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
 // once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER.
@@ -28,10 +28,12 @@ export const FORMS = {
   /** All that release 0.6.0 has added (docs/internals/wire.md). */
   release06: 38,
   /** All that release 0.7.0 has added. */
-  release07: 39
+  release07: 39,
+  /** All that release 0.8.0 has added. */
+  release08: 40
 } as const
 
-export const OWN_FORMS: number = FORMS.release07
+export const OWN_FORMS: number = FORMS.release08
 
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }

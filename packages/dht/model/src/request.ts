@@ -19,6 +19,7 @@ import type { Dot, VersionVector } from './record/version.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 import type { Extensible } from './wire/fields.ts'
+import type { WriteWarning } from './write-warning.ts'
 
 /** A node of the network: its libp2p peer id in base58. */
 export type NodeId = string
@@ -303,6 +304,8 @@ export interface WriteResponse extends SuccessResponse {
   readonly codeKept?: true
   /** For a put with a lifetime: no version has taken it. */
   readonly ttlIgnored?: true
+  /** For a put with code: the likely mistakes that its effect shows. */
+  readonly warnings?: readonly WriteWarning[]
   /** For a put: all versions that are there now, if there are several. */
   readonly concurrent?: readonly Dot[]
 }

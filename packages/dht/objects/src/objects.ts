@@ -115,6 +115,7 @@ import {
   triggerOf
 } from './turn.ts'
 import { isBackground, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
+import { withWriteWarnings } from './write-warnings.ts'
 
 interface ObjectsInit {
   readonly self: NodeId
@@ -870,7 +871,8 @@ export class Objects {
     if (response?.ok !== false) this.#release(turn)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
-    const told = turn.reading && response ? withReads(response, turn.reading) : response
+    const warned = response && withWriteWarnings(response, turn, this.#replicaFailures)
+    const told = turn.reading && warned ? withReads(warned, turn.reading) : warned
     this.#emit(resultEffect(turn.id, turn.request, told))
     const nextTurn = this.#turnOf(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)

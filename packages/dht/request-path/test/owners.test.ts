@@ -31,7 +31,7 @@ it('a response for 0.6.0 has nothing that it would refuse', () => {
       { op: 'get', replies: [{ silent: true, ownedBy }] },
       { op: 'get', replies: [{ silent: true }] }
     ],
-    [{ op: 'put', ttlIgnored: true }, { op: 'put' }],
+    [{ op: 'put', ttlIgnored: true, warnings: [] }, { op: 'put' }],
     [
       { op: 'inspect', versions: [{ owner: 'A', ownedBy, handedTo: 'nobody', timerFailures }] },
       { op: 'inspect', versions: [{ owner: 'A' }] }

@@ -25,6 +25,7 @@ import {
 import { type OrderedParts, orderedApi } from 'halley/ordered'
 import { ownedEntries, releasesOf } from 'halley/simulated'
 import { awaited, awaitedReleases, simulatedParts } from './classes.ts'
+import { linted } from './lint.ts'
 import { NOT_SIMULATED, type ProcessInit, TestProcess } from './process.ts'
 import { testRooms } from './rooms.ts'
 import { type Report, storedMethods } from './stored.ts'
@@ -208,7 +209,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   const client = clientOf(unmarked)
   const node: TestNode = {
     id,
-    ...methodsOf(client),
+    ...linted(methodsOf(client)),
     ...running.methods,
     ...NOT_SIMULATED,
     get departed() {
@@ -217,7 +218,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     ...storedMethods({ ...init, client, classes, report: (question) => report('wait', question) }),
     owned: ownedEntries(askedBy(undefined, 'wait'), client, id, running.counters),
     releases: awaitedReleases(releasesOf(classParts, classes), time),
-    ordered: orderedWith('wait').api,
+    ordered: linted(orderedWith('wait').api, { isOrdered: true }),
     topics: topics.api,
     classes: api,
     object: (name, instance, options) => objectOf(api, name, instance, options),
@@ -232,8 +233,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
           : methodsOf(clientOf(inSpace), { actAs: { user: name, claims } })
       const acting = claims === undefined ? { proof: UNSIGNED + name } : { actAs: { user: name, claims } }
       return {
-        ...methodsIn(unmarked),
-        ordered: methodsIn(orderedKey),
+        ...linted(methodsIn(unmarked)),
+        ordered: linted(methodsIn(orderedKey), { isOrdered: true }),
         workflow: (of, run, options) => workflowOf(api, of, run, { ...options, ...acting }, sleep),
         object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting }),
         room: (of, instance, options) => node.room(of, instance, { ...options, ...acting }),

@@ -6,7 +6,8 @@
 // Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask about one function or class is worked out once.
 import type { Node } from '@babel/types'
 import { hasIntl } from '@halley/model'
-import { handlerWarnings } from '@halley/model/spelling'
+import { handlerWarnings, isNearMiss, nearestName } from '@halley/model/spelling'
+import { COMET_MEMBERS, RENAMED_MEMBERS } from './comet-members.ts'
 import { nameOf, Scopes } from './syntax/scopes.ts'
 import {
   childrenOf,
@@ -26,6 +27,8 @@ export interface Warning {
   /** The position in the source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number
+  /** It applies only to an always-writable object without a lifetime. */
+  readonly isAboutSiblings?: true
 }
 
 interface Finding {
@@ -40,8 +43,15 @@ const TOO_DEEP: Finding = {
   message: `blocks and functions are nested more than ${MAX_DEPTH} deep, so only the names of handlers were checked`
 }
 
-/** @param handlers the names that loading the code has found, which include those that the syntax does not show */
-export function warningsOf(code: string, handlers: readonly string[]): Warning[] {
+/**
+ * @param handlers the names that loading the code has found, which include those that the syntax does not show
+ * @param withSiblings adds the warning about siblings, for a caller that knows how the object is stored
+ */
+export function warningsOf(
+  code: string,
+  handlers: readonly string[],
+  { withSiblings = false } = {}
+): Warning[] {
   const module = new ObjectModule(code)
   const checks = [
     forgottenChanges,
@@ -49,6 +59,9 @@ export function warningsOf(code: string, handlers: readonly string[]): Warning[]
     changingGet,
     nullFromDelete,
     privateFields,
+    selfForThis,
+    unknownMembers,
+    ...(withSiblings ? [unmergedCounter] : []),
     ...(hasIntl(code) ? [] : [localeArguments])
   ]
   const others = module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
@@ -56,7 +69,13 @@ export function warningsOf(code: string, handlers: readonly string[]): Warning[]
   // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first place.
   const first = new Map(found.toReversed().map(({ message, at }) => [message, at?.loc?.start]))
   return [...first]
-    .map(([message, at]): Warning => ({ message, ...(at && { line: at.line, column: at.column + 1 }) }))
+    .map(
+      ([message, at]): Warning => ({
+        message,
+        ...(at && { line: at.line, column: at.column + 1 }),
+        ...(message === UNMERGED_COUNTER && { isAboutSiblings: true })
+      })
+    )
     .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
 }
 
@@ -152,6 +171,15 @@ class ObjectModule {
   isState(root: Node | undefined): boolean {
     if (root?.type !== 'ThisExpression') return root !== undefined && this.isObject(root)
     return this.#values.has(this.receiverOf(root))
+  }
+
+  /** The method of the object that contains the node. */
+  methodAround(node: Node): Node | undefined {
+    return this.scopes.above(node, (scope) => this.#values.has(scope))
+  }
+
+  isGlobal(node: Node, name: string): boolean {
+    return nameOf(node) === name && this.#declarationsOf(node).length === 0
   }
 
   /** The variable, or `this`, that the expression assigns to or changes a part of. */
@@ -291,29 +319,39 @@ function arrowsWithThis(module: ObjectModule): Finding[] {
 /** An onGet that changes the object, by itself or through the object's own methods, and never checks whether it runs for a watcher. */
 function changingGet(module: ObjectModule): Finding[] {
   if (module.nodes.some((node) => lastNameIn(node) === 'watching')) return []
+  const body = nodesRunByGet(module)
+  // A watcher has no capability, so an onGet that asks for one tells watchers apart.
+  if (body.some((node) => lastNameIn(node) === 'capability')) return []
+  const beforeEmptyReturn = statementsBeforeEmptyReturn(module)
+  const at = body.find((node) => {
+    const call = methodCall(node)
+    if (call !== undefined && module.isState(call.object)) return false
+    // A deletion that gives the caller nothing is harmless if it is discarded.
+    const deletes =
+      call?.method === 'deleteSelf' &&
+      nameOf(call.object) === 'comet' &&
+      !beforeEmptyReturn.has(module.scopes.parentOf(node))
+    return deletes || module.isState(module.changedBy(node))
+  })
+  return at === undefined ? [] : [{ message: CHANGING_GET, at }]
+}
+
+/** The syntax of onGet, and of the object's methods that it calls, directly or not. */
+function nodesRunByGet(module: ObjectModule): Node[] {
   const methodOf = (name: string): Node | undefined => {
     const member = module.members.get(name)
     return member && module.resolve(member)
   }
-  const beforeEmptyReturn = statementsBeforeEmptyReturn(module)
   const methods = new Set([methodOf('onGet')])
-  // The loop also visits the methods that it adds: those that onGet calls, directly or not.
-  for (const method of methods) {
-    const body = method === undefined ? [] : descendantsOf(method)
-    // A watcher has no capability, so an onGet that asks for one tells watchers apart.
-    if (body.some((node) => lastNameIn(node) === 'capability')) return []
-    for (const node of body) {
+  const nodes: Node[] = []
+  // The loop also visits the methods that it adds.
+  for (const method of methods)
+    for (const node of method === undefined ? [] : descendantsOf(method)) {
       const call = methodCall(node)
-      // A deletion that gives the caller nothing is harmless if it is discarded.
-      const deletes =
-        call?.method === 'deleteSelf' &&
-        nameOf(call.object) === 'comet' &&
-        !beforeEmptyReturn.has(module.scopes.parentOf(node))
       if (call !== undefined && module.isState(call.object)) methods.add(methodOf(call.method))
-      else if (deletes || module.isState(module.changedBy(node))) return [{ message: CHANGING_GET, at: node }]
+      nodes.push(node)
     }
-  }
-  return []
+  return nodes
 }
 
 function statementsBeforeEmptyReturn({ nodes, scopes }: ObjectModule): ReadonlySet<Node | undefined> {
@@ -374,3 +412,100 @@ function localeArguments({ nodes }: ObjectModule): Finding[] {
     return takesLocale && operands.length > localeAt ? { message, at: node } : []
   })
 }
+
+/** The globals that code for the web reads from `self`. */
+const WEB_GLOBAL =
+  /^(?:[A-Z]|(?:crypto|performance|console|atob|btoa|structuredClone|queueMicrotask|comet|local)$)/
+
+/** Finds `self` where Lua has it. In JavaScript it is the global scope, or is not defined. */
+function selfForThis(module: ObjectModule): Finding[] {
+  const at = module.nodes.find((node) => {
+    if (!module.isGlobal(node, 'self') || module.methodAround(node) === undefined) return false
+    const parent = module.scopes.parentOf(node) as Node
+    if ('object' in parent) return parent.object === node && !WEB_GLOBAL.test(propertyOf(parent))
+    if (parent.type === 'VariableDeclarator')
+      return destructuredBy(parent).some((name) => module.members.has(name))
+    return ['CallExpression', 'ReturnStatement', 'SpreadElement'].includes(parent.type)
+  })
+  return at === undefined ? [] : [{ message: '`self` is not the object in JavaScript: write `this`', at }]
+}
+
+/** `a` and `b` for `const { a, b } = …`. */
+function destructuredBy(node: Node): string[] {
+  if (node.type !== 'VariableDeclarator' || node.id.type !== 'ObjectPattern') return []
+  return [...membersOf(node.id.properties).keys()]
+}
+
+/** Each name is compared with all members, so their number is limited. */
+const MAX_UNKNOWN_MEMBERS = 20
+
+/** Names that the code takes from `comet`, which lacks them. In a timer, nobody would see the error. */
+function unknownMembers(module: ObjectModule): Finding[] {
+  const { scopes } = module
+  // An import of `comet` is bundled as a variable with the value `globalThis.comet`.
+  const isGlobalComet = (node: Node): boolean =>
+    'object' in node
+      ? propertyOf(node) === 'comet' && module.isGlobal(node.object, 'globalThis')
+      : module.isGlobal(node, 'comet')
+  const isComet = (node: Node): boolean => {
+    const declaration = scopes.declarationsOf(node).at(-1)
+    return isGlobalComet(declaration?.source && !declaration.isPart ? declaration.source : node)
+  }
+  const takenBy = (node: Node): string[] => {
+    if (node.type === 'VariableDeclarator') return node.init && isComet(node.init) ? destructuredBy(node) : []
+    if (node.type !== 'MemberExpression' || !isComet(node.object)) return []
+    return [keyOf({ key: node.property, computed: node.computed }) ?? '']
+  }
+  const unknown = module.nodes
+    .flatMap((at) => takenBy(at).map((name) => ({ name, at })))
+    .filter(({ name }) => /^[\w$]+$/.test(name) && !COMET_MEMBERS.has(name))
+  // Code that tests whether a member exists can do without it.
+  const tests = unknown.filter(({ at }) => TESTS.has(scopes.parentOf(at)?.type))
+  const tested = new Set(tests.map(({ name }) => name))
+  const needed = unknown.filter(({ name }) => !tested.has(name))
+  return needed.slice(0, MAX_UNKNOWN_MEMBERS).map(({ name, at }) => {
+    const similar = [...COMET_MEMBERS].filter((member) => isNearMiss(name, member))
+    const meant = RENAMED_MEMBERS.get(name) ?? nearestName(name, similar)
+    const advice = meant ? `write comet.${meant}` : 'docs/build/objects/host.md lists what comet has'
+    return { message: `comet.${name} does not exist: ${advice}`, at }
+  })
+}
+
+const TESTS: ReadonlySet<string | undefined> = new Set([
+  'UnaryExpression',
+  'LogicalExpression',
+  'ConditionalExpression',
+  'IfStatement',
+  'OptionalCallExpression'
+])
+
+/** Code with one of these names merges its siblings, or ends them. */
+const ENDS_SIBLINGS = /^(?:onMerge|deleteSelf|lifetime)$/
+
+/** Finds a counter of gets in the state of an object that never merges. Both sides of a partition count, and nothing joins their versions again. */
+function unmergedCounter(module: ObjectModule): Finding[] {
+  if (module.nodes.some((node) => ENDS_SIBLINGS.test(lastNameIn(node)))) return []
+  const counts = (node: Node): boolean => {
+    if (node.type !== 'AssignmentExpression') return node.type === 'UpdateExpression'
+    const { operator, left, right } = node
+    if (operator === '+=' || operator === '-=') return true
+    if (right.type !== 'BinaryExpression' || !['+', '-'].includes(right.operator)) return false
+    // The old value may have a default, as in `(this.n ?? 0) + 1`.
+    const terms = [right.left, right.right].map((term) =>
+      term.type === 'LogicalExpression' ? term.left : term
+    )
+    return terms.some((term) => module.text(term) === module.text(left))
+  }
+  // A counter that is compared with a limit, as in `++this.reads >= 3`, stops there.
+  const hasLimit = (node: Node): boolean => {
+    const parent = module.scopes.parentOf(node)
+    return parent?.type === 'BinaryExpression' && /^[<>]=?$/.test(parent.operator)
+  }
+  const at = nodesRunByGet(module).find(
+    (node) => counts(node) && !hasLimit(node) && module.isState(module.changedBy(node))
+  )
+  return at === undefined ? [] : [{ message: UNMERGED_COUNTER, at }]
+}
+
+const UNMERGED_COUNTER =
+  'onGet counts in `this` and there is no onMerge, so each partition can leave siblings for good, until gets fail with SIBLINGS_FULL: add an onMerge, count in `local`, or store the object as ordered'

@@ -48,6 +48,20 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
     'export default { onDelete: () => null }',
     'function refuse() { return null } export default { onUpdate: refuse, onDelete: refuse }'
   ],
+  [
+    /^`self` is not the object/,
+    'export default { onGet: () => self.value }',
+    'export default { onPut() { return self } }',
+    'export default { n: 0, onGet() { const { n } = self; return n } }',
+    'export default { onTimer() { comet.put(self, []) } }'
+  ],
+  [
+    /^comet\.\w+ does not exist: write comet\.(getNodeIP|lookup)$/,
+    'export default { onGet: () => comet.getIP() }',
+    'const { lookUp } = comet; export default { onGet: () => lookUp() }',
+    'var comet2 = globalThis.comet; export default { onGet: () => comet2["getNodeIp"]() }'
+  ],
+  [/^comet\.now does not exist: docs/, 'export default { onGet: () => comet.now() }'],
   [/^onUpdat is not a handler/, 'export default { onUpdat() {} }'],
   [/^onUpdate is an arrow function/, 'export default { onUpdate: (it) => { this.it = it } }'],
   [
@@ -84,9 +98,40 @@ test('correct code gives none', () => {
     'export default { onGet() { local.n = 1; return [...this.items].sort() }, onUpdate() { this.n++ } }',
     'export default { onGet() { let { n } = this; n++; return this.items.map((it) => it).reverse() } }',
     'export default { onDelete({ user = null }) { return [user].map(() => null)[0] !== null } }',
+    'export default { onGet() { const self = this; return self.n } }',
+    'const root = Object(self); export default { onGet() { const { crypto } = self; return [this.self, typeof self, self.crypto, self.URL] } }',
+    'const { rows } = comet, { caller } = globalThis.comet; export default { onGet: (name) => [rows.list(), caller.user, comet[name]] }',
+    'export default { onUpdate(comet) { return [comet.tail, this.comet.tail] } }',
+    'export default { onGet: () => (comet.now ? comet.now() : comet.later?.()) }',
     'export default { online() {}, once: 1, onGet: () => "a".localeCompare("b") }'
   ])
     assert.deepEqual(messages(code), [], code)
+})
+
+test('a counter of gets gathers siblings, unless something merges or ends them', () => {
+  const gathers = (body: string, more = '') =>
+    warningsOf(`export default { onGet() { ${body} }, ${more} }`, [], { withSiblings: true }).some(
+      ({ isAboutSiblings }) => isAboutSiblings
+    )
+  for (const body of [
+    'this.n++',
+    'this.n += 1',
+    'this.n -= 1',
+    'this.n = 1 + this.n',
+    'this.by[id] = (this.by[id] ?? 0) + 1',
+    'return "n" + ++this.n'
+  ])
+    assert.ok(gathers(body), body)
+  assert.ok(gathers('this.count()', 'count() { this.n++ }'))
+  for (const body of [
+    'local.n++',
+    'this.n = this.m + 1',
+    'this.n = this.n % 2',
+    'if (++this.n >= 3) this.text = null'
+  ])
+    assert.ok(!gathers(body), body)
+  for (const more of ['onMerge() {}', 'onTimer() { comet.deleteSelf() }', 'replication: { lifetime: "1h" }'])
+    assert.ok(!gathers('this.n++', more), more)
 })
 
 test('a warning names its place, and handlers that only loading shows are checked, too', () => {

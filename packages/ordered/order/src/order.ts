@@ -41,7 +41,8 @@ import {
   orderedKey,
   sha256,
   TRANSITION_MS,
-  toResponseOf06
+  toResponseOf06,
+  toResponseOf07
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import { storesData } from './disk/contents.ts'
@@ -432,16 +433,21 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
-    const sent = this.#init.placement.versions.reads(to, FORMS.release07) ? message : this.#for06(to, message)
+    const sent = this.#init.placement.versions.reads(to, FORMS.release08)
+      ? message
+      : this.#forEarlier(to, message)
     if (sent === undefined) return
     this.#inform(to, mayWait)
     this.#unsent.add(to, sent, mayWait)
   }
 
-  /** The message for a node that may know no owners of objects. A request that names one fails, or is sent again once the node has announced its level. */
-  #for06(to: NodeId, message: GroupMessage): GroupMessage | undefined {
+  /** The message for a node of an earlier release. If that may know no owners of objects, a request that names one fails, or is sent again once the node has announced its level. */
+  #forEarlier(to: NodeId, message: GroupMessage): GroupMessage | undefined {
+    const knowsOwners = this.#init.placement.versions.reads(to, FORMS.release07)
+    const toReadable = knowsOwners ? toResponseOf07 : toResponseOf06
     if (message.type === 'answer' && message.result.kind === 'response')
-      return { ...message, result: { ...message.result, response: toResponseOf06(message.result.response) } }
+      return { ...message, result: { ...message.result, response: toReadable(message.result.response) } }
+    if (knowsOwners) return message
     if (message.type !== 'ask' || message.query.kind !== 'request' || !namesOwner(message.query.request))
       return message
     const { group, epoch, origin, id } = message

@@ -81,6 +81,24 @@ test('a node', async (t) => {
     )
   })
 
+  await t.test('warns of what a write does to its object, however it is made', async (t) => {
+    const printed = t.mock.method(console, 'warn', () => {}).mock
+    const code = 'export default { n: 0, onUpgrade() {}, onGet({ watching }) { if (!watching) this.n++ } }'
+    const file = join(temporaryFolder(t), 'fix.aso.js')
+    await writeFile(file, code)
+    await node.set('box', { letters: ['hello'] })
+    const { warnings } = await node.deploy('box', { code, dryRun: true })
+    const client = createClient({ nodes: [gateway.url], timeoutMs: 60_000 })
+    t.after(() => client.close())
+    assert.deepEqual((await client.deploy('box', { code, dryRun: true })).warnings, warnings)
+    assert.equal(printed.calls.filter(({ arguments: [line] }) => line.includes('"letters"')).length, 2)
+    const { out, err } = await ask('deploy', 'box', file, '--dry-run', '--json')
+    assert.deepEqual([JSON.parse(out).warnings, err], [warnings, ''])
+    assert.match((await ask('deploy', 'box', file)).err, /drops the state in "letters".*\n.*SIBLINGS_FULL/)
+    assert.match((await ask('put', 'counter', '--code', file)).err, /fix\.aso\.js:1:\d+: onGet counts/)
+    assert.equal((await ask('put', 'counter', '--code', file, '--ordered')).err, '')
+  })
+
   await t.test('shows the limits and budgets that apply to each object', async () => {
     const code = 'export default { onGet: () => 1 }'
     await node.put('put', { code })

@@ -1,8 +1,16 @@
-// Responses as releases up to 0.6.0 read them. They refuse a flag that they do not know, both in a message and in the receipt that a group has stored.
+// Responses as earlier releases read them. They refuse a flag that they do not know, both in a message and in the receipt that a group has stored.
 import type { ClientResponse } from '../request.ts'
 
-/** The response without owners, failures of timers and `ttlIgnored`. */
-export function toResponseOf06(response: ClientResponse): ClientResponse {
+/** The response without the warnings of a put. */
+export function toResponseOf07(response: ClientResponse): ClientResponse {
+  if (!('warnings' in response)) return response
+  const { warnings: _, ...earlier } = response
+  return earlier
+}
+
+/** The response without owners, failures of timers and `ttlIgnored` either. */
+export function toResponseOf06(current: ClientResponse): ClientResponse {
+  const response = toResponseOf07(current)
   if (!response.ok) return response
   switch (response.op) {
     case 'get':

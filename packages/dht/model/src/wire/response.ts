@@ -25,6 +25,7 @@ import {
   type VersionSummary,
   type WriteResponse
 } from '../request.ts'
+import { WRITE_WARNINGS } from '../write-warning.ts'
 import { HASH } from './code.ts'
 import {
   bytes,
@@ -157,30 +158,41 @@ function readReply(from: Reader): Reply {
   return reply
 }
 
-const WRITTEN = { signed: 1, unsigned: 2, value: 4, code: 8, codeKept: 16, concurrent: 32, ttlIgnored: 64 }
+const WRITTEN = {
+  signed: 1,
+  unsigned: 2,
+  value: 4,
+  code: 8,
+  codeKept: 16,
+  concurrent: 32,
+  ttlIgnored: 64,
+  warnings: 128
+}
 
 /**
- * flags (signed, unsigned; neither if there was no signature; value, code, codeKept, concurrent, ttlIgnored) · number of dots · the dots · value · code
- * (32 bytes) · number of concurrent versions · their dots
+ * flags (signed, unsigned; neither if there was no signature; value, code, codeKept, concurrent, ttlIgnored, warnings) · number of dots · the dots · value · code
+ * (32 bytes) · number of concurrent versions · their dots · warnings
  */
 function writeWriteResponse(to: Writer, response: WriteResponse): void {
-  const { dots, signed, value, code, codeKept, concurrent, ttlIgnored } = response
+  const { dots, signed, value, code, codeKept, concurrent, ttlIgnored, warnings } = response
   to.byte(
     (signed === undefined ? 0 : signed ? WRITTEN.signed : WRITTEN.unsigned) |
       (value === undefined ? 0 : WRITTEN.value) |
       (code === undefined ? 0 : WRITTEN.code) |
       (codeKept ? WRITTEN.codeKept : 0) |
       (ttlIgnored ? WRITTEN.ttlIgnored : 0) |
+      (warnings === undefined ? 0 : WRITTEN.warnings) |
       (concurrent === undefined ? 0 : WRITTEN.concurrent)
   )
   DOTS.write(to, dots)
   if (value !== undefined) to.bytes(value)
   if (code !== undefined) HASH.write(to, code)
   if (concurrent !== undefined) DOTS.write(to, concurrent)
+  if (warnings !== undefined) WRITE_WARNINGS.write(to, warnings)
 }
 
 function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): WriteResponse {
-  const flags = from.flags('the answer', 0b111_1111)
+  const flags = from.byte()
   response.dots = DOTS.read(from, 'dots')
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
@@ -188,6 +200,7 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
   if (flags & WRITTEN.codeKept) response.codeKept = true
   if (flags & WRITTEN.ttlIgnored) response.ttlIgnored = true
   if (flags & WRITTEN.concurrent) response.concurrent = DOTS.read(from, 'versions')
+  if (flags & WRITTEN.warnings) response.warnings = WRITE_WARNINGS.read(from, 'warnings')
   return response
 }
 

@@ -35,6 +35,7 @@ import {
   raisedQuorum,
   TransitMap,
   toResponseOf06,
+  toResponseOf07,
   withUnknownOutcome
 } from '@halley/model'
 import type { ObjectsEffect, ObjectsOptions } from '@halley/objects'
@@ -343,12 +344,13 @@ export class Coordinator {
     const { isEarlier, levelOf, send } = this.#init
     const told =
       !response.ok && isEarlier(to) ? { ...response, failure: unmarked(response.failure).failure } : response
-    send(to, {
-      type: 'response',
-      id,
-      response: (levelOf(to) ?? 0) < FORMS.release07 ? toResponseOf06(told) : told
-    })
+    send(to, { type: 'response', id, response: readableAt(levelOf(to) ?? 0, told) })
   }
+}
+
+function readableAt(level: number, response: ClientResponse): ClientResponse {
+  if (level < FORMS.release07) return toResponseOf06(response)
+  return level < FORMS.release08 ? toResponseOf07(response) : response
 }
 
 function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {

@@ -2,4 +2,6 @@
 import { parentPort } from 'node:worker_threads'
 import { warningsOf } from '@halley/aso/lint'
 
-parentPort?.on('message', (code: string) => parentPort?.postMessage(warningsOf(code, [])))
+parentPort?.on('message', (code: string) =>
+  parentPort?.postMessage(warningsOf(code, [], { withSiblings: true }))
+)

@@ -1,6 +1,6 @@
 // Runs the linter of `halley try` on the code that a node's clients store, so that the library, HTTP and the commands warn alike.
 //
-// The warnings depend only on the code. That code may be a stranger's, so the work is limited by its size, which the linter's cost is
+// Its findings depend only on the code. That code may be a stranger's, so the work is limited by its size, which the linter's cost is
 // proportional to. Checks run after a successful write, and one at a time, so that the node serves other requests in between.
 import { once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
@@ -11,7 +11,8 @@ import { isBundle, LruMap, sourceOf } from '@halley/model'
 import { codeWarnings } from '@halley/model/spelling'
 import type { ObjectStore } from './api.ts'
 
-type Warnings = NonNullable<WriteResult['warnings']>
+export type Findings = readonly Warning[]
+type Lint = (code: string, options: PutOptions) => Findings | Promise<Findings>
 type Writes = Pick<ObjectStore, 'put' | 'deploy'>
 
 /** The most characters that are checked, without and with the source map. */
@@ -26,36 +27,66 @@ const MAX_WARNINGS = 20
 /** It is no fault of the code, which may be Halley's own, so the library does not print it. */
 const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
 
+/** The store's `put` and `deploy`, which add the linter's warnings to those of the coordinator, and print both. */
+export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
+  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>
+    options?.code === undefined ? writing : addWarnings(writing, options.code, options, lint, isOrdered)
+  return {
+    put: (key, options) => checked(store.put(key, options), options),
+    deploy: (key, options) => checked(store.deploy(key, options), options)
+  }
+}
+
+async function addWarnings(
+  writing: Promise<WriteResult>,
+  code: string,
+  options: PutOptions,
+  lint: Lint,
+  isOrdered: boolean
+): Promise<WriteResult> {
+  const written = await writing
+  const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
+  const findings = isTooLarge ? [] : await lint(code, options)
+  // An ordered object has no siblings, and those of an object with a lifetime expire.
+  const keepsSiblings = !isOrdered && options.ttl === undefined
+  const warnings = [...(written.warnings ?? [])]
+  for (const { isAboutSiblings, ...warning } of findings)
+    if (keepsSiblings || !isAboutSiblings) warnings.push(warning)
+  warnAuthor(
+    options,
+    warnings.map(({ message }) => message)
+  )
+  if (isTooLarge) warnings.push({ ...TOO_LARGE })
+  return warnings.length === 0 ? written : { ...written, warnings }
+}
+
+/** The code without its source map. */
+export function programIn(code: string): string {
+  return code.replace(SOURCE_MAP, '')
+}
+
+/** What a node reports about a program. @param placed the linter's warnings, at their places in the author's files */
+export function findingsOf(program: string, placed: readonly Warning[]): Findings {
+  // The text also shows handlers that the syntax hides, such as those of an object that a function returns.
+  const misspelt = codeWarnings(program).filter((message) => !placed.some((one) => one.message === message))
+  const warnings = [...misspelt.map((message) => ({ message })), ...placed]
+  const omitted = warnings.splice(MAX_WARNINGS).length
+  if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
+  return warnings
+}
+
 export class Linter {
-  readonly #cache = new LruMap<string, Warnings>(CACHED_SOURCES)
+  readonly #cache = new LruMap<string, Findings>(CACHED_SOURCES)
   /** The last check that each client is waiting for, by its address. Only a client's first one is in the queue, so the clients take turns. */
   readonly #lastOfClient = new Map<string, Promise<unknown>>()
   #queue: Promise<unknown> = Promise.resolve()
   readonly #thread = new LintThread()
 
-  /** The store's `put` and `deploy`, with the warnings in their results. */
-  around(store: Writes): Writes {
-    const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>
-      options?.code === undefined ? writing : this.#addWarnings(writing, options.code, options)
-    return {
-      put: (key, options) => checked(store.put(key, options), options),
-      deploy: (key, options) => checked(store.deploy(key, options), options)
-    }
+  around(store: Writes, kind?: { readonly isOrdered: boolean }): Writes {
+    return withWarnings(store, (code, options) => this.#cache.get(code) ?? this.#inTurn(code, options), kind)
   }
 
-  async #addWarnings(writing: Promise<WriteResult>, code: string, options: PutOptions): Promise<WriteResult> {
-    const written = await writing
-    if (code.length > MAX_CHARACTERS.all || code.replace(SOURCE_MAP, '').length > MAX_CHARACTERS.program)
-      return { ...written, warnings: [{ ...TOO_LARGE }] }
-    const warnings = this.#cache.get(code) ?? (await this.#inTurn(code, options))
-    warnAuthor(
-      options,
-      warnings.map(({ message }) => message)
-    )
-    return warnings.length === 0 ? written : { ...written, warnings: structuredClone(warnings) }
-  }
-
-  async #inTurn(code: string, { address, signal }: PutOptions): Promise<Warnings> {
+  async #inTurn(code: string, { address, signal }: PutOptions): Promise<Findings> {
     const client = sourceOf(address)
     const enqueue = () => this.#enqueue(code, signal)
     const checking = this.#lastOfClient.get(client)?.then(enqueue) ?? enqueue()
@@ -65,8 +96,8 @@ export class Linter {
     return warnings
   }
 
-  #enqueue(code: string, signal: AbortSignal | undefined): Promise<Warnings> {
-    const { promise, resolve } = Promise.withResolvers<Warnings>()
+  #enqueue(code: string, signal: AbortSignal | undefined): Promise<Findings> {
+    const { promise, resolve } = Promise.withResolvers<Findings>()
     this.#queue = this.#queue.then(async () => {
       // A concurrent put may have brought the same code. Clients that hang up must not be able to fill the queue.
       const known = this.#cache.get(code) ?? (signal?.aborted ? [] : undefined)
@@ -82,20 +113,16 @@ export class Linter {
     return promise
   }
 
-  async #check(code: string): Promise<Warnings> {
+  async #check(code: string): Promise<Findings> {
     // A node that is given no code loads no parser.
     const { inOwnFiles, warningsOf } = await import('@halley/aso/lint')
     const sandbox = isBundle(code) ? await import('@halley/sandbox') : undefined
-    const program = code.replace(SOURCE_MAP, '')
+    const program = programIn(code)
     const found =
-      program.length <= INLINE_CHARACTERS ? warningsOf(program, []) : await this.#thread.warningsOf(program)
-    const placed = sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf)
-    // The text also shows handlers that the syntax hides, such as those of an object that a function returns.
-    const misspelt = codeWarnings(program).filter((message) => !placed.some((one) => one.message === message))
-    const warnings = [...misspelt.map((message) => ({ message })), ...placed]
-    const omitted = warnings.splice(MAX_WARNINGS).length
-    if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
-    return warnings
+      program.length <= INLINE_CHARACTERS
+        ? warningsOf(program, [], { withSiblings: true })
+        : await this.#thread.warningsOf(program)
+    return findingsOf(program, sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf))
   }
 }
 

@@ -55,7 +55,7 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums {
   return {
     id: network.self,
     libp2p: network.libp2p,
-    ordered: { ...parts.ordered, ...linter.around(parts.ordered) },
+    ordered: { ...parts.ordered, ...linter.around(parts.ordered, { isOrdered: true }) },
     owned: parts.owned,
     topics: parts.topics,
     classes: classes.api,

@@ -47,7 +47,8 @@ import {
   settingsOf,
   showPage,
   upload,
-  warnAbout
+  warnAbout,
+  withNodeWarnings
 } from '@halley/project'
 import type { ClassView } from 'halley'
 import { handToOption, showWritten, warnOfSends, warnOfUnusedKey } from './write.ts'
@@ -278,11 +279,12 @@ async function deployObject(deploy: Deploy, key: string, file: string, code: str
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
   warnOfSends(code, options, terminal)
-  const noted = await warnAbout(file, code, options, terminal)
+  const linted = await warnAbout(file, code, options, terminal)
   const path = withQuery('/code', { dryRun: isDryRun || undefined, ownedBy })
   const request = { method: 'POST', path, body: { code, signature }, pin, update } as const
   const reply = await askAsOwner(options, { action: isDryRun ? 'rehearse' : 'deploy', key, code }, request)
   const { body, context } = reply
+  const noted = withNodeWarnings(file, linted, body.warnings, options, terminal)
   if (options.json) terminal.out(JSON.stringify({ ...body, context, ...noted }))
   else if (isDryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
   else {

@@ -46,7 +46,7 @@ import {
   type Usage,
   type Value
 } from '@halley/model'
-import { warnAbout } from '@halley/project'
+import { warnAbout, withNodeWarnings } from '@halley/project'
 import { Option } from 'commander'
 
 /** The flags that `put` and `set` share. */
@@ -124,7 +124,8 @@ export function addPut(program: Command, terminal: Terminal): void {
         { action: 'put', key, ...given },
         { method: 'PUT', path, body, context, pin, update }
       )
-      const noted = await warnAbout(options.code, body.code, options, terminal)
+      const linted = await warnAbout(options.code, body.code, options, terminal)
+      const noted = withNodeWarnings(options.code, linted, reply.body.warnings, options, terminal)
       if (options.json)
         return terminal.out(JSON.stringify({ ...reply.body, context: reply.context, ...noted }))
       terminal.out(showWritten(key, reply, { file: options.code, owning: options }))

@@ -25,6 +25,26 @@ export async function warnAbout(
   return warnings.length === 0 ? {} : { warnings }
 }
 
+/**
+ * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They depend on the stored object, and on how it is stored.
+ * @param answered the `warnings` of the answer
+ */
+export function withNodeWarnings(
+  file: string | undefined,
+  { warnings: known = [] }: { readonly warnings?: readonly Warning[] },
+  answered: unknown,
+  { json }: { readonly json?: boolean | undefined },
+  terminal: Terminal
+): { warnings?: Warning[] } {
+  const shown = new Set(known.map(({ message }) => message))
+  const ofNode: Warning[] = Array.isArray(answered) ? answered : []
+  // A node refers to "halley try" for what it has left out, and this command has just made those checks.
+  const added = ofNode.filter(({ message }) => !shown.has(message) && !message.includes('"halley try"'))
+  if (!json) for (const warning of added) terminal.err(`note: ${showWarning(file ?? 'the code', warning)}`)
+  const warnings = [...added, ...known]
+  return warnings.length === 0 ? {} : { warnings }
+}
+
 /** The warnings that the bundler has left in the code. */
 export function messagesIn(code: string): string[] {
   return warningsIn(code).map(({ message }) => message)
