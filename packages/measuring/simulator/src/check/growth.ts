@@ -12,7 +12,7 @@
 import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
-import type { Checker, Stored, Violation } from './story.ts'
+import type { Checker, Stored, Story, Violation } from './story.ts'
 import {
   EVER_MS,
   forgetsWithin,
@@ -21,26 +21,37 @@ import {
   knowsAll,
   mayResurrect,
   nameOf,
-  supersedes
+  supersedes,
+  writtenVersions
 } from './versions.ts'
 
 export const growth: Checker = function* (story, plan) {
   const absences = new Absences(story, plan)
   const disks = new Map<string, ObjectRecord>()
-  // A replica of 0.3.0 stores a version without its lineage, so this is taken from whichever disk had it.
-  const derived = new Set<string>()
+  const derived = derivedVersions(story)
   for (const event of story.only('damaged', 'stored')) {
     if (event.type === 'damaged' || event.forgotten === true) disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
     const { node, key, record } = event
     const before = disks.get(`${node} ${key}`)
     disks.set(`${node} ${key}`, record)
-    for (const { dot, lineage } of record.siblings)
-      if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot)) derived.add(nameOf(key, dot))
     if (before === undefined || before === record || isGivenUp(before, event as Stored, absences)) continue
     if (plan.world.node.isOpenNetwork === true && isRivalOf(before, record)) continue
     yield* shrunk(before, event as Stored, plan, derived)
   }
+}
+
+/**
+ * The names of the versions that nodes have derived. The disks alone do not tell: a replica of 0.3.0 stores a version without its lineage, and
+ * at the others it may yield before it is stored.
+ */
+function derivedVersions(story: Story): Set<string> {
+  const derived = new Set<string>()
+  for (const { key, version } of writtenVersions(story.only('sent', 'stored'))) {
+    const { dot, lineage } = version
+    if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot)) derived.add(nameOf(key, dot))
+  }
+  return derived
 }
 
 function* shrunk(

@@ -144,11 +144,19 @@ export function isPurgeable({ siblings }: ObjectRecord, { world: { node } }: Pla
  */
 export function authorsIn(events: readonly TraceEvent[]): Map<string, NodeId> {
   const authors = new Map<string, NodeId>()
-  for (const event of events) {
-    const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
-    const { key = '', record } = event.type === 'stored' ? event : (written ?? {})
-    for (const { dot } of record?.siblings ?? [])
-      if (!authors.has(nameOf(key, dot))) authors.set(nameOf(key, dot), event.node)
+  for (const { node, key, version } of writtenVersions(events)) {
+    const name = nameOf(key, version.dot)
+    if (!authors.has(name)) authors.set(name, node)
   }
   return authors
+}
+
+/** Each version that a node stores, or sends in a write. */
+export function* writtenVersions(events: readonly TraceEvent[]) {
+  for (const event of events) {
+    const message = event.type === 'sent' ? (event.original ?? event.message) : undefined
+    const written = message?.type === 'write' ? message : undefined
+    const { key = '', record } = event.type === 'stored' ? event : (written ?? {})
+    for (const version of record?.siblings ?? []) yield { node: event.node, key, version }
+  }
 }

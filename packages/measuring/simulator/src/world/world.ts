@@ -521,7 +521,7 @@ export class World {
     if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
     const bytes = encodeMessage(message, isLegacy)
     try {
-      this.links.send(from, to, decodeMessage(bytes))
+      this.links.send(from, to, decodeMessage(bytes), isLegacy ? message : undefined)
     } catch (error) {
       // A receiver drops a message that it cannot decode.
       this.trace.add(to, { type: 'dropped', from, message, why: `${MALFORMED}${(error as Error).message}` })

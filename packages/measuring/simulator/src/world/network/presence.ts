@@ -213,7 +213,9 @@ export class Presence {
     votes.changed(node, peer, what === 'connected')
     host.take({ type: 'placement.changed', lost: what === 'lost' })
     if (what === 'lost') return host.take({ type: 'peer.lost', peer, isDisconnected: true })
-    const version = { ...OWN_VERSION, forms: options.forms?.[peer] ?? OWN_VERSION.forms }
+    // An older node runs the current code too. It sees no level above its own, or it would use mechanisms that its release lacks.
+    const levels = [node, peer].map((id) => options.forms?.[id] ?? OWN_VERSION.forms)
+    const version = { ...OWN_VERSION, forms: Math.min(...levels) }
     host.take({ type: 'peer.connected', peer, version })
     if (overlay.isVisitor(peer)) host.take({ type: 'placement.role', node: peer, stores: false })
   }
