@@ -1,7 +1,7 @@
 // Checks that the timers of objects fire when they should in a simulated run. A timer belongs either to the object or to each replica.
 //
 // 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node,
-//    unless that node has left requests for the key to the next home.
+//    unless that node has left requests for the key to the next home, or the clocks differ by about as long as the next home waits.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 import {
   decodeValue,
@@ -27,19 +27,28 @@ export const timers: Checker = (story, plan) => [
 ]
 
 /** Events of objects that ran twice, in a run without faults. */
-function* runTwice({ only }: Story, { keys }: Plan): Iterable<Violation> {
+function* runTwice({ only }: Story, plan: Plan): Iterable<Violation> {
   // Any put may add a sibling to these, and each sibling runs the tick that clears its timer.
-  const withSiblings = keys.filter(({ program = '' }) => TICKING.has(program)).map(({ key }) => key)
+  const withSiblings = plan.keys.filter(({ program = '' }) => TICKING.has(program)).map(({ key }) => key)
   // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then yields to that put, and runs again.
   const lent = new Set(only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : [])))
+  const mayRunAtEachHome = mayTakeOverEarly(plan)
   const ran = new Set<string>()
   for (const event of only('invoking')) {
     if (event.tick?.on !== 'primary' || withSiblings.includes(event.key) || lent.has(event.key)) continue
     const { key, node, at, tick } = event
     const name = `the timer event of ${key} that was due at ${tick.due}`
-    if (ran.has(name)) yield { check, message: `${name} runs again, at ${node}`, at }
-    ran.add(name)
+    const run = mayRunAtEachHome ? `${name} at ${node}` : name
+    if (ran.has(run)) yield { check, message: `${name} runs again, at ${node}`, at }
+    ran.add(run)
   }
+}
+
+/** Whether a home whose clock is ahead may stop waiting before the first home has recorded its tick. */
+function mayTakeOverEarly({ clocks, world: { node } }: Plan): boolean {
+  const offsets = clocks.map(({ offsetMs }) => offsetMs)
+  const skewMs = Math.max(...offsets) - Math.min(...offsets)
+  return skewMs + node.replicaTimeoutMs >= node.timerPatienceMs
 }
 
 /** Events of replicas that ran again, although their result was durable. */
