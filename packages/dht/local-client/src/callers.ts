@@ -1,17 +1,25 @@
 // Builds the `Caller` of a request from its options: the node, address and user that handlers see. It serves requests to objects (client.ts) and
 // query functions (packages/ordered/classes/src/queries).
+
 import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError, invalidRequest } from './errors.ts'
 import type { WatchOptions } from './options.ts'
+import { verifiedId } from './users.ts'
 
-/** The caller, without the user of a JWT, which is verified asynchronously. */
-export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
-  if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
-    throw invalidRequest('a request has one user: give a proof, a JWT, or a user to act as')
+/** The caller, without the user of a JWT, which is verified asynchronously. A request that leaves this node also needs the proof of its `user`. */
+export function callerOf(id: string, { address, user, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
+  // An untyped program may switch the option off with `false`, like any guard.
+  const signs = user !== undefined && (user as unknown) !== false
+  if (
+    Number(signs) + Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) >
+    1
+  )
+    throw invalidRequest('a request has one user: give a user who signs, a proof, a JWT, or a user to act as')
   // Built from `{}` for speed: V8 gives an empty literal room for four properties.
   const caller = {} as Mutable<Caller>
   caller.id = id
   if (address !== undefined) caller.address = address
+  if (signs) caller.user = verifiedId(user)
   if (proof !== undefined) caller.proof = checkedProof(proof)
   if (actAs !== undefined) caller.login = checkedLogin(actAs)
   return caller

@@ -84,6 +84,7 @@ import type {
   WriteResult
 } from './options.ts'
 import { demandOf, withClaim } from './owners.ts'
+import { proveUser, type User } from './users.ts'
 
 /** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
 interface AskedGet extends GetRequest {
@@ -126,7 +127,7 @@ export interface Asked {
   next?(request: AskedGet, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
   /** The node's time in milliseconds since the epoch. */
   now(): Millis
-  /** The names of the cluster, for which an owner signs. Default: none, so that a proof is valid in any cluster. */
+  /** The names of the cluster, for which owners and users sign. Default: none, so that a proof is valid in any cluster. */
   audience?(): readonly string[]
 }
 
@@ -348,9 +349,10 @@ export class Client {
       return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...demands, ...extra }
     })
     const caller = callerOf(this.#self, others)
-    const { jwt } = others
+    const { jwt, user } = others
     const decode = decoderOf(others)
-    if (jwt === undefined) return abortable((ended) => this.#changes(request, caller, decode, ended), signal)
+    if (jwt === undefined)
+      return abortable((ended) => this.#changes(request, caller, decode, ended, user), signal)
     return abortable((ended) => this.#changesWhileValid(request, caller, jwt, decode, ended), signal)
   }
 
@@ -378,11 +380,12 @@ export class Client {
     request: GetRequest,
     caller: Caller,
     decode: ResultDecoder,
-    signal: AbortSignal
+    signal: AbortSignal,
+    user?: User
   ): AsyncGenerator<MethodChange, void, void> {
     const { key } = request
     let state: Change = { ...ABSENT, context: encodeContext(key, {}), coordinator: this.#self }
-    for await (const { response, isRefused } of this.#cursors(request, caller, signal)) {
+    for await (const { response, isRefused } of this.#cursors(request, caller, signal, user)) {
       if (isRefused && !response.ok) throw errorOf(response.failure)
       if (response.ok) state = toGetResult(key, response, decode)
       const change = response.ok ? state : { ...state, error: errorOf(response.failure) }
@@ -391,13 +394,35 @@ export class Client {
     }
   }
 
-  async *#cursors(request: GetRequest, caller: Caller, signal: AbortSignal): AsyncGenerator<WatchCursor> {
+  async *#cursors(
+    request: GetRequest,
+    caller: Caller,
+    signal: AbortSignal,
+    user?: User
+  ): AsyncGenerator<WatchCursor> {
     if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
+    let signedAt = this.#node.now()
+    let signed = this.#signed(request, caller, user)
     for (let seen: WatchCursor | undefined; ; ) {
-      seen = (await this.#node.next(request, caller, seen, signal)) as WatchCursor | undefined
-      if (seen === undefined) return
-      yield seen
+      const next = (await this.#node.next(request, signed, seen, signal)) as WatchCursor | undefined
+      if (next === undefined) return
+      const hasExpired = !next.response.ok && next.response.failure.code === 'PROOF_EXPIRED'
+      if (user && hasExpired && this.#node.now() - signedAt > FRESH_PROOF_MS) {
+        signedAt = this.#node.now()
+        signed = this.#signed(request, caller, user)
+      } else {
+        seen = next
+        yield seen
+      }
     }
+  }
+
+  /** The caller with the proof of its user, if it has one. */
+  #signed(request: ClientRequest, caller: Caller, user: User | undefined, ttl?: PutOptions['ttl']): Caller {
+    if (!user) return caller
+    const audience = this.#node.audience?.() ?? []
+    const signing = { now: this.#node.now(), audience, attempt: caller.attempt, ttl }
+    return { ...caller, proof: proveUser(user, request, signing) }
   }
 
   static {
@@ -535,7 +560,8 @@ export class Client {
     // The driver notices only aborts that happen after it has got the request.
     if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
-    return this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
+    const signed = this.#signed(request, caller, options.user, options.ttl)
+    return this.#node.request(request, signed, waitMs, name, signal, options.onWaiting)
   }
 
   #errorOf(
@@ -555,6 +581,9 @@ export class Client {
     return errorOf(failure)
   }
 }
+
+/** A watch signs again when its proof has expired. If that happens within this time, a clock is wrong, and the watch reports the error. */
+const FRESH_PROOF_MS = 60_000
 
 const ABSENT = { found: false, usage: NO_USAGE }
 

@@ -39,7 +39,7 @@ export function warnAuthor({ address }: PutOptions, warnings: readonly string[])
 }
 
 /**
- * @param lacking the guards that the calling method does not support. `user` is always refused: only `halley-dht/client` signs requests.
+ * @param lacking the guards that the calling method does not support.
  * @throws HalleyError REQUEST_INVALID
  */
 export function checkGuards(options: object, ...lacking: string[]): void {
@@ -49,8 +49,7 @@ export function checkGuards(options: object, ...lacking: string[]): void {
     const value = (options as Record<string, unknown>)[name]
     if (value === undefined || value === false) continue
     if (guard === undefined) warn(conditionWarnings(name))
-    else if (guard === 'user' || lacking.includes(guard))
-      throw invalidRequest(`this method has no option "${guard}"`)
+    else if (lacking.includes(guard)) throw invalidRequest(`this method has no option "${guard}"`)
     else if (name !== guard) throw invalidRequest(`the option "${name}" is spelt "${guard}"`)
   }
 }

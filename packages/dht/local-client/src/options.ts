@@ -15,6 +15,8 @@ import type { HalleyError } from './errors.ts'
 interface Asked {
   /** The client's IP address, for the handlers' `caller.address`. */
   readonly address?: string
+  /** Signs the request as this [user](../build/client.md#users), whom `createUser` of `halley-dht/client` has made. Default: none. */
+  readonly user?: { readonly id: string; readonly secret: string }
   /** Proves who the user of the client is, for the handlers' `caller.user`: see docs/build/client.md. Default: there is none. */
   readonly proof?: string
   /** A JWT of the node's [identity provider](../build/sign-in.md), for the handlers' `caller.user` and `caller.claims`. Default: none. */
@@ -138,7 +140,10 @@ export interface GetOptions<T = Value> extends Asked {
 }
 
 export interface WatchOptions<T = Value>
-  extends Pick<GetOptions<T>, 'payload' | 'pin' | 'ownedBy' | 'address' | 'proof' | 'jwt' | 'actAs'> {
+  extends Pick<
+    GetOptions<T>,
+    'payload' | 'pin' | 'ownedBy' | 'address' | 'user' | 'proof' | 'jwt' | 'actAs'
+  > {
   /** Ends the loop when it is aborted. */
   readonly signal?: AbortSignal
 }

@@ -1,4 +1,4 @@
-// Verifies signed requests. The signature, with its claims, is called a proof. A user has an Ed25519 key and signs each request, so that no
+// Signs and verifies requests. The signature, with its claims, is called a proof. A user has an Ed25519 key and signs each request, so that no
 // node on its way can forge it, change it, or send it to another object. The node that the client asked checks the proof, and so does the
 // node that runs the handlers.
 //
@@ -196,11 +196,30 @@ function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: 
 }
 
 /**
+ * Makes the proof of a request.
+ * @param ttl the lifetime that a put asks for
+ * @param sign returns the user's signature of a text, in base64url
+ */
+export function proofOf(
+  request: ClientRequest,
+  given: Pick<Claims, 'sub' | 'iat' | 'jti' | 'aud'>,
+  ttl: Claims['ttl'],
+  sign: (text: string) => string
+): string {
+  const options = request.op === 'put' ? { ...request.quorum, ttl } : {}
+  const claims = { ...given, req: sha256(signedPart(request)), ...options }
+  const text = [{ alg: 'EdDSA' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  return `${text}.${sign(text)}`
+}
+
+/**
  * The text that the claim `req` is the hash of. It has everything that changes what a request does; packages/interfaces/client/src/user.ts makes the
  * same.
  * @throws Error if the request has something that nobody can sign
  */
-export function signedPart(request: ClientRequest): string {
+function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
     request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'>>
   // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`, and a

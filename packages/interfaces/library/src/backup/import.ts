@@ -90,7 +90,7 @@ async function checkForm(
 ): Promise<WriteResult> {
   // The catalog and owned keys are merged with what is there, so `ifMatch` cannot apply to them.
   const isMerged = key === CATALOG_KEY || isOwned(key)
-  checkGuards(options, 'pin', 'ownedBy', 'update', ...(isMerged ? ['ifMatch'] : []))
+  checkGuards(options, 'pin', 'ownedBy', 'update', 'user', ...(isMerged ? ['ifMatch'] : []))
   if (!Array.isArray(versions) || !versions.every((version) => isPlainObject(version as unknown)))
     throw invalidRequest('the versions are a list of objects, each with a "value"')
   return client.restore(key, versions, { ...options, dryRun: true }, staged)

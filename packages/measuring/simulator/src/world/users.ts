@@ -1,7 +1,7 @@
 // Signs the requests of simulated users. A proof, the JWT with which a user signs a request, has the real format (dht/request-path/src/request/proofs.ts).
 // But a hash stands in for the signature: the simulator tests what the cores do with a proof, not the cryptography.
 import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
-import { signedPart, type Verdict, type Verifier } from '@halley/request-path'
+import { proofOf, type Verdict, type Verifier } from '@halley/request-path'
 
 const CLUSTER = 'simulated'
 
@@ -20,13 +20,8 @@ export interface Signing {
 }
 
 export function sign(request: ClientRequest, { user, signer, id, at, ttlMs }: Signing): string {
-  const terms = request.op === 'put' ? { ...request.quorum, ttl: ttlMs } : {}
-  const req = sha256(signedPart(request))
-  const claims = { sub: user, iat: Math.floor(at / 1_000), jti: id, aud: CLUSTER, req, ...terms }
-  const text = [{ alg: 'EdDSA' }, claims]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-    .join('.')
-  return `${text}.${sha256(`${signer} ${text}`)}`
+  const claims = { sub: user, iat: Math.floor(at / 1_000), jti: id, aud: CLUSTER }
+  return proofOf(request, claims, ttlMs, (text) => sha256(`${signer} ${text}`))
 }
 
 /** A name in the form of a public key. */

@@ -3,10 +3,11 @@ import type { RoomOptions, RoomUpdate } from '@halley/aso/room'
 import type { CallOptions, CallResult } from '@halley/local-client'
 import type { Value } from '@halley/model'
 
-export type NodeRoomOptions<T> = RoomOptions<T> & Pick<CallOptions, 'address' | 'jwt' | 'actAs' | 'isVisitor'>
+export type NodeRoomOptions<T> = RoomOptions<T> &
+  Pick<CallOptions, 'address' | 'user' | 'jwt' | 'actAs' | 'isVisitor'>
 
 export interface JoinOptions
-  extends Pick<CallOptions, 'address' | 'jwt' | 'actAs' | 'proof' | 'isVisitor' | 'requestId'> {
+  extends Pick<CallOptions, 'address' | 'user' | 'jwt' | 'actAs' | 'proof' | 'isVisitor' | 'requestId'> {
   /** For `onJoin`. A `proof` signs the call of the method `#onJoin` with these arguments. Default: none. */
   readonly args?: readonly (Value | undefined)[]
   /** Default: null. */
