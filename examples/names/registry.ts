@@ -1,6 +1,7 @@
 // A registry of names, each of which is a single object. The registrar's key owns their code, and users hold the names.
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode, OperatorKey } from 'halley-dht'
+import type { User } from 'halley-dht/client'
 
 type Node = Pick<HalleyNode, 'put' | 'get' | 'deploy'>
 
@@ -15,7 +16,7 @@ export const FIXED = await readFile(new URL('./name.aso.js', import.meta.url), '
 /** The first version has a bug: a name that is sold still points to the seller. */
 export const FAULTY = FIXED.replace(/^.*the seller's\r?\n/m, '')
 
-/** An owner's put only creates, so it fails if the name is taken. */
+/** An owner's put only creates, so it fails if the name is taken. @param holder the id of a user */
 export function register(node: Node, registrar: OperatorKey, name: string, holder: string, code = FIXED) {
   return node.put(`name/${name}`, { code, value: { holder }, owned: true, ownerKey: registrar.privateKey })
 }
@@ -28,6 +29,13 @@ export function fix(node: Node, registrar: OperatorKey, name: string) {
     ownerKey: registrar.privateKey,
     update: true
   })
+}
+
+export type Change = { renew: true } | { address: string } | { to: string }
+
+/** The holder signs the request, so no other node can make it in the holder's name. */
+export function change(node: Node, ownedBy: string, name: string, user: User, value: Change) {
+  return node.put(`name/${name}`, { value, ownedBy, user })
 }
 
 /** Readers know only the registrar's public key. They follow its fixes, and never get a stranger's object. */
