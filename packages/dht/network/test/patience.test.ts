@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { afterPatience, withPatience } from '../src/libp2p/patience.ts'
+import type { DialTransportOptions, Transport } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import { afterPatience, withDialTimeout, withPatience } from '../src/libp2p/patience.ts'
 
 const untilAborted = async (signal: AbortSignal) => {
   if (!signal.aborted) await once(signal, 'abort')
@@ -31,4 +33,20 @@ test('an attempt is aborted by its timeout or by its caller, and not after it ha
   t.mock.timers.tick(200)
   const reasons = (await Promise.all(attempts)).map(({ name }) => name)
   assert.deepEqual([reasons, ended.aborted], [['TimeoutError', 'caller', 'caller'], false])
+})
+
+test("a dial is aborted by its caller's signal, or else by its timeout", async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const silent: Partial<Transport> = {
+    dial: async (_, { signal }) => Promise.reject(await untilAborted(signal))
+  }
+  const transport = withDialTimeout(() => silent as Transport, 100)({} as never)
+  const dial = ({ signal }: AbortController) =>
+    transport.dial(multiaddr('/ip4/127.0.0.1/tcp/1'), { signal } as DialTransportOptions)
+  const caller = new AbortController()
+  const abandoned = assert.rejects(dial(caller), { name: 'AbortError' })
+  const unanswered = assert.rejects(dial(new AbortController()), { name: 'TimeoutError' })
+  caller.abort()
+  t.mock.timers.tick(100)
+  await Promise.all([abandoned, unanswered])
 })
