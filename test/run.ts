@@ -8,18 +8,18 @@ import { affectedBy, EVERYTHING } from './runner/affected.ts'
 import { cpuSecondsOfChildren, measureSlowness } from './runner/cpu.ts'
 import { changedFiles, rangeOf } from './runner/git.ts'
 import { type Job, jobOfFiles, type Result, runJob, TIERS, type Tier } from './runner/job.ts'
-import { forecast, shardOf, stepsAndTests } from './runner/plan.ts'
+import { forecast, missingTimes, shardOf, stepsAndTests } from './runner/plan.ts'
 import { sideBySide } from './runner/schedule.ts'
 import { STEPS } from './runner/steps.ts'
 import { costsOf, summarize } from './runner/summary.ts'
-import { Timings } from './runner/timings.ts'
+import { Timings, unmeasured } from './runner/timings.ts'
 import { LAUNCHER } from './support/program.ts'
 
 const USAGE = `Usage: npm test -- [options] [tier | step | file | folder | 'pattern'] …
   quick         the default
   long          the rest of what a change has to pass
   release       what a release has to pass besides
-  --changed     runs only what the branch and the working tree can affect, in all tiers unless you name some
+  --changed     runs only what the branch and the working tree can affect, in the quick and the long tier unless you name tiers
   --range A..B  does the same for these commits; A.. includes the working tree
   --shard 2/4   runs the second of four parts, which take about equally long
   --list        prints what would run and how long that would take, and runs nothing
@@ -40,7 +40,7 @@ process.chdir(join(import.meta.dirname, '..'))
 
 const { values: flags, positionals } = orUsage(readArguments)
 const isChange = flags.changed || flags.range !== undefined
-const asked = positionals.length > 0 ? positionals : isChange ? [...TIERS] : ['quick']
+const asked = positionals.length > 0 ? positionals : isChange ? ['quick', 'long'] : ['quick']
 const timings = new Timings()
 const jobs = orUsage(chooseJobs)
 if (flags.list) for (const { name, files = [name] } of jobs) console.log(files.join('\n'))
@@ -89,15 +89,20 @@ const { text, hasPassed } = summarize(results, {
   slowness: slowness(),
   cpuBudget: hasBudget ? QUICK_CPU_S * Math.max(1, slowness()) : undefined
 })
-if (flags.record)
-  timings.record(
-    results,
-    TIERS.flatMap((tier) => stepsAndTests(tier))
-  )
+if (flags.record) recordTimings()
+else for (const line of missingTimes(jobs, timings)) console.log(line)
 if (flags.costs) console.log(costsOf(results))
 console.log(text)
 if (results.every(({ failures }) => failures.length === 0)) rmSync(logs, { recursive: true, force: true })
 process.exitCode = hasPassed ? 0 : 1
+
+function recordTimings(): void {
+  const all = TIERS.flatMap((tier) => stepsAndTests(tier))
+  // The file is read again, because another run may have recorded its tier meanwhile.
+  new Timings().record(results, all)
+  for (const key of unmeasured(jobs, results))
+    console.log(`not recorded, because it did not run to its end: ${key}`)
+}
 
 function orUsage<T>(read: () => T): T {
   try {

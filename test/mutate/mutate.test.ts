@@ -81,6 +81,20 @@ test('text', () => assert.equal(eval(readFileSync('src/guest/text.js', 'utf8')),
     assert.deepEqual([code, git('status', '--short')], [1, status])
   })
 
+  it('tries what a module computes when it is loaded with each file of the process', async (t) => {
+    const { folder, write } = repository(t)
+    const testOf = (name: string) => `import { test } from 'node:test'
+import { ${name} } from '../src/flags.ts'
+test('${name}', (t) => t.assert.ok(${name}))`
+    write({
+      'src/flags.ts': 'export const one = true\nexport const two = true\n',
+      'test/one.test.ts': testOf('one'),
+      'test/two.test.ts': testOf('two')
+    })
+    const { out, err } = await mutate(t, folder, ['--minutes', '100']).result()
+    assert.match(out, /^Of 2 mutants, 2 were tried: 2 caught/m, err)
+  })
+
   it('counts a hang as caught', async (t) => {
     const { folder, env } = endless(t)
     const { code, out } = await mutate(t, folder, ['--verbose'], {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAUNCHER } from '../runner/graph.ts'
 import { type Job, jobOfFiles, runJob } from '../runner/job.ts'
-import type { Failure } from '../runner/news.ts'
+import { type Failure, LOADING } from '../runner/news.ts'
 import { processOf } from '../runner/tiers.ts'
 import type { Copy } from './copy.ts'
 import { type Mutant, withMutant } from './mutants.ts'
@@ -14,7 +14,7 @@ import type { Entry } from './probe.ts'
 const HANG_FACTOR = 3
 const HANG_MARGIN_MS = Number(process.env.MUTANT_MARGIN_SECONDS ?? 10) * 1_000
 
-/** So many files share a process. More would save loading, but a mutant that the first file catches would wait for the others to load. */
+/** So many files share a process. More would save loading, but the time limit of a mutant is checked only between processes. */
 const FILES_AT_ONCE = 4
 
 /** A test file that passes without a mutant. */
@@ -86,22 +86,33 @@ export class Trials {
 
   #learn(files: readonly string[], log: string): void {
     const entries = log.split('\n').flatMap((line): Entry[] => (line ? [JSON.parse(line)] : []))
-    // Before the tests of each file, test-process.ts runs one that has the file's name.
-    const loadMs = entries.find(({ ended }) => ended?.[0].startsWith('loading '))?.ended?.[1] ?? 0
+    const loadings = files.map((file) => `${LOADING}${file}`)
+    // In another batch, any of the files may be the one that loads their common modules.
+    const loadMs = entries.reduce(
+      (sum, { ended }) => sum + (ended && loadings.includes(ended[0]) ? ended[1] : 0),
+      0
+    )
     const all = files.map((): Surveyed => ({ loadMs, tests: new Map(), reached: new Map() }))
-    let current: Surveyed | undefined
+    let loadedCount = 0
+    let isLoading = true
     for (const { ids, tests = [], ended } of entries) {
-      const next = all[files.indexOf(ended?.[0] ?? '')]
-      if (ended && !next) current?.tests.set(...ended)
-      for (const { reached } of current ? [current] : all)
-        for (const id of ids) {
-          const known = reached.get(id) ?? new Set()
-          reached.set(
-            id,
-            known === 'all' || !current || tests.length === 0 ? 'all' : known.union(new Set(tests))
-          )
+      // The entries of other threads name no test, so a loading lasts until its end is reported.
+      isLoading ||= tests.some((name) => loadings.includes(name))
+      if (isLoading) {
+        // A module runs only once, so the later files may depend on it too.
+        for (const { reached } of all.slice(loadedCount)) for (const id of ids) reached.set(id, 'all')
+        if (ended) {
+          loadedCount++
+          isLoading = false
         }
-      current = next ?? current
+        continue
+      }
+      const current = all[loadedCount - 1]!
+      if (ended) current.tests.set(...ended)
+      for (const id of ids) {
+        const known = current.reached.get(id) ?? new Set()
+        current.reached.set(id, known === 'all' || tests.length === 0 ? 'all' : known.union(new Set(tests)))
+      }
     }
     for (const [at, file] of files.entries()) this.surveyed.set(file, all[at]!)
   }

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { test } from 'node:test'
-import { pathToFileURL } from 'node:url'
+import { importAsSuite } from '../runner/file-suite.ts'
 import { FEATURES } from './features.ts'
 import { state } from './replacements.ts'
 
@@ -19,7 +19,7 @@ registerHooks({
   }
 })
 
-// Node starts tests as soon as it finds them. This one makes the others wait until every file is loaded.
+// `node --test` starts tests as soon as it finds them. This one makes the others wait until every file is loaded.
 const loaded = Promise.withResolvers<void>()
 test('the files load, and each sample and exception names a test of features.ts', async () => {
   await loaded.promise
@@ -30,12 +30,10 @@ test('the files load, and each sample and exception names a test of features.ts'
 async function load(): Promise<void> {
   for (const feature of FEATURES)
     for (const file of globSync(feature.files).sort()) {
-      // Tests run in the order in which they were found, so this one begins those of the file.
-      test(file, () => {
+      state.feature = feature
+      await importAsSuite(file, () => {
         state.feature = feature
       })
-      state.feature = feature
-      await import(pathToFileURL(file).href)
     }
 }
 await load().then(loaded.resolve, loaded.reject)

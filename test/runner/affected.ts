@@ -5,7 +5,7 @@ import type { Job } from './job.ts'
 
 /** These decide how modules resolve, and how every test runs. */
 const AFFECTS_ALL =
-  /(^|\/)package(-lock)?\.json$|^build\.js$|^\.ci\/install$|^test\/runner\/test-process\.ts$/
+  /(^|\/)package(-lock)?\.json$|^build\.js$|^\.ci\/install$|^test\/runner\/(test-process|file-suite)\.ts$/
 
 /** These read all sources and pages, or check that files exist. */
 const READS_ALL = /^test\/architecture\/(architecture|pins)\.test\.ts$/

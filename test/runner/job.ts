@@ -64,7 +64,7 @@ const END_LINES = 25
 
 const TEST_PROCESS = join(import.meta.dirname, 'test-process.ts')
 
-/** Selects tests by their tag (support/release.ts). The tests that test-process.ts adds end with the name of a file. */
+/** Selects tests by their tag (support/release.ts). The runner's own tests always run, and their names end with that of a file. */
 const SELECTIONS = {
   all: [],
   untagged: ['--test-skip-pattern=\\[release\\]$'],

@@ -2,6 +2,9 @@
 
 export const NEWS_DESCRIPTOR = 3
 
+/** Each file is imported during a test whose name is this text and the file's path. */
+export const LOADING = 'loading '
+
 export interface News {
   /** The names of the tests that are running, from the outermost. */
   readonly running?: readonly string[]

@@ -11,7 +11,7 @@ import { Graph } from './graph.ts'
 import { type Job, jobOfFiles, type Result, TIERS } from './job.ts'
 import { forecast, shardOf, stepsAndTests } from './plan.ts'
 import { STEPS } from './steps.ts'
-import { Timings } from './timings.ts'
+import { Timings, unmeasured } from './timings.ts'
 
 function enterRepository(t: TestContext) {
   const before = process.cwd()
@@ -117,37 +117,67 @@ describe('the timings', () => {
       costs: Object.entries(costs).map(([name, cpu]) => ({ name, cpuSeconds: cpu, wallSeconds: 2 * cpu }))
     }) as Partial<Result> as Result
 
-  it('are recorded by file and step, and then order, split and foretell a run', (t) => {
+  const stored = (t: TestContext, text: string) => {
     const file = join(temporaryFolder(t), 'timings.txt')
-    writeFileSync(file, '1.0 1.0 long removed.ts\n5.0 5.0 long hung\n')
-    const [pair, seeds, hung, unknown] = [
-      tests('a.ts', 'b.ts'),
-      step('seeds 7..9'),
-      step('hung'),
-      tests('c.ts')
-    ]
-    const all = [unknown, hung, pair, seeds]
-    const results = [
-      result(pair, { 'loading a.ts': 4, 'a.ts': 9, 'b.ts': 19 }),
-      result(unknown, { 'c.ts': 60 }, [{ where: 'c.ts:3 a test', message: 'timed out' }]),
-      result(seeds, { 'seeds 7..9': 300 }),
-      result(hung, { hung: 600 }, [{ where: 'hung', message: 'was ended' }])
-    ]
-    new Timings(file).record(results, all)
-    assert.deepEqual(readFileSync(file, 'utf8').replace(/ +/g, ' ').split('\n').slice(1, -1), [
-      ' 10.0 21.0 long a.ts',
-      ' 20.0 41.0 long b.ts',
-      ' 5.0 5.0 long hung',
-      ' 300.0 600.0 long seeds 3 seeds'
+    writeFileSync(file, text)
+    return file
+  }
+  const entriesOf = (file: string) => readFileSync(file, 'utf8').replace(/ +/g, ' ').split('\n').slice(1, -1)
+
+  it('are recorded by file and step, and then order, split and foretell a run', (t) => {
+    const file = stored(
+      t,
+      '1.0 1.0 long removed.ts\n1.0 1.0 quick a.ts\n90.0 90.0 long b.ts\n5.0 5.0 quick lint\n'
+    )
+    const pair = tests('a.ts', 'b.ts')
+    const seeds = step('seeds 7..9')
+    const lint: Job = { ...step('lint'), tier: 'quick' }
+    const unknown = tests('c.ts')
+    const all = [unknown, lint, pair, seeds]
+    new Timings(file).record(
+      [result(pair, { 'a.ts': 12, 'b.ts': 20 }), result(seeds, { 'seeds 7..9': 300 })],
+      all
+    )
+    assert.deepEqual(entriesOf(file), [
+      ' 10.0 22.0 long a.ts',
+      ' 20.0 40.0 long b.ts',
+      ' 300.0 600.0 long seeds 3 seeds',
+      ' 5.0 5.0 quick lint'
     ])
     const timings = new Timings(file)
     assert.deepEqual([timings.ofFile('b.ts'), timings.ofFile('c.ts')], [20, 6])
-    assert.deepEqual(timings.longestFirst(all), [seeds, pair, unknown, hung])
-    assert.deepEqual(timings.shards(all, 2), [[seeds], [unknown, hung, pair]])
+    assert.deepEqual(timings.longestFirst(all), [seeds, pair, unknown, lint])
+    assert.deepEqual(timings.shards(all, 2), [[seeds], [unknown, lint, pair]])
     assert.match(
       forecast([step('seeds 1..3'), unknown], timings),
-      /^long +1 test files and 1 steps, about 10 min\n.*will take about 10 min\. 1 files and steps/
+      /^long +1 test files and 1 steps, about 10 min\n.*will take about 10 min\.\n.*"long c\.ts", .*--record long`\.$/
     )
+    assert.match(forecast([tests('c.ts', 'd.ts')], timings), /"long c\.ts" and 1 more/)
+  })
+
+  it('are also recorded in a run that fails, where a failure lowers no entry', (t) => {
+    const file = stored(
+      t,
+      ['a.ts', 'b.ts', 'hung.ts', 'early'].map((name) => `9.0 9.0 long ${name}\n`).join('')
+    )
+    const files = tests('a.ts', 'b.ts', 'new.ts', 'hung.ts')
+    const all = [files, step('early'), step('new'), step('skipped')]
+    const failed = (...places: string[]) => places.map((where) => ({ where, message: 'failed' }))
+    const results = [
+      result(files, { 'a.ts': 1, 'b.ts': 1, 'new.ts': 1 }, failed('b.ts:3 one', 'new.ts:3 two', files.name)),
+      result(step('early'), { early: 1 }, failed('early')),
+      result(step('new'), { new: 1 }, failed('new'))
+    ]
+    new Timings(file).record(results, all)
+    assert.deepEqual(entriesOf(file), [
+      ' 0.0 0.0 long a.ts',
+      ' 9.0 9.0 long b.ts',
+      ' 9.0 9.0 long early',
+      ' 9.0 9.0 long hung.ts',
+      ' 1.0 2.0 long new',
+      ' 1.0 2.0 long new.ts'
+    ])
+    assert.deepEqual(unmeasured(all, results), ['long hung.ts', 'long skipped'])
   })
 })
 

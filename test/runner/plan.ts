@@ -1,6 +1,6 @@
 // Puts together the jobs of a run, and says beforehand how long they will take.
 import { EVERYTHING } from './affected.ts'
-import type { Job, Tier } from './job.ts'
+import { type Job, TIERS, type Tier } from './job.ts'
 import { STEPS } from './steps.ts'
 import { jobsOfTier } from './tiers.ts'
 import type { Timings } from './timings.ts'
@@ -28,8 +28,15 @@ export function forecast(jobs: readonly Job[], timings: Timings): string {
     const steps = own.filter(({ files }) => files === undefined).length
     return `${tier.padEnd(8)}${files} test files and ${steps} steps, ${duration(own)}`
   })
-  const unknown = timings.unknown(jobs)
-  const guessed =
-    unknown > 0 ? ` ${unknown} files and steps have no recorded time, and count with a default.` : ''
-  return [...lines, `This will take ${duration(jobs)}.${guessed}`].join('\n')
+  return [...lines, `This will take ${duration(jobs)}.`, ...missingTimes(jobs, timings)].join('\n')
+}
+
+/** A line for each tier in which some of the jobs lack a recorded time. */
+export function missingTimes(jobs: readonly Job[], timings: Timings): string[] {
+  return TIERS.flatMap((tier) => {
+    const [first, ...others] = timings.unknown(jobs.filter((job) => job.tier === tier))
+    if (first === undefined) return []
+    const more = others.length > 0 ? ` and ${others.length} more` : ''
+    return `No time is recorded for "${first}"${more}, so estimates use a default. Run \`npm test -- --record ${tier}\`.`
+  })
 }

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 import { Program } from '../support/program.ts'
+import { repository } from '../support/repository.ts'
+import { checkedOutFiles } from './git.ts'
 import { type Job, jobOfFiles, runJob, TIERS } from './job.ts'
 import { sideBySide } from './schedule.ts'
 import { summarize } from './summary.ts'
@@ -34,6 +36,7 @@ describe('the runner', { concurrency: true }, () => {
     'left-open': 'the fault itself[^]*continued after its last test. What it left open: .*TCPServerWrap',
     'early-exit': 'ended with exit code 0 before its last test',
     'late-error': 'ended with exit code 1[^]*too late',
+    'failing-hook': 'outside of its tests\\s+cannot clean up',
     empty: 'ran no test',
     unloadable: 'cannot be loaded'
   }
@@ -53,6 +56,27 @@ describe('the runner', { concurrency: true }, () => {
     assert.deepEqual([begun[0], begun.sort().join('')], ['X', 'XYZabcdef'])
     const script = 'setInterval(() => os.getPriority() === 19 && process.exit(), 10)'
     assert.deepEqual((await step(t, script, { isFiller: true, minutes: 2 })).failures, [])
+  })
+
+  it('shows no file the hooks, servers, mocks or environment of another, and charges each its own time', async (t) => {
+    const files = ['tidy', 'unloadable', 'untidy', 'tidy-again'].map(
+      (name) => `test/runner/samples/${name}.ts`
+    )
+    const job = { ...jobOfFiles(files), env: { SAMPLE_CHANGED: 'original' } }
+    const { passed, failures, costs } = await runJob(job, join(temporaryFolder(t), 'log'), t.signal)
+    assert.deepEqual(failures, [{ where: `${files[1]}: outside of its tests`, message: 'cannot be loaded' }])
+    assert.equal(passed, 3)
+    assert.deepEqual(
+      costs.map(({ name }) => name),
+      files
+    )
+  })
+
+  it('selects tests by name in a later file, and closes what a file without a selected test has opened', async (t) => {
+    const files = ['untidy', 'tagged'].map((name) => `test/runner/samples/${name}.ts`)
+    const job = jobOfFiles(files, ['a small case'])
+    const { passed, failures } = await runJob(job, join(temporaryFolder(t), 'log'), t.signal)
+    assert.deepEqual([passed, failures], [1, [{ where: files[0], message: 'ran no test' }]])
   })
 
   it('gives no test a second try', async (t) => {
@@ -145,7 +169,31 @@ describe('the tiers', () => {
     )
   })
 
-  it('keep files that mock timers apart from the nodes of other files', () => {
+  it('have no helper with a top-level hook, which would serve only the first file that imports it', () => {
+    const helpers = checkedOutFiles().filter(
+      (file) => /(?<!\.test)\.ts$/.test(file) && !file.startsWith('test/runner/samples/')
+    )
+    assert.deepEqual(
+      helpers.filter((file) => /^(before|after)(Each)?\(/m.test(readFileSync(file, 'utf8'))),
+      []
+    )
+  })
+
+  it('leave out the release for a change, unless it is named', async (t) => {
+    // The runner reads this checkout, but git describes a repository in which package.json has changed. That affects every check.
+    const { folder, commit } = repository(t)
+    commit({ 'package.json': '{}' })
+    const env = { ...process.env, GIT_DIR: join(folder, '.git'), GIT_WORK_TREE: folder }
+    const tiersOf = async (...named: string[]) => {
+      const words = ['test/run.ts', '--list', '--range', 'HEAD~1..HEAD', ...named]
+      const { out } = await new Program(process.execPath, words, { env }).result()
+      return out.match(/^\w+(?= +\d+ test files)/gm)
+    }
+    assert.deepEqual(await tiersOf(), ['quick', 'long'])
+    assert.deepEqual(await tiersOf('release'), ['release'])
+  })
+
+  it('keep files that mock timers apart from other files', () => {
     const jobs = jobsOfTier('long').map(({ files = [] }) => files.join())
     const together = (...names: string[]) => jobs.some((files) => names.every((name) => files.includes(name)))
     assert.equal(together('bittorrent/test/counts', 'pkarr/relay'), true)

@@ -1,15 +1,16 @@
 // node test-process.ts FILE …: runs test files one after the other in this process, and tells the runner (job.ts) what happens.
 //
-// It is also the reporter of node:test for that process.
+// A file is imported only after the last hook of the file before it, and without that file's mocks and environment variables. The files
+// still share the modules that they import. This module is also the reporter of node:test for the process.
 import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
-import { flushCompileCache } from 'node:module'
+import { flushCompileCache, syncBuiltinESMExports } from 'node:module'
 import { relative, resolve } from 'node:path'
 import { mock, test } from 'node:test'
 import type { TestEvent } from 'node:test/reporters'
-import { pathToFileURL } from 'node:url'
 import { cpuSecondsOfChildren } from './cpu.ts'
-import { NEWS_DESCRIPTOR, type News } from './news.ts'
+import { FILE_SUITE, importAsSuite } from './file-suite.ts'
+import { LOADING, NEWS_DESCRIPTOR, type News } from './news.ts'
 
 const HERE = import.meta.filename
 
@@ -31,21 +32,22 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   let current = ''
   for await (const { type, data } of events) {
     if (type !== 'test:pass' && type !== 'test:fail') continue
-    const where = `${relative('', data.file ?? current)}:${data.line} ${data.name}`
+    if (data.file === HERE) current = data.name.slice(LOADING.length)
+    const isOfRunner = data.file === HERE || data.file === FILE_SUITE
+    const where = isOfRunner
+      ? `${current}: outside of its tests`
+      : `${relative('', data.file ?? current)}:${data.line} ${data.name}`
     if (type === 'test:fail' && !data.todo) {
       const { error } = data.details
-      // A suite fails because of its tests, which are reported.
-      if ('failureType' in error && error.failureType === 'subtestsFailed') continue
+      const kind = 'failureType' in error ? error.failureType : undefined
+      // The cause is reported by itself: a test of this suite, or the suite of the file.
+      if (kind === 'subtestsFailed' || (isOfRunner && kind === 'cancelledByParent')) continue
       const { message } = error.cause instanceof Error ? error.cause : error
-      tell({ failed: { where: data.file === HERE ? data.name : where, message } })
-      if (data.file === HERE) empty.clear()
-    } else if (data.file === HERE) {
-      current = data.name
-      continue
+      tell({ failed: { where, message } })
     } else if (data.skip || data.todo) {
       const reason = data.skip || data.todo
       tell({ skipped: { where, reason: typeof reason === 'string' ? reason : 'no reason is given' } })
-    } else if (data.details.type === 'suite') continue
+    } else if (isOfRunner || data.details.type === 'suite') continue
     else tell({ passed: true })
     empty.delete(current)
   }
@@ -72,10 +74,11 @@ function tellProgress(): void {
   })
 }
 
-/** Returns a function that charges everything from then on to another file. Until then, it charges the loading. */
+/** Returns a function that charges everything from then on to another file. The first file also pays for the start of the process. */
 function tellCosts(): (next: string) => void {
-  let since = { file: `loading ${files[0]}`, wall: 0, cpu: 0 }
+  let since = { file: files[0] as string, wall: 0, cpu: 0 }
   const turnTo = (file: string): void => {
+    if (file === since.file) return
     const { user, system } = process.cpuUsage()
     const now = { file, wall: process.uptime(), cpu: (user + system) / 1e6 + (cpuSecondsOfChildren() ?? 0) }
     tell({ cost: { name: since.file, wallSeconds: now.wall - since.wall, cpuSeconds: now.cpu - since.cpu } })
@@ -85,23 +88,57 @@ function tellCosts(): (next: string) => void {
   return turnTo
 }
 
-async function load(turnTo: (file: string) => void): Promise<void> {
-  for (const file of files) {
-    // Tests run in the order in which they were found, so this one marks where those of the file begin.
-    test(file, () => {
-      // A mock that an earlier file has left could hide a failure of this one.
-      mock.reset()
-      turnTo(file)
-    })
-    await import(pathToFileURL(file).href)
+/** Returns a function that removes all mocks, and restores the environment and the current folder as they are now. */
+function saveProcessState(): () => void {
+  const env = { ...process.env }
+  const folder = process.cwd()
+  return () => {
+    mock.reset()
+    syncBuiltinESMExports()
+    for (const name of Object.keys(process.env)) if (!(name in env)) delete process.env[name]
+    Object.assign(process.env, env)
+    process.chdir(folder)
   }
-  // Node would save the compiled code only at the exit, too late for the jobs that start meanwhile.
-  flushCompileCache()
+}
+
+/** Returns a function that waits until the function of every suite has ended. Until then, a selection by name would miss its tests. */
+function watchSuites(): () => Promise<void> {
+  const unfinished = new Map<unknown, PromiseWithResolvers<void>>()
+  subscribe('tracing:node.test:start', (one) => {
+    if ((one as { type: string }).type === 'suite') unfinished.set(one, Promise.withResolvers())
+  })
+  subscribe('tracing:node.test:end', (one) => {
+    unfinished.get(one)?.resolve()
+    unfinished.delete(one)
+  })
+  return async () => {
+    for (const { promise } of unfinished.values()) await promise
+  }
+}
+
+async function runFiles(): Promise<void> {
+  const turnTo = tellCosts()
+  const restoreProcessState = saveProcessState()
+  const untilSuitesAreDefined = watchSuites()
+  for (const file of files) {
+    const turn = Promise.withResolvers<void>()
+    const loaded = Promise.withResolvers<void>()
+    // This test queues behind the suite of the previous file. So Node's queue is never empty, which Node would take for the end of the run.
+    test(`${LOADING}${file}`, () => {
+      turn.resolve()
+      return loaded.promise
+    })
+    await turn.promise
+    restoreProcessState()
+    turnTo(file)
+    await importAsSuite(file)
+    await untilSuitesAreDefined()
+    // Node would save the compiled code only at the exit, too late for the jobs that start meanwhile.
+    flushCompileCache()
+    loaded.resolve()
+  }
 }
 
 tellProgress()
-// Node starts tests as soon as it finds them, and runs global hooks after the last test that it knows. This test makes all others wait
-// until every file is loaded. The load is not awaited, because Node imports this module as its reporter before it starts a test.
-const loaded = Promise.withResolvers<void>()
-test(`loading ${files.join(' ')}`, () => loaded.promise)
-load(tellCosts()).then(loaded.resolve, loaded.reject)
+// The run is not awaited, because Node imports this module as its reporter before it starts a test.
+void runFiles()

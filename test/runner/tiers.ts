@@ -13,7 +13,7 @@ const REAL =
   /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(|new WebSocketServer\(/
 
 /**
- * While timers are mocked, no real timer can be cleared. A node that another file has started while it was loaded would then keep the process alive.
+ * A module may keep one timer for the whole process, as `fetch` does. If it sets that timer while timers are mocked, the timer never fires.
  * So files that mock timers share a process only with each other.
  */
 const MOCKS_TIMERS = /\bmock\.timers\.enable\(/
@@ -105,16 +105,13 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
   ]
 }
 
-/** Files that need a process of their own, because they change or measure it. */
+/** Files that need a process of their own. */
 const ALONE: readonly string[] = [
-  'packages/tools/cli/test/{demo,launcher}.test.ts',
-  'packages/tools/console/test/{console,runs}.test.ts',
-  'packages/interfaces/library/test/{budgets-attacks,node,ring}.test.ts',
-  'packages/dht/network/test/{memory,resilience}.test.ts',
+  // This file measures the heap.
   'packages/dht/request-path/test/memory.test.ts',
-  'packages/measuring/simulator/test/mutations.test.ts',
-  'packages/measuring/testing/test/released/programs.test.ts',
-  'sandbox/test/{caches,faithfulness,long-runs,thread-choice}.test.ts'
+  // Each of these takes as long as a whole job of its tier.
+  'packages/tools/cli/test/demo.test.ts',
+  'packages/measuring/simulator/test/mutations.test.ts'
 ]
 
 /** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */

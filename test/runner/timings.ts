@@ -23,6 +23,12 @@ interface Seconds {
   readonly wall: number
 }
 
+interface Measurement {
+  readonly key: string
+  readonly seconds: Seconds
+  readonly hasFailed: boolean
+}
+
 export class Timings {
   readonly #file: string
   readonly #known = new Map<string, Seconds>()
@@ -71,27 +77,22 @@ export class Timings {
     return Math.max(sum(all.map(({ cpu }) => cpu)) / CORES, sum(walls) / MAX_JOBS, ...walls)
   }
 
-  /** How many of the files and steps have not been recorded. */
-  unknown(jobs: readonly Job[]): number {
-    return jobs.flatMap(keysOf).filter((key) => !this.#known.has(key)).length
+  /** The files and steps that have not been recorded, each with its tier. */
+  unknown(jobs: readonly Job[]): string[] {
+    return jobs.flatMap(keysOf).filter((key) => !this.#known.has(key))
   }
 
   /**
-   * Stores the costs of the files and steps that passed. One that fails may have ended early, or have waited for a limit.
+   * Stores the costs of the files and steps. One that failed may have ended early, so it cannot lower its entry.
    * @param all the jobs of all tiers; what none of them has is forgotten
    */
   record(results: readonly Result[], all: readonly Job[]): void {
-    for (const { job, costs, failures } of results) {
-      if (failures.some(({ where }) => where === job.name)) continue
-      const names = job.files ?? [job.name]
-      const loading = costs.find(({ name }) => !names.includes(name))
-      const share = (seconds = 0) => Math.max(0, seconds - START_S) / names.length
-      for (const [at, key] of keysOf(job).entries()) {
-        const own = costs.find(({ name }) => name === names[at])
-        if (own === undefined || failures.some(({ where }) => where.startsWith(`${own.name}:`))) continue
-        const [cpu, wall] = [share(loading?.cpuSeconds), share(loading?.wallSeconds)]
-        this.#known.set(key, { cpu: own.cpuSeconds + cpu, wall: own.wallSeconds + wall })
-      }
+    for (const { key, seconds, hasFailed } of results.flatMap(measurementsOf)) {
+      const least = (hasFailed && this.#known.get(key)) || { cpu: 0, wall: 0 }
+      this.#known.set(key, {
+        cpu: Math.max(least.cpu, seconds.cpu),
+        wall: Math.max(least.wall, seconds.wall)
+      })
     }
     const column = (seconds: number) => seconds.toFixed(1).padStart(6)
     const lines = [...new Set(all.flatMap(keysOf))].sort().flatMap((key) => {
@@ -102,10 +103,31 @@ export class Timings {
   }
 }
 
+/** The files and steps of the jobs for which a run has no time: they did not start, or their process was killed. */
+export function unmeasured(jobs: readonly Job[], results: readonly Result[]): string[] {
+  const measured = new Set(results.flatMap(measurementsOf).map(({ key }) => key))
+  return jobs.flatMap(keysOf).filter((key) => !measured.has(key))
+}
+
+function measurementsOf({ job, costs, failures }: Result): Measurement[] {
+  return costs.map(({ name, cpuSeconds, wallSeconds }) => {
+    // The first file has paid for the start of the process, which an estimate adds to each job.
+    const start = name === job.files?.[0] ? START_S : 0
+    return {
+      key: keyOf(job, name),
+      seconds: { cpu: cpuSeconds - start, wall: wallSeconds - start },
+      hasFailed: failures.some(({ where }) => where === name || where.startsWith(`${name}:`))
+    }
+  })
+}
+
+function keysOf(job: Job): string[] {
+  return (job.files ?? [job.name]).map((name) => keyOf(job, name))
+}
+
 /** A release draws new seeds, so a simulation is known by their number. */
-function keysOf({ tier, files, name }: Job): string[] {
-  const step = name.replace(/(\d+)\.\.(\d+)$/, (_, first, last) => `${last - first + 1} seeds`)
-  return (files ?? [step]).map((one) => `${tier} ${one}`)
+function keyOf({ tier }: Job, name: string): string {
+  return `${tier} ${name.replace(/(\d+)\.\.(\d+)$/, (_, first, last) => `${last - first + 1} seeds`)}`
 }
 
 function sum(numbers: readonly number[]): number {

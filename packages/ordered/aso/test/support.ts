@@ -1,7 +1,7 @@
 // Writes a project into a temporary folder, bundles it, and runs its handlers in a sandbox.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { after, type TestContext } from 'node:test'
+import type { TestContext } from 'node:test'
 import { codeLimits, warningsIn } from '@halley/model'
 import { createSandbox, type Outcome, type SandboxEvent, type Value } from '@halley/sandbox'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -9,8 +9,8 @@ import { readObject } from '../src/index.ts'
 
 type Files = Readonly<Record<string, string>>
 
+/** All files of a process share it, so none of them closes it. Without workers, it keeps nothing open. */
 const sandbox = await createSandbox({ workers: 0 })
-after(() => sandbox.close())
 
 /** The path of the first file. */
 export function write(folder: string, files: Files): string {
