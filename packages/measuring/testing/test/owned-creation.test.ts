@@ -5,7 +5,11 @@ import { createOperatorKey } from 'halley'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
 const owner = createOperatorKey()
-const creation = { code: `export default { holder: '' }`, owned: true, ownerKey: owner.privateKey }
+const creation = {
+  code: `export default { holder: '', onDelete: () => false }`,
+  owned: true,
+  ownerKey: owner.privateKey
+}
 
 test("an owner's put does not grant a taken key while its homes are down", async () => {
   await using network = await createTestNetwork({ open: true, nodes: 6 })
@@ -37,4 +41,16 @@ test("a user can sign an owner's put, and its other guards keep their errors", a
   await assert.rejects(node.put('k', { ...creation, ifMatch: '*' }), { code: 'PRECONDITION_FAILED' })
   const ownedBy = createOperatorKey().publicKey
   await assert.rejects(node.put('k', { ...creation, ownedBy }), { code: 'OWNER_MISMATCH' })
+})
+
+test("only one of two owner's puts succeeds, even if one of them cannot reach the first home", async () => {
+  await using network = await createTestNetwork({ open: true, nodes: 3 })
+  const visitors = [await network.join({ visitor: true }), await network.join({ visitor: true })]
+  network.cut(visitors[0]!, network.nodes[0]!)
+  await network.advance('20s')
+  for (let key = 0; key < 20; key++) {
+    const puts = await Promise.allSettled(visitors.map((node) => node.put(`k${key}`, creation)))
+    const outcomes = puts.map((put) => (put.status === 'fulfilled' ? 'created' : put.reason.code))
+    assert.deepEqual(outcomes.sort(), ['PRECONDITION_FAILED', 'created'])
+  }
 })
