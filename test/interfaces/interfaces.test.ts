@@ -44,12 +44,10 @@ const SEALED = [
   '@halley/sandbox Sandbox'
 ]
 
-const surveyed = survey()
-const made = surveyed.then(makeReport)
+const surveyed = await survey()
+const now = await makeReport(surveyed)
 
-describe('interfaces', async () => {
-  const now = await made
-
+describe('interfaces', () => {
   it('are still there, as the report has them', (t) => {
     const before = readFileSync(REPORT, 'utf8')
     const faults = broken(before, now)
@@ -71,8 +69,8 @@ describe('interfaces', async () => {
     })
 })
 
-describe('reference pages', async () => {
-  for (const { path, text } of makePages(promised(await made), await surveyed))
+describe('reference pages', () => {
+  for (const { path, text } of makePages(promised(now), surveyed))
     it(`${basename(path)} is as the code has it`, () => {
       const isCurrent = existsSync(path) && readFileSync(path, 'utf8') === text
       assert.ok(isCurrent, `${path} is out of date: \`npm run interfaces\` regenerates it`)
