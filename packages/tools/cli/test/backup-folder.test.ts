@@ -6,6 +6,8 @@ import fs, {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
+  rmSync,
   utimesSync,
   writeFileSync
 } from 'node:fs'
@@ -16,6 +18,7 @@ import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode, readCopies } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { backUp } from '../src/backup/backup.ts'
 import { readBackup } from '../src/backup/folder.ts'
 import { lockFolder } from '../src/backup/lock.ts'
 import { captured } from './captured.ts'
@@ -50,18 +53,21 @@ function age(copy: string): void {
   utimesSync(join(copy, 'halley.mdb'), 0, 0)
 }
 
+function asidesIn(folder: string): string[] {
+  const names = readdirSync(folder).filter((name) => /^(replaced|earlier)-/.test(name))
+  return names.sort().map((name) => join(folder, name))
+}
+
 test('a backup replaces the one before it, and leaves the files of the user', async (t) => {
   const [{ node, id, at }, folder] = [await startNode(t), temporaryFolder(t)]
   await node.set('old', 1)
   await captured('backup', folder, ...at)
   for (const file of ['notes.txt', `${id}/SHA256`, 'CUT']) writeFileSync(join(folder, file), 'mine')
-  for (const [key, ...flags] of [['new'], ['newer', '--resume']]) {
-    for (const old of await keysIn(folder)) await node.delete(old)
-    await node.set(key!, 1)
-    const done = await captured('backup', folder, ...at, ...flags)
-    assert.deepEqual(done, { code: 0, out: `copied ${id} to ${join(folder, id)}`, err: '' })
-    assert.deepEqual(await keysIn(folder), [key])
-  }
+  await node.delete('old')
+  await node.set('new', 1)
+  const done = await captured('backup', folder, ...at)
+  assert.deepEqual(done, { code: 0, out: `copied ${id} to ${join(folder, id)}`, err: '' })
+  assert.deepEqual(await keysIn(folder), ['new'])
   assert.deepEqual(readdirSync(folder).sort(), [id, 'notes.txt'])
   assert.equal(readFileSync(join(folder, id, 'SHA256'), 'utf8'), 'mine')
 })
@@ -116,7 +122,7 @@ test('a failed backup leaves the earlier one, and is resumed unless it is old', 
   assert.deepEqual(await keysIn(folder), ['monday', 'tuesday'])
 
   assert.equal((await captured('backup', folder, ...a.at)).code, 0)
-  assert.deepEqual(readdirSync(folder), [a.id], 'one node of two has all objects')
+  assert.deepEqual(readBackup(folder).copies, [join(folder, a.id)], 'one node of two has all objects')
 })
 
 test('one command for each node makes one backup, which too few nodes do not replace', async (t) => {
@@ -284,4 +290,122 @@ test('a node is not added to a backup that has a copy from outside its cluster',
   await captured('backup', folder, ...a.at, ...gone.at)
   await captured('backup', folder, ...b.at)
   assert.deepEqual(readBackup(folder).copies, [join(folder, b.id)])
+})
+
+test('--resume renews a finished backup, and keeps its copies for six hours', async (t) => {
+  const { node, id, at } = await startNode(t)
+  const folder = temporaryFolder(t)
+  const resume = () => captured('backup', folder, ...at, '--resume')
+  await node.ordered.set('old', 1)
+  await resume()
+  writeFileSync(join(folder, id, 'SHA256'), 'mine')
+  await node.set('new', 1)
+  const { code, err } = await resume()
+  await resume()
+  const [first, second] = asidesIn(folder) as [string, string]
+  assert.equal(code, 0)
+  assert.ok(err.includes(`moved to ${first};`), err)
+  assert.ok((await keysIn(folder)).includes('new'))
+  assert.equal((await captured('restore', first, '--no-save', ...at)).out, 'imported 1 object')
+  assert.equal(readFileSync(join(folder, id, 'SHA256'), 'utf8'), 'mine')
+
+  age(join(first, id))
+  age(join(folder, id))
+  assert.equal((await resume()).err, '')
+  assert.deepEqual(asidesIn(folder), [second])
+})
+
+test('an old replaced backup stays if the user has changed it or reads it, or if it is of another cluster', async (t) => {
+  const { node, id, at } = await startNode(t)
+  await node.set('key', 1)
+  const folder = temporaryFolder(t)
+  for (let count = 0; count < 4; count++) await captured('backup', folder, ...at, '--resume')
+  const [noted, started, renamed] = asidesIn(folder) as [string, string, string]
+  for (const aside of asidesIn(folder)) age(join(aside, id))
+  writeFileSync(join(noted, 'notes.txt'), '')
+  writeFileSync(join(started, id, 'SHA256'), '')
+  renameSync(renamed, `${renamed}-keep`)
+  await captured('backup', folder, ...at)
+  assert.deepEqual(asidesIn(folder), [noted, started, `${renamed}-keep`])
+
+  rmSync(join(noted, 'notes.txt'))
+  for await (const _ of readCopies([join(noted, id)]))
+    assert.equal((await captured('backup', folder, ...at)).code, 0)
+  await captured('backup', folder, ...(await startNode(t)).at)
+  assert.ok(existsSync(noted))
+})
+
+test('the copy of a node that is not named stays until that node is copied again', async (t) => {
+  const [a, b] = await startPair(t, 2)
+  const folder = temporaryFolder(t)
+  await captured('backup', folder, ...a.at, ...b.at)
+  for (const { id } of [a, b]) age(join(folder, id))
+  await captured('backup', folder, ...a.at)
+  const [aside] = asidesIn(folder) as [string]
+  for (const { id } of [a, b]) age(join(aside, id))
+  await captured('backup', folder, ...a.at)
+  assert.equal(readBackup(aside).copies.length, 2)
+  await captured('backup', folder, ...b.at)
+  assert.deepEqual(readdirSync(folder).sort(), [a.id, b.id].sort())
+
+  a.node.peers = () => []
+  await captured('backup', folder, ...a.at)
+  assert.deepEqual(readdirSync(folder), [a.id], 'a node that has left the cluster loses its copy')
+})
+
+test('a script that resumes one node with each command can be run again', async (t) => {
+  for (const [n, verb] of [
+    [1, /^had copied/],
+    [2, /^copied/]
+  ] as const) {
+    const [a, b] = await startPair(t, n)
+    const folder = temporaryFolder(t)
+    const resume = (at: string[]) => captured('backup', folder, ...at, '--resume')
+    for (const { at } of [a, a, b]) assert.match((await resume(at)).out, /^copied/)
+    for (const { at } of [a, b]) {
+      const { code, out } = await resume(at)
+      assert.equal(code, 0)
+      assert.match(out, verb)
+    }
+    assert.equal(readBackup(folder).copies.length, 2)
+  }
+})
+
+test('a draft that is not continued keeps its recent copies, and those of nodes that are not named', async (t) => {
+  const [a, b] = await startPair(t, 2)
+  const stranger = await startNode(t)
+  for (const next of [b.at, [...stranger.at, '--resume']]) {
+    const folder = temporaryFolder(t)
+    await captured('backup', folder, ...b.at)
+    b.refuseCopies()
+    await captured('backup', folder, ...a.at, ...b.at)
+    b.refuseCopies(false)
+    const { err } = await captured('backup', folder, ...next)
+    const aside = /unfinished backup was moved to (\S+);/.exec(err)?.[1] ?? assert.fail(err)
+    assert.deepEqual(readdirSync(aside).sort(), [a.id, 'INCOMPLETE'])
+  }
+})
+
+test('a path holds the new copy when it is printed, which in a new folder is before the next node is copied', async (t) => {
+  const [a, b] = await startPair(t, 2)
+  const folder = temporaryFolder(t)
+  const events: string[] = []
+  const copyAt = (path: string) => `${path} ${fs.statSync(join(path, 'halley.mdb')).ino}`
+  const terminal = {
+    out: (line: string) => events.push(copyAt(JSON.parse(line).path)),
+    err: assert.fail,
+    colour: false
+  }
+  const run = () => backUp(folder, { node: [a.proxy.url, b.proxy.url], json: true }, terminal)
+  b.proxy.handle = (path, _response, pass) => {
+    if (path === '/v1/copy') events.push('b is asked')
+    pass()
+  }
+  await run()
+  assert.deepEqual(events.splice(0), [copyAt(join(folder, a.id)), 'b is asked', copyAt(join(folder, b.id))])
+  await run()
+  assert.deepEqual(events.splice(0), ['b is asked', copyAt(join(folder, a.id)), copyAt(join(folder, b.id))])
+  b.refuseCopies()
+  await assert.rejects(run(), /still holds the earlier backup/)
+  assert.deepEqual(events, [copyAt(join(folder, 'halley-backup.part/draft', a.id))])
 })

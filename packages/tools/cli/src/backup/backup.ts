@@ -1,15 +1,19 @@
 // Takes a backup: copies the named nodes into the folder's draft, one at a time, and then decides what becomes of the folder's earlier backup.
 //
-// The copies are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile. The code
-// calls that snapshot a cut.
+// A folder that has copies is in one of five states:
+//
+//   unfinished   A command has failed or was killed before it had copied all named nodes. A restore refuses the folder.
+//   whole        All named nodes were copied, and a restore brings back every object.
+//   flawed       All named nodes were copied, but a restore would miss something, for example because they are too few.
+//   damaged      A copy cannot be read.
+//   in use       A restore or another program has a copy open.
+//
+// A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or replaces it (`#replace`).
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
-  type ApiRequest,
-  ask,
   CliError,
   download,
-  getJson,
   type NodesOptions,
   nodesOf,
   printWarning,
@@ -20,17 +24,21 @@ import {
   unwritable
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { HeldCut } from '@halley/exports'
-import type { GroupView, PeerView, Status } from 'halley'
+import type { PeerView, Status } from 'halley'
+import { BackupCut } from './cut.ts'
 import {
+  type Aside,
+  asideName,
   type Backup,
   databasesIn,
+  discard,
   draftOf,
   finishSwap,
   hasDatabase,
-  isUnfinished,
+  ownBackup,
   ownCopies,
-  readNotes,
+  replacedIn,
+  setDraftAside,
   swap,
   writeNotes
 } from './folder.ts'
@@ -41,8 +49,13 @@ export interface BackupOptions extends NodesOptions {
   readonly resume?: boolean
 }
 
-/** Older copies are not mixed with new ones. Nodes forget a deletion after a week, and an old copy would then bring the object back. */
-const MIXABLE_MS = 6 * 3_600_000
+type FolderState = 'unfinished' | 'whole' | 'flawed' | 'damaged' | 'in use'
+
+/**
+ * How long a copy counts as recent. Older copies are not mixed with new ones: nodes forget a deletion after a week, and an old copy would then
+ * bring the object back.
+ */
+const RECENT_MS = 6 * 3_600_000
 
 /** @throws CliError the first failure of a node, FOLDER_IN_USE, NAME_TAKEN, FILE_UNWRITABLE */
 export async function backUp(folder: string, options: BackupOptions, terminal: Terminal): Promise<void> {
@@ -75,10 +88,10 @@ class BackupRun {
   readonly #failures = new Map<string, CliError>()
   /** The paths of the new backup's copies, by node. */
   readonly #copies = new Map<string, string>()
+  /** The copies that have yet to be printed. A script may use a path at once, so it is printed only when the copy will move no further. */
+  readonly #unreported: { readonly id: string; readonly verb: 'copied' | 'had copied' }[] = []
+  readonly #cut = new BackupCut((text) => this.#say(text))
   #quorum = { n: 1, r: 1 }
-  #cutId: string | undefined
-  /** Undefined until the first copy begins; null if there is no consistent snapshot. */
-  #cut: HeldCut | null | undefined
 
   constructor(folder: string, options: BackupOptions, terminal: Terminal) {
     this.#folder = folder
@@ -94,18 +107,17 @@ class BackupRun {
     for (const target of targets) await this.#attempt(target, () => this.#meet(target))
     if (this.#targets.size === 0) throw this.#failures.values().next().value
     this.#checkNames()
-    const earlier = this.#begin()
-    for (const [id, target] of this.#targets) await this.#attempt(target, () => this.#copy(id, target))
-    if (this.#failures.size > 0) return this.#fail(earlier)
-    if ((await this.#cut?.end()) === false) this.#warnOfNoCut('its consistent snapshot has ended too early')
-
-    const others = this.#connected.difference(this.#copies).size
-    const backup = this.#backup(this.#copies.size + others - this.#quorum.n + 1)
-    const flaws = await flawsOf(backup)
-    await this.#replace(earlier, backup, flaws)
-    for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
-    if (others > 0 && !options.json)
-      this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+    const earlier = await this.#begin()
+    // New copies enter the folder one by one only if they spoil no backup there. Otherwise they wait in the draft.
+    const isInPlace =
+      databasesIn(this.#folder).length === 0 || (earlier.isIncomplete && this.#continues(earlier))
+    try {
+      await this.#copyAll(isInPlace)
+      if (this.#failures.size > 0) await this.#fail(isInPlace)
+      else await this.#finish(earlier)
+    } finally {
+      this.#report()
+    }
   }
 
   async #attempt({ node }: Target & { readonly node: string }, step: () => Promise<void>): Promise<void> {
@@ -135,124 +147,184 @@ class BackupRun {
     }
   }
 
-  /**
-   * Takes over the copies that this backup continues: with --resume those of an unfinished one, and in any case those of other nodes, because
-   * a script may copy one node for each command. Returns the backup that this one is to replace, which may have no copies.
-   */
-  #begin(): Backup {
+  /** Takes over the copies that this backup continues. Returns the folder's earlier backup, which may have no copies. */
+  async #begin(): Promise<Backup> {
     const { resume = false } = this.#options
-    const [earlier, draft] = [ownBackup(this.#folder), ownBackup(this.#draft)]
-    const isUnfinishedOne =
-      earlier.isIncomplete || ownCopies(this.#folder).some((id) => isUnfinished(join(this.#folder, id)))
-    const isResumed = resume && isUnfinishedOne
-    const isExtended = !earlier.copies.some((path) => this.#targets.has(basename(path)))
+    const earlier = ownBackup(this.#folder)
+    const isResumed = resume && (earlier.isIncomplete || this.#namesTooFewOf(earlier))
+    // A script may copy one node with each command.
+    const isExtended = !nodesIn(earlier).some((id) => this.#targets.has(id))
     if ((isResumed || isExtended) && this.#mayMix(earlier)) {
       for (const path of earlier.copies) this.#copies.set(basename(path), path)
-      if (isResumed) this.#cutId = earlier.cut
+      if (isResumed) this.#cut.id = earlier.cut
     }
+    const draft = ownBackup(this.#draft)
     if (resume && this.#mayMix(draft)) {
       for (const path of draft.copies) this.#copies.set(basename(path), path)
-      this.#cutId = draft.cut
+      this.#cut.id = draft.cut
+    } else if (this.#mustKeep(draft)) {
+      const name = asideName('replaced', wallMs())
+      await setDraftAside(this.#folder, name)
+      this.#sayReplaced('an unfinished backup', name)
     } else rmSync(this.#draft, { recursive: true, force: true })
-    mkdirSync(this.#draft, { recursive: true, mode: 0o700 })
-    return { ...earlier, isIncomplete: isUnfinishedOne }
+    return earlier
   }
 
-  /** Whether there are copies, and all are recent and from nodes of this cluster. */
-  #mayMix({ copies }: Backup): boolean {
-    const isOurs = (id: string) => this.#targets.has(id) || this.#known.has(id)
-    const writtenAt = copies.map((path) => statSync(join(path, 'halley.mdb')).mtimeMs)
-    return copies.every((path) => isOurs(basename(path))) && wallMs() - Math.max(...writtenAt) < MIXABLE_MS
+  /** Whether the named nodes are a part of a backup that has enough copies, and are too few to replace it. */
+  #namesTooFewOf(earlier: Backup): boolean {
+    const nodes = new Set(nodesIn(earlier))
+    const isPart = nodes.isSupersetOf(this.#targets) && nodes.size > this.#targets.size
+    return isPart && nodes.size >= earlier.needed && this.#targets.size < this.#neededCopies()
+  }
+
+  /** Each object is on N nodes, so a backup can do without N - 1 of them. */
+  #neededCopies(): number {
+    const nodes = this.#connected.union(this.#targets).union(this.#copies)
+    const spare = this.#quorum.n - 1
+    return nodes.size - spare
+  }
+
+  /** Whether the backup is recent, and all its copies are from nodes of this cluster. */
+  #mayMix(backup: Backup): boolean {
+    return isRecent(backup) && nodesIn(backup).every((id) => this.#targets.has(id) || this.#known.has(id))
+  }
+
+  /** A script that is run again with --resume relies on its recent copies. Nobody expects to lose the copy of a node that was not named. */
+  #mustKeep(backup: Backup): boolean {
+    return (this.#options.resume === true && isRecent(backup)) || this.#omitsPeerOf(backup)
+  }
+
+  /** Whether the given backup has a node that is still in the cluster, and that the new backup leaves out. */
+  #omitsPeerOf(backup: Backup): boolean {
+    return nodesIn(backup).some(
+      (id) => this.#known.has(id) && !this.#targets.has(id) && !this.#copies.has(id)
+    )
+  }
+
+  async #copyAll(isInPlace: boolean): Promise<void> {
+    for (const [id, target] of this.#targets) {
+      if (isInPlace && this.#unreported.length > 0) await this.#swap(this.#unfinished())
+      if (this.#copies.has(id)) this.#unreported.push({ id, verb: 'had copied' })
+      else await this.#attempt(target, () => this.#copy(id, target))
+    }
   }
 
   async #copy(id: string, target: Target): Promise<void> {
-    const isKept = this.#copies.has(id)
-    if (!isKept) {
-      if (this.#cut === undefined) {
-        this.#cut = await this.#takeCut(target)
-        this.#cutId = this.#cut?.id ?? this.#cutId
-      }
-      await writeNotes(this.#draft, { cut: this.#cutId, needed: 1, isIncomplete: false })
-      const path = join(this.#draft, id)
-      // A copy is a point-in-time snapshot, so a broken transfer restarts from the beginning.
-      await new Retries(target, this.#terminal).run(() =>
-        copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
-      )
-      this.#copies.set(id, path)
-    }
-    const path = join(this.#folder, id)
-    const line = `${isKept ? 'had copied' : 'copied'} ${id} to ${path}`
-    this.#terminal.out(this.#options.json ? JSON.stringify({ node: id, path }) : line)
+    await this.#cut.take(target)
+    mkdirSync(this.#draft, { recursive: true, mode: 0o700 })
+    await writeNotes(this.#draft, { cut: this.#cut.id, needed: 1, isIncomplete: false })
+    const path = join(this.#draft, id)
+    // A copy is a point-in-time snapshot, so a broken transfer restarts from the beginning.
+    await new Retries(target, this.#terminal).run(() =>
+      copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
+    )
+    this.#copies.set(id, path)
+    this.#unreported.push({ id, verb: 'copied' })
   }
 
-  /** A backup is most needed when something is wrong, so it continues without a consistent snapshot. */
-  async #takeCut(target: Target): Promise<HeldCut | null> {
-    const once = { ask: <Body>(request: ApiRequest) => ask<Body>(target, request) }
-    try {
-      const { groups } = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
-      if (groups.length === 0) return null
-      const cut = await HeldCut.take(once, 'backup', this.#cutId)
-      if (cut === undefined) this.#warnOfNoCut('some nodes are below protocol level 19')
-      return cut ?? null
-    } catch (error) {
-      // A node without the route has no ordered objects.
-      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warnOfNoCut((error as Error).message)
-      return null
-    }
-  }
-
-  /** The copies so far go into the folder only if they spoil nothing there. Otherwise they wait in the draft. */
-  async #fail(earlier: Backup): Promise<never> {
-    this.#cut?.leave()
-    const isHarmless =
-      databasesIn(this.#folder).length === 0 || (earlier.isIncomplete && this.#continues(earlier))
-    if (this.#copies.size === 0) rmSync(this.#draft, { recursive: true })
-    else if (isHarmless) await this.#swap({ ...this.#backup(1), isIncomplete: true })
+  async #fail(isInPlace: boolean): Promise<never> {
+    this.#cut.leave()
+    if (this.#copies.size === 0) rmSync(this.#draft, { recursive: true, force: true })
+    else if (isInPlace) await this.#swap(this.#unfinished())
     const [failure] = this.#failures.values()
     const failed = [...this.#failures.keys()]
     const advice = [
-      ...(isHarmless ? [] : [`${this.#folder} still holds the earlier backup`]),
+      ...(isInPlace ? [] : [`${this.#folder} still holds the earlier backup`]),
       ...(this.#copies.size === 0 ? [] : [`not copied: ${failed.join(', ')}; to continue, add --resume`])
     ]
     throw advice.length === 0 ? failure : resumable(failure, advice.join('; '), { failed })
   }
 
+  async #finish(earlier: Backup): Promise<void> {
+    await this.#cut.end()
+    const backup = { ...this.#unfinished(), needed: this.#neededCopies(), isIncomplete: false }
+    const flaws = await flawsOf(backup)
+    await this.#pruneReplaced(backup)
+    if (this.#continues(earlier)) await this.#swap(backup)
+    else await this.#replace(earlier, backup, flaws)
+    this.#warnOfOtherDatabases()
+    for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
+    const others = this.#connected.difference(this.#copies).size
+    if (others > 0 && !this.#options.json)
+      this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+  }
+
+  /** Deletes the replaced backups that the new one makes needless. Otherwise a script that runs every hour would fill the disk. */
+  async #pruneReplaced(backup: Backup): Promise<void> {
+    for (const path of replacedIn(this.#folder)) {
+      const replaced = ownBackup(path)
+      if (isRecent(replaced) || this.#omitsPeerOf(replaced)) continue
+      const { databases } = await survey(replaced)
+      if (await this.#covers(backup, databases)) await discard(this.#folder, path)
+    }
+  }
+
   /**
-   * A whole backup is not replaced by a flawed one. One that may have the only copies of some objects is set aside, because
-   * a script may back up an empty cluster after a total loss.
+   * Whether the new backup has a successor of every object in these databases. An object is in N of them, or in all if there are fewer.
+   * If as many are gone, as after a total loss, the object may be gone too. So an empty set, as of copies that cannot be opened, is not covered.
    */
+  async #covers(backup: Backup, databases: ReadonlySet<string>): Promise<boolean> {
+    const replicas = Math.min(databases.size, this.#quorum.n)
+    const gone = databases.difference(await databasesOf(backup))
+    return gone.size < replicas
+  }
+
+  /** A whole backup is not replaced by a flawed one. Otherwise the earlier backup is set aside for good, or for a while, or is deleted. */
   async #replace(earlier: Backup, backup: Backup, flaws: readonly string[]): Promise<void> {
-    if (this.#continues(earlier)) return this.#swap(backup)
-    const before = await surveyed(earlier)
+    const { state, databases } = await survey(earlier)
+    if (state === 'in use') {
+      const message = `a restore or another program is reading ${earlier.copies.join(', ')}, so the earlier backup stays; to continue later, add --resume`
+      throw new CliError('FOLDER_IN_USE', message)
+    }
     const flaw = flaws[0] ?? this.#lossAgainst(earlier)
-    if (before.isWhole && flaw !== undefined) {
+    if (state === 'whole' && flaw !== undefined) {
       const message = `${this.#folder} keeps its backup, because the new one is not whole: ${flaw}. Name all nodes, or another folder. The new copies are in ${this.#draft}`
       throw new CliError('NAME_TAKEN', message, { path: this.#folder })
     }
-    const missing = before.databases.difference(await databasesOf(backup)).size
-    if (missing < Math.min(before.databases.size, this.#quorum.n)) return this.#swap(backup)
-    const name = `earlier-${new Date(wallMs()).toISOString().replaceAll(':', '-')}`
-    await this.#swap(backup, { name, notes: earlier })
-    this.#say(
-      `the earlier backup may have objects that these nodes lack, so it was moved to ${join(this.#folder, name)}; delete it if you do not need it`
-    )
+    if (!(await this.#covers(backup, databases))) {
+      const name = asideName('earlier', wallMs())
+      await this.#swap(backup, { name, notes: earlier })
+      this.#say(
+        `the earlier backup may have objects that these nodes lack, so it was moved to ${join(this.#folder, name)}; delete it if you do not need it`
+      )
+    } else if (this.#mustKeep(earlier)) {
+      const name = asideName('replaced', wallMs())
+      await this.#swap(backup, { name, notes: earlier })
+      this.#sayReplaced('the earlier backup', name)
+    } else await this.#swap(backup)
   }
 
   /** Why the new backup may lack writes that the earlier one has. A node that was restarted alone lists no peers, so its quorum counts too. */
   #lossAgainst(earlier: Backup): string | undefined {
     const { n, r } = this.#quorum
-    const absent = earlier.copies.map((path) => basename(path)).filter((id) => !this.#copies.has(id))
+    const absent = nodesIn(earlier).filter((id) => !this.#copies.has(id))
     const down = absent.filter((id) => this.#known.has(id))
+    // N nodes may be all the homes of an object.
     if (down.length >= n) return `it lacks ${down.join(', ')}`
-    if (absent.length === 0 || this.#connected.union(this.#targets).size >= r) return undefined
+    const up = this.#connected.union(this.#targets)
+    if (absent.length === 0 || up.size >= r) return undefined
     return `it lacks ${absent.join(', ')}, and may be stale, because too few nodes are up for a read`
   }
 
-  async #swap(notes: Backup, aside?: { name: string; notes: Backup }): Promise<void> {
+  async #swap(notes: Backup, aside?: Aside): Promise<void> {
     const copies = [...this.#copies.keys()]
     const retired = ownCopies(this.#folder).filter((id) => this.#copies.get(id) !== join(this.#folder, id))
     await swap(this.#folder, { notes, copies, retired, aside })
-    const others = databasesIn(this.#folder).filter((name) => !copies.includes(name))
+    for (const id of copies) this.#copies.set(id, join(this.#folder, id))
+    this.#report()
+  }
+
+  #report(): void {
+    for (const { id, verb } of this.#unreported.splice(0)) {
+      // After a failure, the copy may still be in the draft.
+      const drafted = join(this.#draft, id)
+      const path = hasDatabase(drafted) ? drafted : join(this.#folder, id)
+      this.#terminal.out(this.#options.json ? JSON.stringify({ node: id, path }) : `${verb} ${id} to ${path}`)
+    }
+  }
+
+  #warnOfOtherDatabases(): void {
+    const others = databasesIn(this.#folder).filter((name) => !this.#copies.has(name))
     if (others.length === 0) return
     const paths = others.map((name) => join(this.#folder, name)).join(', ')
     this.#say(
@@ -265,13 +337,14 @@ class BackupRun {
     return copies.every((path) => this.#copies.get(basename(path)) === path)
   }
 
-  #backup(needed: number): Backup {
-    return { copies: [...this.#copies.values()], cut: this.#cutId, needed, isIncomplete: false }
+  /** The new backup so far. */
+  #unfinished(): Backup {
+    return { copies: [...this.#copies.values()], cut: this.#cut.id, needed: 1, isIncomplete: true }
   }
 
-  #warnOfNoCut(reason: string): void {
+  #sayReplaced(what: string, name: string): void {
     this.#say(
-      `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
+      `${what} was moved to ${join(this.#folder, name)}; once it is six hours old, a backup of the same nodes deletes it, unless you rename it`
     )
   }
 
@@ -280,21 +353,25 @@ class BackupRun {
   }
 }
 
-/** The whole copies that `halley backup` has written to a folder. */
-function ownBackup(folder: string): Backup {
-  const copies = ownCopies(folder).map((id) => join(folder, id))
-  return { ...readNotes(folder), copies: copies.filter(hasDatabase) }
+function nodesIn({ copies }: Backup): string[] {
+  return copies.map((path) => basename(path))
 }
 
-/** A backup that cannot be read has no known databases, so it is set aside. @throws FOLDER_IN_USE while a restore reads it */
-async function surveyed(backup: Backup): Promise<{ databases: Set<string>; isWhole: boolean }> {
+/** A backup is as old as its latest copy. */
+function isRecent({ copies }: Backup): boolean {
+  return copies.some((path) => wallMs() - statSync(join(path, 'halley.mdb')).mtimeMs < RECENT_MS)
+}
+
+/** Opens the copies, to learn the state of their folder and the ids of their databases. */
+async function survey(backup: Backup): Promise<{ state: FolderState; databases: Set<string> }> {
   try {
-    const isWhole = !backup.isIncomplete && (await flawsOf(backup)).length === 0
-    return { databases: await databasesOf(backup), isWhole }
+    const databases = await databasesOf(backup)
+    if (backup.isIncomplete) return { state: 'unfinished', databases }
+    const flaws = await flawsOf(backup)
+    return { state: flaws.length === 0 ? 'whole' : 'flawed', databases }
   } catch (error) {
-    if ((error as CliError).code !== 'FOLDER_IN_USE') return { databases: new Set(), isWhole: false }
-    const message = `a restore or another program is reading ${backup.copies.join(', ')}, so the earlier backup stays; to continue later, add --resume`
-    throw new CliError('FOLDER_IN_USE', message, {}, error)
+    const state = (error as CliError).code === 'FOLDER_IN_USE' ? 'in use' : 'damaged'
+    return { state, databases: new Set() }
   }
 }
 

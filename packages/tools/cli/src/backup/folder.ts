@@ -5,24 +5,32 @@
 //   NEEDED         how many copies a restore needs, if more than one
 //   COPIES         the names of the copies, if the folder has other databases too
 //   INCOMPLETE     makes every release refuse the restore
+//   earlier-TIME/  a backup that may have the only copies of some objects; only the user deletes it
+//   replaced-TIME/ a backup that is kept for a while; a later backup deletes it
 //
 // A new backup is written to `halley-backup.part/draft`. It takes effect when the file `halley-backup.part/plan.json` appears. `finishSwap` then
 // moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan, and INCOMPLETE keeps earlier releases away.
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { CliError } from '@halley/cli-kit'
 
 export interface Notes {
   readonly cut?: string | undefined
   /** With fewer copies, all N homes of an object may be missing. */
   readonly needed: number
-  /** Some of the named nodes were not copied. */
+  /** Whether the folder has the marker INCOMPLETE, or should have it: the backup is unfinished. */
   readonly isIncomplete: boolean
 }
 
 export interface Backup extends Notes {
   /** The paths of its data folders. */
   readonly copies: readonly string[]
+}
+
+/** A subfolder for copies that leave the backup. */
+export interface Aside {
+  readonly name: string
+  readonly notes: Notes
 }
 
 interface Plan {
@@ -32,10 +40,12 @@ interface Plan {
   /** The names of the copies that leave the folder. */
   readonly retired: readonly string[]
   /** The subfolder in which those stay as a backup of their own. Without one, they are deleted. */
-  readonly aside?: { readonly name: string; readonly notes: Notes } | undefined
+  readonly aside?: Aside | undefined
 }
 
 const NODE_ID = /^12D3KooW\w{44}$/
+const REPLACED = /^replaced-[\d-]+T[\d.-]+Z$/
+const NOTE_FILES = ['CUT', 'NEEDED', 'INCOMPLETE']
 
 /** The files that storage makes in a copy. Any other file there is the user's. */
 const DATABASE_FILE = /^(?:halley\.(?:mdb|log)|in-use\.)/
@@ -50,7 +60,7 @@ export function hasDatabase(path: string): boolean {
 }
 
 /** Whether a backup was killed while it wrote this copy. */
-export function isUnfinished(path: string): boolean {
+function isTruncated(path: string): boolean {
   return !hasDatabase(path) && existsSync(join(path, 'halley.mdb.new'))
 }
 
@@ -64,12 +74,49 @@ export function ownCopies(folder: string): string[] {
   )
 }
 
+/** The backup that `halley backup` has written to a folder, without truncated copies. */
+export function ownBackup(folder: string): Backup {
+  const paths = ownCopies(folder).map((id) => join(folder, id))
+  const notes = readNotes(folder)
+  const isIncomplete = notes.isIncomplete || paths.some(isTruncated)
+  return { ...notes, isIncomplete, copies: paths.filter(hasDatabase) }
+}
+
+export function asideName(kind: 'earlier' | 'replaced', time: number): string {
+  return `${kind}-${new Date(time).toISOString().replaceAll(':', '-')}`
+}
+
+/** The paths of the replaced backups that may be deleted. One to which the user has added a file is not among them. */
+export function replacedIn(folder: string): string[] {
+  const paths = namesIn(folder)
+    .filter((name) => REPLACED.test(name))
+    .map((name) => join(folder, name))
+  return paths.filter((path) => {
+    const plainCopies = ownCopies(path).filter((id) => userFilesIn(join(path, id)).length === 0)
+    return namesIn(path).every((name) => plainCopies.includes(name) || NOTE_FILES.includes(name))
+  })
+}
+
+/** Deletes a subfolder. It is moved first, so that a kill leaves no half of a backup. The caller holds the lock. */
+export async function discard(folder: string, path: string): Promise<void> {
+  const bin = join(workOf(folder), basename(path))
+  await move(path, bin)
+  rmSync(bin, { recursive: true })
+}
+
+/** Turns the draft into a subfolder with an unfinished backup. The caller holds the lock. */
+export async function setDraftAside(folder: string, name: string): Promise<void> {
+  const draft = draftOf(folder)
+  await writeNotes(draft, { ...readNotes(draft), isIncomplete: true })
+  await move(draft, join(folder, name))
+}
+
 /** The subfolders with a database, and `.` if the folder has one itself. */
 export function databasesIn(folder: string): string[] {
   return ['.', ...namesIn(folder)].filter((name) => hasDatabase(join(folder, name)))
 }
 
-export function readNotes(folder: string): Notes {
+function readNotes(folder: string): Notes {
   const needed = Number(readText(join(folder, 'NEEDED')) ?? 1)
   return { cut: readText(join(folder, 'CUT')), needed, isIncomplete: existsSync(markerOf(folder)) }
 }
@@ -99,7 +146,7 @@ function settledBackup(folder: string): Backup {
     throw new CliError('FILE_UNREADABLE', message, { file: folder }, error)
   }
   const paths = names.map((name) => join(folder, name))
-  const broken = paths.find(isUnfinished)
+  const broken = paths.find(isTruncated)
   if (broken !== undefined) {
     const message = `the backup was interrupted in ${broken}; finish it with halley backup --resume, or remove that folder`
     throw new CliError('FILE_INVALID', message, { file: broken })
@@ -144,7 +191,7 @@ export async function finishSwap(folder: string): Promise<void> {
     if (!isReplaced && existsSync(join(folder, name))) await move(join(folder, name), join(bin, name))
   }
   for (const name of copies.filter(isInDraft)) await move(join(draftOf(folder), name), join(folder, name))
-  if (aside === undefined) await returnUserFiles(bin, folder)
+  if (aside === undefined || REPLACED.test(aside.name)) await returnUserFiles(bin, folder)
   const hasOthers = databasesIn(folder).some((name) => !copies.includes(name))
   await writeText(join(folder, 'COPIES'), hasOthers ? copies.join('\n') : undefined)
   await writeNotes(folder, notes)
@@ -153,11 +200,15 @@ export async function finishSwap(folder: string): Promise<void> {
 }
 
 async function returnUserFiles(bin: string, folder: string): Promise<void> {
-  for (const name of namesIn(bin))
-    for (const file of namesIn(join(bin, name)).filter((file) => !DATABASE_FILE.test(file))) {
+  for (const name of ownCopies(bin))
+    for (const file of userFilesIn(join(bin, name))) {
       mkdirSync(join(folder, name), { recursive: true, mode: 0o700 })
       await move(join(bin, name, file), join(folder, name, file))
     }
+}
+
+function userFilesIn(copy: string): string[] {
+  return namesIn(copy).filter((file) => !DATABASE_FILE.test(file))
 }
 
 /** The marker is the first to come, and the last to go. */

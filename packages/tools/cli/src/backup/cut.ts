@@ -1,0 +1,50 @@
+// The copies of a backup are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile.
+// The code calls that snapshot a cut. A backup is most needed when something is wrong, so it continues without one, and warns.
+import { type ApiRequest, ask, type CliError, getJson, type Target } from '@halley/cli-kit'
+import { HeldCut } from '@halley/exports'
+import type { GroupView } from 'halley'
+
+export class BackupCut {
+  /** A backup that is resumed sets this before `take`, and so continues with the same cut. */
+  id: string | undefined
+  readonly #warn: (text: string) => void
+  #wasTried = false
+  #held: HeldCut | undefined
+
+  constructor(warn: (text: string) => void) {
+    this.#warn = warn
+  }
+
+  /** Only the first call has an effect. */
+  async take(target: Target): Promise<void> {
+    if (this.#wasTried) return
+    this.#wasTried = true
+    const once = { ask: <Body>(request: ApiRequest) => ask<Body>(target, request) }
+    try {
+      const { groups } = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
+      if (groups.length === 0) return
+      this.#held = await HeldCut.take(once, 'backup', this.id)
+      if (this.#held === undefined) this.#warnOfNoCut('some nodes are below protocol level 19')
+      else this.id = this.#held.id
+    } catch (error) {
+      // A node without the route has no ordered objects.
+      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warnOfNoCut((error as Error).message)
+    }
+  }
+
+  async end(): Promise<void> {
+    const hasLasted = await this.#held?.end()
+    if (hasLasted === false) this.#warnOfNoCut('its consistent snapshot has ended too early')
+  }
+
+  /** Stops renewing the cut. The nodes keep it for a while, so that the backup can be resumed. */
+  leave(): void {
+    this.#held?.leave()
+  }
+
+  #warnOfNoCut(reason: string): void {
+    this.#warn(
+      `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
+    )
+  }
+}
