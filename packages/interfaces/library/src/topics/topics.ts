@@ -81,6 +81,9 @@ const STOP_MS = 5_000
 /** The part of a search's results that goes to the latest announcements. Otherwise near peers that have just crashed could hide all others. */
 const LATEST_SHARE = 1 / 4
 
+/** Announcements that are less far apart count as equally late, because their order says nothing about which peer is still up. */
+const SAME_AGE_MS = 30_000
+
 type Abortable = Pick<FindOptions, 'signal'>
 
 export class NodeTopics implements Topics {
@@ -225,8 +228,14 @@ function best(peers: readonly TopicPeer[], limit: number): TopicPeer[] {
   const lateness = ({ ageMs }: TopicPeer): number => (ageMs > OVERDUE_MS ? ageMs : 0)
   const rtt = ({ estimatedRttMs = Number.MAX_VALUE }: TopicPeer): number => estimatedRttMs
   const ranked = byAge.toSorted((a, b) => lateness(a) - lateness(b) || rtt(a) - rtt(b))
-  const candidates = new Set([...byAge.slice(0, limit * LATEST_SHARE), ...ranked])
-  const chosen = new Set([...candidates].slice(0, limit))
+  if (ranked.length <= limit) return ranked
+  const chosen = new Set<TopicPeer>()
+  // Each of the latest announcements wins a place, which goes to the nearest peer of about its age. That may be its own peer.
+  for (const latest of byAge.slice(0, limit * LATEST_SHARE)) {
+    const nearest = ranked.find((peer) => !chosen.has(peer) && peer.ageMs < latest.ageMs + SAME_AGE_MS)
+    chosen.add(nearest as TopicPeer)
+  }
+  for (const peer of ranked) if (chosen.size < limit) chosen.add(peer)
   return ranked.filter((peer) => chosen.has(peer))
 }
 

@@ -68,6 +68,19 @@ test('a quarter of the results are the latest announcements, so near peers that 
     await assert.rejects(kinds({ limit }), { code: 'REQUEST_INVALID' })
 })
 
+test('among peers of about the same age, a search returns the nearest', async () => {
+  const world = new World()
+  const seeker = await world.peer('seeker', at(0))
+  const kinds = async () => ids(await seeker.find('chat', { limit: 8 })).map((id) => id.slice(0, -1))
+  await world.crowd('near', 9, at(5))
+  await world.pass(29_999)
+  await world.crowd('far', 2, at(150))
+  assert.deepEqual(await kinds(), Array(8).fill('near'))
+  await world.pass(1)
+  await world.crowd('farthest', 2, at(300))
+  assert.deepEqual(await kinds(), [...Array(6).fill('near'), 'far', 'far'])
+})
+
 test('a node finds itself only if it asks to', async () => {
   const world = new World()
   const ann = await world.peer('ann')
