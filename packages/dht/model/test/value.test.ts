@@ -5,7 +5,7 @@ import { encode } from 'cborg'
 import fc from 'fast-check'
 import { PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../src/limits.ts'
 import { toJson, toPlainJson } from '../src/values/json.ts'
-import { decodeValue, encodeValue, hasValueTypes } from '../src/values/value.ts'
+import { decodeBoxed, decodeValue, encodeValue, hasValueTypes } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
 describe('encodeValue and decodeValue', () => {
@@ -146,10 +146,15 @@ describe('values: the size', () => {
     assert.equal(encodeValue(largest).length, VALUE_BYTES)
     assert.throws(() => encodeValue(new Uint8Array(VALUE_BYTES - 4)), { code: 'VALUE_TOO_LARGE' })
     const bytes = encode(new Uint8Array(VALUE_BYTES - 4))
-    assert.throws(() => decodeValue(bytes), {
+    assert.throws(() => decodeValue(bytes, 'the value', VALUE_BYTES), {
       code: 'VALUE_TOO_LARGE',
       message: new RegExp(`${VALUE_BYTES + 1}.*${VALUE_BYTES}`)
     })
+  })
+
+  it('a decoder has no limit unless its caller gives one', () => {
+    const text = 'x'.repeat(20 * VALUE_BYTES)
+    for (const read of [decodeValue, decodeBoxed]) assert.ok(read(encode(text)) === text)
   })
 
   it('bytes of any length are encoded as the general encoder does, and read again', () => {

@@ -109,3 +109,15 @@ test('the largest call, with its rows, timers, index entry, message and result',
     assert.equal((await node.ordered.inspect(`largest/${id}`)).versions.length, 1)
   }
 })
+
+test('the replicas show a local state as large as the limit allows', async () => {
+  await using network = await createTestNetwork({
+    nodes: 1,
+    n: 1,
+    limits: { stateBytes: 200 * KIB, memoryBytes: 4 * MIB }
+  })
+  await network.nodes[0]!.put('key', {
+    code: `export default { onPut() { local.text = 'x'.repeat(200_000) } }`
+  })
+  assert.deepEqual(network.replicas('key')[0]?.local, { text: 'x'.repeat(200_000) })
+})

@@ -56,6 +56,17 @@ test('a mistake is named before the object serves anybody', async () => {
     await assert.rejects(checkTrackerCode(code, Date.now, true), { code: 'CODE_INVALID', message })
 })
 
+test('the state of a tracker object may take 1 MiB', async () => {
+  const withText = (bytes: number) =>
+    checkTrackerCode(
+      choosing('return peers').replace('runs: 0', `text: 'x'.repeat(${bytes})`),
+      Date.now,
+      true
+    )
+  assert.equal((await withText(2 ** 20 - 100)).perClient, true)
+  await assert.rejects(withText(2 ** 20), { code: 'CODE_INVALID' })
+})
+
 test('gateways with a tracker object', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
   t.after(() => node.stop())

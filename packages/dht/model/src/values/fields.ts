@@ -34,7 +34,7 @@ export class FieldReader {
     const fields: Record<string, Value> = {}
     for (let at = 0; at < this.#names.length; at++) {
       const [name, start] = [this.#names[at] as string, places[2 * at] as number]
-      if (start > 0) fields[name] = decodeBoxed(state.subarray(start, places[2 * at + 1]), name, state.length)
+      if (start > 0) fields[name] = decodeBoxed(state.subarray(start, places[2 * at + 1]), name)
     }
     return fields
   }

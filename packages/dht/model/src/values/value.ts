@@ -44,14 +44,15 @@ export function withinSize(bytes: EncodedValue, what: string, max: number): Enco
 
 /**
  * Decodes a value. The bytes are untrusted.
+ * @param max by default there is no limit, because a size is checked where the value is encoded or received, and the limits differ
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
-export function decodeValue(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
+export function decodeValue(bytes: EncodedValue, what = 'the value', max = bytes.length): Value {
   return decodeWith(plainCollection, withinSize(bytes, what, max), what)
 }
 
 /** Like `decodeValue`, in linear time, for a value that the node only inspects or encodes again. Its keys may be boxed (collections.ts). */
-export function decodeBoxed(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
+export function decodeBoxed(bytes: EncodedValue, what = 'the value', max = bytes.length): Value {
   return decodeWith(boxedCollection, withinSize(bytes, what, max), what)
 }
 

@@ -24,7 +24,8 @@ import {
   OWN_FORMS,
   parseClassName,
   sha256,
-  type Timer
+  type Timer,
+  VALUE_BYTES
 } from '@halley/model'
 import { type ClassGuard, hasMigrations } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/request-path'
@@ -311,8 +312,11 @@ export class NodeClasses {
       ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
     })
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
+    // The description is stored in the catalog, so it has a lower limit than other replies.
     const reply =
-      'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
+      'reply' in outcome && outcome.reply !== undefined
+        ? decodeValue(outcome.reply, 'the reply', VALUE_BYTES)
+        : null
     const told = { ...(reply as Partial<Description & ExportedRules>) }
     const { ordered, methods, queries = [], indexes, hasGrace, rules, unknownRules } = told
     if (indexes !== undefined && ordered === false)

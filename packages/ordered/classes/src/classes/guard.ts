@@ -99,7 +99,7 @@ function plainValueOf({ value, restored, code, expiresAt, over }: PutRequest): E
 }
 
 function decoded(state: EncodedValue | undefined): Value {
-  return state === undefined ? null : decodeValue(state, 'the value', Number.POSITIVE_INFINITY)
+  return state === undefined ? null : decodeValue(state)
 }
 
 /** @throws HalleyError NOT_OWNER */

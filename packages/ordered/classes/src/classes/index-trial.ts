@@ -116,7 +116,7 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
 }
 
 function valueIn(bytes: EncodedValue | undefined) {
-  return bytes && decodeValue(bytes, 'the field', bytes.length)
+  return bytes && decodeValue(bytes, 'the field')
 }
 
 function isSameValue(a: Value | undefined, b: Value | undefined): boolean {

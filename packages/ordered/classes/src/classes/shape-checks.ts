@@ -99,7 +99,7 @@ export class ShapeChecks {
       const reader = new FieldReader([field])
       const [value] = reader.encoded(outcome.state)
       if (value !== undefined && reader.isSame(outcome.state, second.outcome.state))
-        initial.set(field, decodeValue(value, field, value.length))
+        initial.set(field, decodeValue(value, field))
     }
     return { fields, initial, notes: upgradeNotesOf(code) }
   }
