@@ -37,9 +37,9 @@ export type TestObjects = Pick<
   'put' | 'set' | 'deploy' | 'get' | 'watch' | 'delete' | 'inspect' | 'source'
 >
 
-/** An application can use this in place of a HalleyNode. It has no data folder and no identity provider, and `libp2p` and `copy` fail. */
+/** An application can use this in place of a HalleyNode. It has no data folder and no identity provider, and `libp2p` and `copy` are absent. */
 export interface TestNode extends HalleyNode {
-  /** Any use fails, because the links are simulated. */
+  /** Undefined, because the links are simulated. It has this type so that a test node fits wherever a HalleyNode does. */
   readonly libp2p: HalleyNode['libp2p']
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
@@ -207,7 +207,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   const sleep = (ms: number): Promise<void> => time.wait(() => false, simulation.now + ms)
 
   const client = clientOf(unmarked)
-  const node: TestNode = {
+  const node: Omit<TestNode, 'libp2p' | 'copy'> = {
     id,
     ...linted(methodsOf(client)),
     ...running.methods,
@@ -274,7 +274,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       simulation.stall(id, ms)
     }
   }
-  return { node, classes, running }
+  return { node: node as TestNode, classes, running }
 }
 
 /** A placeholder for the proof (signature) of a call, followed by the user's name. The call can be signed only once its request has been built. */

@@ -195,19 +195,10 @@ function diskOf(clock: HealthClock) {
   }
 }
 
-function absent(member: string, why: string): never {
-  throw new Error(`a node of the test network has no ${member}, because ${why}; use createNode to test it`)
-}
-
-/** The members that need a real machine. They act as on a node without a data folder or an identity provider, or fail and say why. */
-export const NOT_SIMULATED: Pick<HalleyNode, 'libp2p' | 'timings' | 'copy' | 'compact' | 'identify'> = {
-  libp2p: new Proxy({} as HalleyNode['libp2p'], {
-    // Test runners read symbols when they print or compare a node.
-    get: (_, name) => (typeof name === 'symbol' ? undefined : absent('libp2p', 'its links are simulated'))
-  }),
+/** The members that need a real machine. They act as on a node without a data folder or an identity provider. */
+export const NOT_SIMULATED: Pick<HalleyNode, 'timings' | 'compact' | 'identify'> = {
   // The disk and the handlers take no real time.
   timings: () => [],
-  copy: () => absent('copy', 'it has no database file'),
   compact: async () => ({ databaseBytes: 0, freedBytes: 0 }),
   identify: async () => {
     const message = 'the test network has no identity provider; use node.as(user, claims)'

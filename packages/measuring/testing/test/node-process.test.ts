@@ -94,11 +94,11 @@ test('activity has the lines, calls and failures of all nodes that answer', asyn
   assert.deepEqual((await node.activity.logs('greeter')).silent, ['n1', 'n2'])
 })
 
-test('what needs a real machine fails, and says so', async () => {
+test('what needs a real machine is absent, or acts as without a data folder and an identity provider', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const [node] = network.nodes as Nodes
-  for (const use of [() => node.libp2p.peerId, node.copy])
-    await assert.rejects(async () => use(), /test network has no .* use createNode/)
+  for (const member of ['libp2p', 'copy']) assert.equal(member in node, false, member)
+  assert.equal(JSON.parse(JSON.stringify(node)).id, node.id)
   assert.deepEqual([node.timings(), await node.compact()], [[], { databaseBytes: 0, freedBytes: 0 }])
   await assert.rejects(node.identify('a.b.c'), { code: 'SIGN_IN_UNSUPPORTED', message: /node\.as/ })
 })
