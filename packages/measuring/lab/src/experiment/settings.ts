@@ -518,6 +518,10 @@ export const FIELDS = {
     ),
     trace: file(
       'Sessions from a file, in place of the distributions: [a table](../more/lab-live.md#traces) of nodes, and when they come and leave.'
+    ),
+    fill: yesNo(
+      true,
+      'Whether a `trace` that begins with few nodes, as a crawler’s does, is [filled up](../more/lab-live.md#traces) before objects are stored. `no` keeps it as it is.'
     )
   },
   workload: {
@@ -638,12 +642,18 @@ export const BASIS = choice(
 
 type ValuesOf<T> = { readonly [K in keyof T]: T[K] extends Field<infer V> ? V : ValuesOf<T[K]> }
 
-export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
+export interface Phase extends Omit<ValuesOf<typeof PHASE_FIELDS>, 'churn'> {
   readonly name: string
+  readonly churn: Settings['churn']
 }
 
 export interface Settings
-  extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd' | 'overlay' | 'collect' | 'upkeep' | 'observe'> {
+  extends Omit<
+    ValuesOf<typeof FIELDS>,
+    'parameters' | 'odd' | 'overlay' | 'collect' | 'upkeep' | 'observe' | 'churn'
+  > {
+  /** The settings of earlier releases lack `fill`. */
+  readonly churn: Omit<ValuesOf<typeof FIELDS.churn>, 'fill'> & { readonly fill?: boolean }
   readonly collect?: number | 'end' | undefined
   readonly upkeep?: number | undefined
   /** The settings of earlier releases lack `again`. */

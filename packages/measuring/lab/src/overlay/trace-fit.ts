@@ -20,10 +20,14 @@ interface Level extends Session {
 
 /**
  * Each node's sessions. If the trace begins too small and there are objects, the nodes that are online when it has filled up are online
- * from the start. Only the warm-up is changed, and at most a negligible part of the measured time.
+ * from the start, unless `churn.fill` is off. Only the warm-up is changed, and at most a negligible part of the measured time.
  * @throws RangeError
  */
-export function sessionsFor(path: string, { phases }: Settings, warn?: (text: string) => void): Session[][] {
+export function sessionsFor(
+  path: string,
+  { phases, churn }: Settings,
+  warn?: (text: string) => void
+): Session[][] {
   const trace = readTrace(path, warn)
   const lengthOf = (some: typeof phases) => some.reduce((sum, { duration }) => sum + duration, 0)
   const firstMeasured = Math.max(
@@ -38,7 +42,9 @@ export function sessionsFor(path: string, { phases }: Settings, warn?: (text: st
     warn?.(
       `The trace ${path} ends after ${showDuration(lastChange)}, but the run lasts ${showDuration(measured.to)}. Nobody comes or leaves in the rest.`
     )
-  const [first, usual] = [levels[0]!.nodes, medianOf(levels, measured)]
+  if (churn.fill === false) return trace
+  const first = levels[0]!.nodes
+  const usual = medianOf(levels, measured)
   if (usual === 0 || first > SHARES.small * usual) return trace
   const filledAt = levels.find(({ nodes }) => nodes >= usual)!.from
   const isInTime = filledAt <= measured.from + NEGLIGIBLE * (measured.to - measured.from)
@@ -48,7 +54,7 @@ export function sessionsFor(path: string, { phases }: Settings, warn?: (text: st
   const isShort = early < SHARES.full * usual
   const texts = [
     isAdvanced &&
-      `So that the objects are not all stored there, the ${early} that are online after ${showDuration(until)} are online from the start.`,
+      `So that the objects are not all stored there, and unless you write churn.fill: no, the ${early} that are online after ${showDuration(until)} are online from the start.`,
     isShort &&
       `Only ${early} are online when the measurement begins. Unless that growth is your subject, write warmup: ${Math.ceil(filledAt / 1_000)} s, or more.`
   ].filter((text) => text !== false)
