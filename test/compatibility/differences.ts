@@ -9,5 +9,21 @@ export interface Difference {
 }
 
 export const DIFFERENCES: readonly Difference[] = [
+  {
+    file: 'packages/tools/cli/test/backup-folder.test.ts',
+    test: 'a backup replaces the one before it',
+    reason: 'It expects `--resume` to delete a recent backup, on which scripts of 0.6.0 rely.'
+  },
+  {
+    file: 'packages/tools/cli/test/backup-folder.test.ts',
+    test: 'a failed backup leaves the earlier one',
+    reason: 'It expects a backup to delete the copy of a live node that was not named, which 0.6.0 kept.'
+  },
+  {
+    file: 'packages/measuring/testing/test/node-process.test.ts',
+    test: 'what needs a real machine fails',
+    reason:
+      'It expects `libp2p` and `copy` of a test node to throw, which broke programs of 0.6.0 that check for them.'
+  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]
