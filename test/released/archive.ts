@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
+import { type Program, Programs } from '../support/program.ts'
 import { LIMIT_MS } from '../support/wait.ts'
 
 export const PLACEMENTS = ['xor', 'ring'] as const
@@ -22,4 +23,12 @@ export function unpack(t: TestContext, commit: string): string {
 export function withShiftedClock(shiftMs: number): string[] {
   const preload = new URL('./shifted-clock.ts', import.meta.url)
   return ['env', `CLOCK_SHIFT_MS=${shiftMs}`, `NODE_OPTIONS=--import=${preload}`]
+}
+
+/** Starts Node.js with these arguments and a shifted clock. It is stopped after the test. */
+export function startShifted(t: TestContext, shiftMs: number, ...words: string[]): Program {
+  const programs = new Programs()
+  t.after(() => programs.stop())
+  const [env, ...variables] = withShiftedClock(shiftMs) as [string, ...string[]]
+  return programs.start(env, [...variables, process.execPath, ...words], { stdin: 'ignore' })
 }

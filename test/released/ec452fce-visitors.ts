@@ -2,35 +2,16 @@
 //
 //   node ec452fce-visitors.ts ADDRESS EXPECTED_JSON
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
-import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import { createNode } from 'halley'
 import { CID } from 'multiformats/cid'
 import { eventually } from '../support/wait.ts'
 import { readJson } from './nodes.ts'
+import { findsInChat, visit } from './visitors.ts'
 
 const [address, file] = process.argv.slice(2) as [string, string]
 const { topics } = readJson(file).networks.open
 
-async function visit(name: string) {
-  const privateKey = await generateKeyPairFromSeed('Ed25519', createHash('sha256').update(name).digest())
-  return createNode({
-    privateKey,
-    bootstrap: [address],
-    visitor: true,
-    contentRouting: true,
-    workers: 0,
-    log() {}
-  })
-}
-
-const [reader, announcer] = await Promise.all([visit('reader'), visit('peer-2')])
-const finds = (ids: readonly string[]) =>
-  eventually(async () => {
-    const found = await reader.topics.find('chat', { limit: Infinity })
-    assert.deepEqual(found.map(({ id }) => id).sort(), ids.toSorted())
-  })
-await finds(topics.chat)
+const [reader, announcer] = await Promise.all([visit(address, 'reader'), visit(address, 'peer-2')])
+await findsInChat(reader, topics.chat)
 const providers = await eventually(() =>
   Array.fromAsync(reader.libp2p.contentRouting.findProviders(CID.parse(topics.content)))
 )
@@ -39,7 +20,10 @@ assert.deepEqual(
   [topics.provider]
 )
 await eventually(() => announcer.topics.withdraw('chat'))
-await finds(topics.chat.filter((id: string) => id !== announcer.id))
+await findsInChat(
+  reader,
+  topics.chat.filter((id: string) => id !== announcer.id)
+)
 
 const all = (node: typeof reader) => node.queries('account').all!()
 assert.deepEqual(await eventually(() => all(reader)), ['ben', 'ann'])

@@ -9,9 +9,8 @@ import { readResults } from 'halley-dht/lab'
 import { rawClient } from '../../packages/applications/bittorrent/test/mainline/clients.ts'
 import { announcePath, httpGet } from '../../packages/applications/bittorrent/test/tracker/client.ts'
 import { classCode } from '../support/class-code.ts'
-import { Programs } from '../support/program.ts'
 import { eventually } from '../support/wait.ts'
-import { PENDING_MS, unpack, withShiftedClock } from './archive.ts'
+import { PENDING_MS, startShifted, unpack } from './archive.ts'
 import { ended, hasStatus } from './checks.ts'
 import { readJson } from './nodes.ts'
 import { halley, openStored, type Stored } from './stored-network.ts'
@@ -53,12 +52,9 @@ describe('the networks of ec452fce', { concurrency: true }, () => {
     assert.equal(await network.servingGroups(), network.expected.groups)
     await t.test('has the votes among its rivals', () => checkRivals(network))
     await t.test('has its topics, and lets one visitor query', async (t) => {
-      const programs = new Programs()
-      t.after(() => programs.stop())
-      const [env, ...shifted] = withShiftedClock(network.shiftMs) as [string, ...string[]]
       const words = [network.nodes[0]!.addresses[0]!, join(network.folder, 'expected.json')]
       const visitors = join(import.meta.dirname, 'ec452fce-visitors.ts')
-      await programs.start(env, [...shifted, process.execPath, visitors, ...words]).succeeds()
+      await startShifted(t, network.shiftMs, visitors, ...words).succeeds()
     })
   })
 

@@ -37,12 +37,11 @@ export function startStored(
   const { 'tls-cert': _cert, 'tls-key': _key, ...settings } = readJson(config)
   writeFileSync(config, JSON.stringify(settings))
   renameSync(join(folder, 'data'), processes.folderOf(name))
+  const [listen, ...further] = settings.listen
+  const listens = further.flatMap((address: string) => ['--listen', address])
   // The nodes remember each other at these ports, which another test or an outgoing connection may have for a while.
   const start = () =>
-    processes.start(name, [], ['--config', config, '--moved', ...flags], {
-      listen: settings.listen[0],
-      within
-    })
+    processes.start(name, [], ['--config', config, '--moved', ...listens, ...flags], { listen, within })
   return until(() => start().catch(unlessPortInUse), `${settings.listen} to be free`, PENDING_MS)
 }
 
