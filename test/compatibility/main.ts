@@ -5,7 +5,7 @@
 //   npm run compatibility -- --release    the same for the tests that wait for a release
 //   npm run compatibility -- --all        everything
 //   npm run compatibility -- FILE …       these files of the release
-import { globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -17,16 +17,14 @@ import * as tiers from '../runner/tiers.ts'
 import { graftOn, ROOT } from '../upgrade/checkout.ts'
 import { RELEASES } from '../upgrade/releases.ts'
 import { DIFFERENCES } from './differences.ts'
-import { isRetained } from './retained.ts'
+import { retainedTests, withChangedInputs } from './retained.ts'
 
 /** What comes from the release, as pathspecs of git. The rest is today's. */
 const RELEASED = ['README.md', 'docs', 'examples', 'test', ':(glob)**/test/**']
 
-/** These tests read pages and programs that they do not import, so their own text does not show whether they have changed. */
-const READERS = '{examples,test/pages}/**/*.test.ts'
-
-/** The tests of what users call: the library, the client, HTTP, the commands, the test network, and the globals of handlers. */
+/** The tests of what users call: the library, the client, HTTP, the commands, the test network, the globals of handlers, and the manual. */
 const PUBLIC = [
+  '{examples,test/pages}/**/*.test.ts',
   'packages/{interfaces/*,tools/{cli,exports,project},measuring/testing,ordered/{aso,classes},applications/*}/test/**/*.test.ts',
   'test/{comet,libp2p,paper,queries,recovery}/*.test.ts'
 ]
@@ -40,7 +38,7 @@ const interruption = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'halley-compatibility-')))
-await graftOn(RELEASES.at(-1)!, RELEASED, folder)
+const releasedFiles = await graftOn(RELEASES.at(-1)!, RELEASED, folder)
 // The tests run in the release's own test process, because they may rely on how it loads them.
 const { jobOfFiles }: typeof import('../runner/job.ts') = await import(
   pathToFileURL(join(folder, 'test/runner/job.ts')).href
@@ -73,10 +71,26 @@ else process.exitCode = 1
 
 /** Many of these tests would fail only by a timeout, or depend on a race, so they do not run. */
 function withoutDifferences(job: Job): Job {
-  const patterns = DIFFERENCES.flatMap(({ file, test }) =>
-    test !== undefined && job.files?.includes(file) ? `--test-skip-pattern=${RegExp.escape(test)}` : []
+  return skipping(job, (job.files ?? []).flatMap(differencesIn).map(RegExp.escape))
+}
+
+function differencesIn(file: string): string[] {
+  return DIFFERENCES.filter((one) => one.file === file).flatMap(({ test }) => test ?? [])
+}
+
+function skipping(job: Job, patterns: readonly string[]): Job {
+  const options = patterns.map((pattern) => `--test-skip-pattern=${pattern}`)
+  return { ...job, command: job.command.toSpliced(1, 0, ...options) }
+}
+
+/** A pattern applies to the whole process, so a test is skipped only if no other there may have its name. */
+function withoutTests(job: Job, names: readonly string[]): Job {
+  const sources = (job.files ?? []).map((file) => readFileSync(file, 'utf8')).join()
+  const unique = names.filter((name) => sources.indexOf(name) === sources.lastIndexOf(name))
+  return skipping(
+    job,
+    unique.map((name) => `^${RegExp.escape(name)}$`)
   )
-  return { ...job, command: job.command.toSpliced(1, 0, ...patterns) }
 }
 
 /** The files share processes as they did in the release. */
@@ -89,17 +103,25 @@ async function selectJobs(): Promise<Job[]> {
 
   process.chdir(folder)
   const released: typeof tiers = await import(pathToFileURL('test/runner/tiers.ts').href)
-  const isNeeded = (file: string) => flags.all || !today.has(file) || !isRetained(file, folder, ROOT)
-  const waiting = new Set([...globSync(READERS), ...globSync(PUBLIC).filter(isNeeded)])
-  for (const { file, test } of DIFFERENCES) if (test === undefined) waiting.delete(file)
   const withEachChange = new Set(ofChanges.flatMap((tier) => filesOf(released, tier).flat()))
   const testsOf = ([file = '']: readonly string[]) => {
     if (flags.all || !withEachChange.has(file)) return 'all'
     return flags.release ? 'tagged' : 'untagged'
   }
+  const changed = withChangedInputs(releasedFiles, ROOT)
+  const retainedIn = (file: string) => {
+    if (flags.all || !today.has(file) || changed.has(file)) return []
+    return retainedTests(readFileSync(file, 'utf8'), readFileSync(join(ROOT, file), 'utf8'), (names) => {
+      const tag = names.some((name) => name.endsWith('[release]')) ? 'tagged' : 'untagged'
+      const differs = differencesIn(file).some((part) => names.join(' ').includes(part))
+      return !differs && ['all', tag].includes(testsOf([file]))
+    })
+  }
+  const waiting = new Set(globSync(PUBLIC).filter((file) => retainedIn(file) !== 'all'))
+  for (const { file, test } of DIFFERENCES) if (test === undefined) waiting.delete(file)
   return (flags.all ? TIERS : flags.release ? (['release'] as const) : ofChanges)
     .flatMap((tier) => filesOf(released, tier))
     .map((files) => files.filter((file) => waiting.delete(file)))
     .filter((files) => files.length > 0)
-    .map((files) => jobOfFiles(files, testsOf(files)))
+    .map((files) => withoutTests(jobOfFiles(files, testsOf(files)), files.flatMap(retainedIn)))
 }

@@ -2,8 +2,17 @@
 //
 //   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
 import { execFile, spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync
+} from 'node:fs'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { promisify } from 'node:util'
 
 export const ROOT = join(import.meta.dirname, '../..')
@@ -23,9 +32,12 @@ export async function checkOut(name: string, folder: string, signal?: AbortSigna
   await install(folder, signal)
 }
 
-/** Makes a copy of this checkout, in which the files that match the pathspecs are those of the release. */
-export async function graftOn(name: string, pathspecs: readonly string[], folder: string): Promise<void> {
+/** Makes a copy of this checkout, in which the files that match the pathspecs are those of the release. Returns those files. */
+export async function graftOn(name: string, pathspecs: readonly string[], folder: string): Promise<string[]> {
   await extract(name, pathspecs, folder)
+  const released = readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, '/'))
   const list = (...words: readonly string[]) =>
     new Set(git('ls-files', '-z', '--cached', '--others', '--exclude-standard', ...words)?.split('\0'))
   for (const file of list().difference(list(...pathspecs)))
@@ -37,6 +49,7 @@ export async function graftOn(name: string, pathspecs: readonly string[], folder
     verbatimSymlinks: true,
     filter: (path) => basename(path) !== 'node'
   })
+  return released
 }
 
 async function extract(
