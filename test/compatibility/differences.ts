@@ -25,5 +25,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'It expects `libp2p` and `copy` of a test node to throw, which broke programs of 0.6.0 that check for them.'
   },
+  ...['a failed cleanup outlasts the retention', 'later runs under the same id report'].map((test) => ({
+    file: 'packages/measuring/testing/test/workflow-cleanups.test.ts',
+    test,
+    reason:
+      "It expects a run to report an expired run's `cleanupError` as its own, which made programs of 0.6.0 refund twice."
+  })),
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]

@@ -53,6 +53,7 @@ const BODIES: Record<string, string> = {
   relapsed: `await comet.cleanup(() => pay('refund')).catch(() => {}); return comet.restart('late')`,
   released: undoing("await bank.open(); await bank.release('a')", FAIL),
   checked: `if (!(await comet.cleanup(() => post('refund'))).ok) ${FAIL}`,
+  parent: "await comet.workflow('flow', await comet.receive('child')).result()",
   waiting: "await comet.receive('go'); return IS_FIXED",
   endless: undoing("await pay('refund'); while (!IS_FIXED);", FAIL),
   refundedEndless: "await comet.cleanup(() => pay('refund')); await comet.sleep(1); while (true);"
@@ -480,26 +481,83 @@ test('a failed cleanup outlasts the retention, but does not block the id', async
   assert.deepEqual(await replaced.run.start('waiting'), { isNew: false })
   assert.deepEqual(await listed(), [false, true, false, true])
   await replaced.run.signal('go')
-  assert.deepEqual([await replaced.run.result(), await replaced.after()], [true, 'completed WORKFLOW_THREW'])
+  assert.deepEqual([await replaced.run.result(), await replaced.after()], [true, 'completed clean'])
 })
 
-test('later runs under the same id report a failed cleanup until they are deleted', async () => {
+test('later runs under the same id keep a failed cleanup apart from their own, until they are deleted', async () => {
   const { after, id, isListed, replies, retry, run } = await started('caught', { refund: [500] })
   const { endedAt = 0 } = await run.status()
   const inherited = `in an earlier run with this id, which ended at ${new Date(endedAt).toISOString()}: refund 500`
-  const reported = async () => [await after(), (await run.status()).cleanupError?.message]
+  const reported = async () => [await after(), (await run.status()).inheritedCleanupError?.message]
   await network.advance('25h')
   replies.refund = [503, NEVER]
   await run.start('refund')
-  assert.deepEqual(await reported(), ['failed WORKFLOW_THREW', 'refund 503'])
+  assert.deepEqual(await reported(), ['failed WORKFLOW_THREW', inherited])
+  assert.equal((await run.status()).cleanupError?.message, 'refund 503')
   await retry()
-  assert.deepEqual(await reported(), ['running WORKFLOW_THREW', inherited])
+  assert.deepEqual(await reported(), ['running clean', inherited])
   await run.cancel('', { force: true })
   await network.advance('25h')
   await run.start('waiting')
   await run.cancel()
-  assert.deepEqual(await reported(), ['cancelled WORKFLOW_THREW', inherited])
+  assert.deepEqual(await reported(), ['cancelled clean', inherited])
   await node.ordered.delete(`flow/${id}`)
   await run.start('handled')
   assert.deepEqual([await after(), await isListed()], ['completed clean', false])
+})
+
+/** A run that has taken the id of an expired one, whose refund had failed with the status 500. */
+async function successor(body: string, replies: Record<string, Reply[]> = {}, expired = 'caught') {
+  const one = await started(expired, { refund: [500] })
+  await one.run.cancel().catch(({ code }) => assert.equal(code, 'RUN_ENDED'))
+  await network.advance('25h')
+  Object.assign(one.replies, replies)
+  assert.deepEqual(await one.run.start(body), { isNew: true })
+  await network.advance('1s')
+  return one
+}
+
+test("nothing tells a program that a refund has failed if only an expired run's has", async () => {
+  for (const expired of ['caught', 'restarted']) {
+    const { after, id, retry, run, seen } = await successor('twice', { void: [404] }, expired)
+    const count = await node.classes.countFailedCleanups('flow')
+    const parent = await started('parent')
+    await parent.run.signal('child', id)
+    await run.cancel()
+    assert.equal(await after(), 'cancelled clean')
+    for (const one of [run, parent.run])
+      await assert.rejects(
+        one.result(),
+        ({ message }) => /was cancelled/.test(message) && !/cleanup/.test(message)
+      )
+
+    const listed = async (state: 'cancelled' | 'cleanup-failed') =>
+      (await node.classes.runs('flow', { state })).runs
+        .filter((one) => one.id === id)
+        .map((one) => one.cleanupError)
+    assert.deepEqual(await listed('cancelled'), [undefined])
+    assert.deepEqual(await listed('cleanup-failed'), ['WORKFLOW_THREW'])
+    assert.equal(await node.classes.countFailedCleanups('flow'), count)
+    await retry()
+    assert.deepEqual([await after(), seen], ['cancelled clean', ['refund', 'void']])
+  }
+})
+
+test("an expired run's failed cleanup neither hides nor causes one of its successor", async () => {
+  const early = await successor('early')
+  await early.run.cancel()
+  assert.equal((await early.run.status()).cleanupError?.message, 'no')
+  const { runs } = await node.classes.runs('flow', { state: 'cancelled' })
+  assert.equal(runs.find(({ id }) => id === early.id)?.cleanupError, 'WORKFLOW_THREW')
+
+  const endless = await successor('refundedEndless')
+  await endless.run.resume()
+  assert.equal(await endless.after(), 'failed clean')
+
+  const { after, run } = await successor('relapsed', { refund: [503] })
+  assert.equal(await after(), 'failed WORKFLOW_THREW')
+  await withFix(() => run.resume())
+  const { cleanupError, inheritedCleanupError } = await run.status()
+  assert.equal(cleanupError?.message, 'refund 503')
+  assert.match(`${inheritedCleanupError?.message}`, /earlier run.*refund 500$/)
 })

@@ -308,5 +308,15 @@ test('runs are started, followed and operated', async (t) => {
     assert.match(heir, /cleanup +in an earlier run with this id/)
     assert.doesNotMatch(heir, /halley run resume/)
     assert.match(await lease('resume', '--all', '--cleanups'), /^no cleanup of lease can be resumed$/)
+
+    const failures = async () =>
+      (await (await fetch(metrics.url, { headers: { authorization: 'Bearer operator' } })).text()).match(
+        /^halley_run_cleanups_failed_total.*/m
+      )![0]
+    const before = await failures()
+    await lease('cancel', '1')
+    await lease('follow', '1')
+    assert.equal(await failures(), before)
+    assert.match((await halley('run', 'resume', 'lease', '1')).err, /stays listed until you delete it/)
   })
 })

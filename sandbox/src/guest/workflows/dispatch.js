@@ -5,6 +5,7 @@
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { hasThrown } from './execution.js'
+import { unlessInherited } from './inheritance.js'
 import { readEntry } from './journal.js'
 import { aborted, idempotencyKey, pending, unsent } from './steps.js'
 import { measure, real } from './values.js'
@@ -77,8 +78,9 @@ export const dispatch = (run) => {
 
 /** The outcome that a waiting run gets when this one has ended. @param {Ending} run @returns {Outcome} */
 export const outcomeOf = ({ result, error, cleanupError }) => {
+  const failure = unlessInherited(cleanupError)
   const cleanup =
-    cleanupError && error?.code === 'RUN_CANCELLED' ? `; its cleanup has failed: ${cleanupError.message}` : ''
+    failure && error?.code === 'RUN_CANCELLED' ? `; its cleanup has failed: ${failure.message}` : ''
   if (error) return { error: { code: error.code, message: error.message + cleanup } }
   if (measure(result, 'the result').bytes <= MESSAGE_BYTES) return { value: result }
   return {

@@ -43,10 +43,12 @@ export interface Run {
   mutedReplay?: { index: number; digest: string }
   /** When those steps had ended, or when the cleanup was resumed. */
   cleanupAt?: number
-  /** Of a run that has ended: why a cleanup has not finished. If a failed run is cancelled, its error. Before the end it can only be `earlierCleanupError`. */
+  /** Of a run that has ended: why a cleanup has not finished. If a failed run is cancelled, its error. Otherwise, and before the end, it can be an earlier failure (inheritance.js). */
   cleanupError?: CodedFailure & Place
-  /** The first failure of a cleanup whose journal is gone, so that no resume can repair it: before a restart, or in an expired run with this id. */
+  /** The first failure of a cleanup whose journal is gone, so that no resume can repair it: before a restart, or else in an expired run with this id. */
   earlierCleanupError?: CodedFailure
+  /** The expired run's failure, once one of this run has taken its place in `earlierCleanupError`. */
+  inheritedCleanupError?: CodedFailure
   /** The first failure of a cleanup, in any round, until the run ends. */
   firstCleanupError?: CodedFailure
   /** The latest step of a declared cleanup whose outcome the function has seen, unless a cleanup has failed. */

@@ -14,6 +14,7 @@ import { rules } from '../host.js'
 import { workflowComet } from './comet.js'
 import { RULE_NAMES, workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
+import { inheritedFailure, unlessInherited } from './inheritance.js'
 import { readEffects, readEntry } from './journal.js'
 import { reopenCleanup, reopenFailed } from './resume.js'
 import {
@@ -126,10 +127,11 @@ const statusOf = (run, isVisitor) => {
   const { state, progress, result, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
   /** @param {Run['error']} error */
   const shown = (error) => (error && isVisitor ? { code: error.code, message: error.message } : error)
-  const errors = { error: shown(run.error), cleanupError: shown(run.cleanupError) }
+  const errors = { error: shown(run.error), cleanupError: shown(unlessInherited(run.cleanupError)) }
   const own = isVisitor
     ? undefined
     : {
+        inheritedCleanupError: inheritedFailure(run),
         waitsFor,
         refused: run.refused,
         unanswered: run.unanswered,
@@ -209,8 +211,8 @@ const PUBLIC = {
     run.cancelledAt = Date.now()
     run.sentAtCancellation = run.sent
     // A failed run runs no cleanup, so its error stays in the status. Earlier rules drop it.
-    if (hasEnded(run))
-      endRun(run, { state: 'cancelled', error: rules < 3 ? undefined : (run.cleanupError ?? run.error) })
+    const error = rules < 3 ? undefined : (unlessInherited(run.cleanupError) ?? run.error)
+    if (hasEnded(run)) endRun(run, { state: 'cancelled', error })
     else if (isForced) abandon(run)
     else run.isSettling = true
     const sender = { user: caller.user, object: caller.object }
@@ -229,6 +231,9 @@ const PUBLIC = {
         'RUN_NOT_FAILED',
         `only a run that has failed can be resumed, or a cancelled one whose cleanup has, and this one is ${run.state}`
       )
+    const hasCleanupFailed = unlessInherited(run.cleanupError) !== undefined
+    // Programs resume every run that is listed, so this is no error. But a cleanup that has succeeded must not run again.
+    if (run.state === 'cancelled' && !hasCleanupFailed) return statusOf(run)
     // Code for 0.4 is exempt, because its runs begin under the first rules while a member runs 0.3.0.
     if (workflow.rules !== undefined && workflow.rules !== rules && !(workflow.rules === 2 && rules === 1))
       refuse(
@@ -240,7 +245,7 @@ const PUBLIC = {
     reopen(run, options?.retry === true)
     if (run.cancellation) run.isSettling = true
     // The cleanup counts as unfinished until the replay shows otherwise, because a limit may end the run before that.
-    if (run.cleanupError) run.isInCleanup = true
+    if (hasCleanupFailed) run.isInCleanup = true
     run.cleanupError = run.earlierCleanupError
     delete run.endedAt
     delete run.error

@@ -19,6 +19,7 @@ import { hasCleanups } from './cleanups.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution } from './execution.js'
+import { asInherited, inheritedFailure, unlessInherited } from './inheritance.js'
 import { amendEntry, append, removeEntry } from './journal.js'
 import { beginMutedReplay, continueMutedReplay } from './listeners.js'
 import { catchUp } from './replay.js'
@@ -108,7 +109,10 @@ const restart = (run, args) => {
   const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
   run.restartedAt = Math.max(Date.now(), earliest)
   delete run.rules
-  run.earlierCleanupError ??= run.firstCleanupError
+  if (run.firstCleanupError && !unlessInherited(run.earlierCleanupError)) {
+    run.inheritedCleanupError = run.earlierCleanupError
+    run.earlierCleanupError = run.firstCleanupError
+  }
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
   // The next event gives the run the latest code (packages/dht/objects/src/events/runs.ts), and a fresh heap.
@@ -124,16 +128,15 @@ const restart = (run, args) => {
 }
 
 /**
- * Begins a new run in place of an expired one, because programs reuse ids after the retention. The new run inherits the `cleanupError`, and so stays
- * listed. Like a restart, it leaves the old journal to later events.
+ * Begins a new run in place of an expired one, because programs reuse ids after the retention. The id stays listed for the failed cleanup
+ * (inheritance.js). Like a restart, it leaves the old journal to later events.
  * @param {Run} run @param {Run} initial @param {Arguments} args
  */
 export const replaceExpired = (run, initial, args) => {
   const { entries, removed, steps, version, endedAt = 0 } = run
-  const { code, message } = run.cleanupError ?? ABANDONED
-  log(`a new run replaces the expired one, whose cleanup had failed with ${code}`)
-  const place = `in an earlier run with this id, which ended at ${new Date(endedAt).toISOString()}`
-  const inherited = run.earlierCleanupError ?? { code, message: shortened(`${place}: ${message}`) }
+  const failure = run.cleanupError ?? ABANDONED
+  log(`a new run replaces the expired one, whose cleanup had failed with ${failure.code}`)
+  const inherited = inheritedFailure(run) ?? asInherited(run.earlierCleanupError ?? failure, endedAt)
   for (const field of Object.keys(run)) Reflect.deleteProperty(run, field)
   Object.assign(run, initial, { entries, removed, steps, sent: steps, version })
   run.cleanupError = run.earlierCleanupError = inherited

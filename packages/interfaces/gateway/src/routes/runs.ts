@@ -42,6 +42,7 @@ const STATUS = {
     'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
   cleanupError:
     'of a run whose cleanup has failed or was abandoned, or that had failed before its cancellation: the same',
+  inheritedCleanupError: 'except for visitors: the first `cleanupError` among the expired runs with this id',
   isCancelling: 'true from a cancellation until the run has ended',
   refused:
     'after a cancellation, except for visitors: up to eight steps that it has kept from beginning, with `kind` and `name`',
@@ -219,7 +220,7 @@ const LIST: RouteDescription = {
   path: WORKFLOW,
   query: {
     state:
-      'only the runs in this state, or with `cleanup-failed` those that have a `cleanupError`. Default: all, one state after the other',
+      'only the runs in this state, or with `cleanup-failed` those that have a `cleanupError` or an `inheritedCleanupError`. Default: all, one state after the other',
     limit: 'the most runs on the page, 1 to 1,000. Default: 100',
     next: 'the `next` of the previous page'
   },
@@ -238,7 +239,7 @@ const COUNT: RouteDescription = {
   query: { name: 'only this workflow' },
   answer: {
     workflows:
-      'of each: `name`, in `runs` the number for each state, and `failedCleanups` if runs have a `cleanupError`'
+      'of each: `name`, in `runs` the number for each state, and `failedCleanups` if runs are listed as `cleanup-failed`'
   },
   errors: ['a class']
 }

@@ -47,8 +47,10 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly error?: RunError
   /** Set from a cancellation until the run has ended. */
   readonly isCancelling?: true
-  /** For a run that has ended: what a cleanup threw, or CLEANUP_ABANDONED if one was cut short. After a cancellation also REQUEST_UNANSWERED, or the error of a run that had failed. A new run inherits it from an expired one with the same id. */
+  /** For a run that has ended: what a cleanup threw, or CLEANUP_ABANDONED if one was cut short. After a cancellation also REQUEST_UNANSWERED, or the error of a run that had failed. */
   readonly cleanupError?: RunError
+  /** The first `cleanupError` among the expired runs with this id, which keeps the id listed. Visitors do not get it. */
+  readonly inheritedCleanupError?: RunError
   /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
   readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]
   /** Up to eight requests that may have taken effect: those without a response after a cancellation, and repetitions that have stayed in doubt. Visitors do not get them. */

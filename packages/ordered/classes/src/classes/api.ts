@@ -56,7 +56,7 @@ export interface Classes extends IndexReader, RoomCommands {
   runs(name: string, options?: RunsOptions): Promise<RunsPage>
   /** Counts the runs of a workflow by their state. */
   countRuns(name: string): Promise<RunCounts>
-  /** How many of the runs have a `cleanupError`. Undefined until release 0.6.0 or later has deployed the workflow. */
+  /** How many of the runs have a `cleanupError` or an `inheritedCleanupError`. Undefined until release 0.6.0 or later has deployed the workflow. */
   countFailedCleanups(name: string): Promise<number | undefined>
   /** Whether leaders keep answers by session. The gateway then lets clients number their calls. */
   hasSessions?(): boolean

@@ -1,5 +1,6 @@
 // Counts what the runs of workflows do at this node, for the metrics. It compares a run's state before and after an event
 // (sandbox/src/guest/workflows/run.js), so the code of a workflow reports nothing itself.
+import type { RunStatus } from '@halley/aso/run'
 import type { Counters } from '@halley/local-client'
 import type { EncodedValue } from '@halley/model'
 import { fieldsOfRun } from './rules.ts'
@@ -8,6 +9,13 @@ const ENDS: Readonly<Record<string, Parameters<Counters['add']>[0]>> = {
   completed: 'runsCompleted',
   cancelled: 'runsCancelled',
   failed: 'runsFailed'
+}
+
+/** Marks the failure of an expired run, which was counted when that run ended (sandbox/src/guest/workflows/inheritance.js). */
+const INHERITED = /^in an earlier run with this id, which ended at /
+
+function hasCleanupFailed({ cleanupError }: Partial<RunStatus>): boolean {
+  return cleanupError !== undefined && !INHERITED.test(cleanupError.message)
 }
 
 export function countRunEvent(
@@ -25,7 +33,7 @@ export function countRunEvent(
   const isDismissed = from.state === 'failed' && to.state === 'cancelled'
   if (from.endedAt !== undefined && to.endedAt !== from.endedAt && !isDismissed && !isNew)
     counters.add('runsResumed')
-  const isCounted = isDismissed && from.cleanupError !== undefined
-  if (hasEnded && to.cleanupError !== undefined && !isCounted) counters.add('runCleanupsFailed')
+  const isCounted = isDismissed && hasCleanupFailed(from)
+  if (hasEnded && hasCleanupFailed(to) && !isCounted) counters.add('runCleanupsFailed')
   if (hasEnded) counters.add(ENDS[to.state] ?? 'runsFailed')
 }

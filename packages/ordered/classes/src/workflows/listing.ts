@@ -1,12 +1,12 @@
 // Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
 // among ten runs and among a million.
-import { RUN_FILTERS, RUN_STATES, type RunFilter, type RunState } from '@halley/aso/run'
+import { RUN_FILTERS, RUN_STATES, type RunFilter, type RunState, type RunStatus } from '@halley/aso/run'
 import type { IndexItem } from '@halley/class-model'
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {
-  /** `cleanup-failed` selects the runs that have a `cleanupError`. Default: all runs, one state after the other. */
+  /** `cleanup-failed` selects the runs that have a `cleanupError` or an `inheritedCleanupError`. Default: all runs, one state after the other. */
   readonly state?: RunFilter | undefined
   /** The most runs on the page, 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined
@@ -24,7 +24,7 @@ export interface ListedRun {
   readonly endedAt?: number
   /** The code of the error of a failed or cancelled run. */
   readonly code?: string
-  /** The code of its `cleanupError`. */
+  /** The code of its `cleanupError`. If it has none, the list `cleanup-failed` gives that of its `inheritedCleanupError`. */
   readonly cleanupError?: string
 }
 
@@ -42,8 +42,18 @@ const INDEX = 'runs'
 /** A workflow that an earlier release of Halley has deployed lacks this index. */
 const FAILED_CLEANUPS = 'failedCleanups'
 
+/** How many runs of a page are asked for their status at once. */
+const STATUSES_IN_FLIGHT = 32
+
+/** A listed run may have been deleted since, and a visitor that may list runs may not be allowed to follow them. */
+const NO_STATUS = ['RUN_UNKNOWN', 'RUN_FORBIDDEN']
+
+interface RunReader extends IndexReader {
+  call(name: string, id: string, method: 'status', args: []): Promise<{ readonly value?: unknown }>
+}
+
 export async function listRuns(
-  index: IndexReader,
+  index: RunReader,
   name: string,
   { state, limit, next }: RunsOptions = {}
 ): Promise<RunsPage> {
@@ -58,7 +68,34 @@ export async function listRuns(
     throw invalidRequest(
       `an earlier release has deployed ${name}; deploy it again to list its failed cleanups`
     )
-  return { runs: page.items.map(runOf), ...(page.next !== undefined && { next: page.next }) }
+  const indexed = page.items.map(runOf)
+  const runs = state === 'cleanup-failed' ? indexed : await withOwnErrors(index, name, indexed)
+  return { runs, ...(page.next !== undefined && { next: page.next }) }
+}
+
+/** The index does not show whether a failed cleanup is that of an expired run with the same id, so the runs that have one are asked. */
+async function withOwnErrors(
+  reader: RunReader,
+  name: string,
+  runs: readonly ListedRun[]
+): Promise<ListedRun[]> {
+  const checked = async (run: ListedRun): Promise<ListedRun> => {
+    const { cleanupError, ...clean } = run
+    if (cleanupError === undefined) return run
+    try {
+      const { value } = await reader.call(name, run.id, 'status', [])
+      return (value as RunStatus).cleanupError === undefined ? clean : run
+    } catch (error) {
+      if (error instanceof HalleyError && NO_STATUS.includes(error.code)) return run
+      throw error
+    }
+  }
+  const all: ListedRun[] = []
+  for (let at = 0; at < runs.length; at += STATUSES_IN_FLIGHT) {
+    const batch = runs.slice(at, at + STATUSES_IN_FLIGHT)
+    all.push(...(await Promise.all(batch.map(checked))))
+  }
+  return all
 }
 
 export async function countRuns(index: IndexReader, name: string): Promise<RunCounts> {

@@ -205,6 +205,10 @@ function addResume(parent: Command, terminal: Terminal): void {
         if (status.state === 'failed' || status.cleanupError) throwIfFailed(status)
         const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
         terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
+        if (status.inheritedCleanupError && !options.json)
+          terminal.err(
+            `It stays listed until you delete it, because a cleanup has failed ${showError(status.inheritedCleanupError)}`
+          )
       }
       if (id !== undefined) return resume(id)
       let [listed, tried, failed] = [0, 0, 0]

@@ -40,6 +40,7 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
       ['result', showValue(result)],
       ['error', error && showError(error)],
       ['cleanup', cleanupError && showError(cleanupError)],
+      ['earlier cleanup', status.inheritedCleanupError && showError(status.inheritedCleanupError)],
       ['refused', showSteps(status.refused)],
       ['unanswered', showSteps(status.unanswered)]
     ]),

@@ -212,11 +212,14 @@ function ValueCard({ title, ...shown }: { title: string; value: unknown; lines?:
 }
 
 function Outcome({ status }: { readonly status: RunStatus }) {
-  const { error, cleanupError, refused, unanswered, result, progress } = status
+  const { error, cleanupError, inheritedCleanupError, refused, unanswered, result, progress } = status
   return (
     <>
       {error !== undefined && <Failure error={error} />}
       {cleanupError !== undefined && <Failure error={cleanupError} lead="Its cleanup has failed: " />}
+      {inheritedCleanupError !== undefined && (
+        <Failure error={inheritedCleanupError} lead="A cleanup has failed " />
+      )}
       <ValueCard title="Refused after the cancellation" value={refused?.map(({ name }) => name)} />
       <ValueCard title="Requests without a response" value={unanswered?.map(({ name }) => name)} />
       <ValueCard title="Result" value={result} />
