@@ -173,7 +173,7 @@ class BackupRun {
   /** Whether the named nodes are a part of a backup that has enough copies, and are too few to replace it. */
   #namesTooFewOf(earlier: Backup): boolean {
     const nodes = new Set(nodesIn(earlier))
-    const isPart = nodes.isSupersetOf(this.#targets) && nodes.size > this.#targets.size
+    const isPart = nodes.isSupersetOf(this.#targets)
     return isPart && nodes.size >= earlier.needed && this.#targets.size < this.#neededCopies()
   }
 
