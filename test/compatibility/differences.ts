@@ -31,5 +31,15 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       "It expects a run to report an expired run's `cleanupError` as its own, which made programs of 0.6.0 refund twice."
   })),
+  ...[
+    "the former owner's concurrent code",
+    'a fix beats a concurrent update',
+    'replaced code neither passes a pin',
+    "the owner's replaced code goes with its own object"
+  ].map((test) => ({
+    file: 'packages/measuring/testing/test/object-owners.test.ts',
+    test,
+    reason: 'It expects code that a deploy has replaced to keep answering gets.'
+  })),
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]

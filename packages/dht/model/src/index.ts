@@ -26,6 +26,7 @@ export * from './entries.ts'
 export * from './errors.ts'
 export * from './failure.ts'
 export * from './http.ts'
+export { withoutFailureMessages } from './inspection.ts'
 export * from './instance.ts'
 export * from './key.ts'
 export { fromLegacyElapsed } from './legacy/callers.ts'
@@ -58,17 +59,28 @@ export * from './reads.ts'
 export * from './record/capacity.ts'
 export type { Code, RemovedFields } from './record/code.ts'
 export { contentDigest, digestOf } from './record/digests.ts'
+export { areRelated, type Basis } from './record/history.ts'
 export { clientTimeOf, hasSeen, isRemnant, knowsWritesOf, namesOf, writesOf } from './record/lineage.ts'
 export * from './record/object-timers.ts'
 export * from './record/owned.ts'
 export * from './record/ownership.ts'
 export { type Pruning, prune } from './record/pruning.ts'
 export * from './record/receipts.ts'
+export {
+  combine,
+  groupByState,
+  latestExpiry,
+  shareSettings,
+  successorsAmong,
+  withCodeOf
+} from './record/reconcile.ts'
 export * from './record/record.ts'
 export * from './record/revision.ts'
 export * from './record/seniority.ts'
+export * from './record/siblings.ts'
 export * from './record/sources.ts'
 export * from './record/timer.ts'
+export { UPGRADE_FAILURE_CHARACTERS, type UpgradeFailure } from './record/upgrade-failure.ts'
 export * from './record/version.ts'
 export * from './request.ts'
 export * from './routing.ts'

@@ -45,3 +45,7 @@ function checkCount(name: string, value: unknown, max: number): number {
     `${name} is ${String(value)}; a whole number from 1 to ${max} is allowed`
   )
 }
+
+export function sameQuorum(a: Quorum | undefined, b: Quorum | undefined): boolean {
+  return a?.n === b?.n && a?.r === b?.r && a?.w === b?.w
+}

@@ -15,6 +15,7 @@ import type { Quorum } from './quorum.ts'
 import type { OwnerClaim } from './record/ownership.ts'
 import type { ObjectRecord } from './record/record.ts'
 import type { Timer, TimerFailure } from './record/timer.ts'
+import type { UpgradeFailure } from './record/upgrade-failure.ts'
 import type { Dot, VersionVector } from './record/version.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
@@ -242,6 +243,8 @@ export interface VersionSummary {
   readonly rows?: Totals
   readonly timers?: readonly Timer[]
   readonly timerFailures?: readonly TimerFailure[]
+  /** Why a concurrent deploy could not upgrade this version. It is kept, but its code does not run. */
+  readonly upgradeFailure?: UpgradeFailure
   readonly writtenAt: Millis
   readonly expiresAt?: Millis
 }

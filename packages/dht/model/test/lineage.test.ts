@@ -8,12 +8,11 @@ import {
   applyEdits,
   type Edit,
   EMPTY_RECORD,
-  liveSiblings,
   merge,
   type ObjectRecord,
-  ownQuorum,
   type Sibling
 } from '../src/record/record.ts'
+import { liveSiblings, ownQuorum } from '../src/record/siblings.ts'
 import { covers, type Dot } from '../src/record/version.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
 import { actor, show, showDot, sibling, vector } from './words.ts'

@@ -1,14 +1,8 @@
 // A single record: new versions, what a reader sees, and equal versions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  applyEdits,
-  distinctSiblings,
-  dotsOfEquals,
-  liveSiblings,
-  nextDot,
-  type Sibling
-} from '../src/record/record.ts'
+import { applyEdits, nextDot, type Sibling } from '../src/record/record.ts'
+import { distinctSiblings, dotsOfEquals, liveSiblings } from '../src/record/siblings.ts'
 import { actor, dot, record, show, showDot, sibling } from './words.ts'
 
 function shown(siblings: readonly Sibling[]): string {

@@ -80,7 +80,11 @@ describe('the timers of several versions', () => {
       [timer('beat', 100, 50), timer('once', 70), timer('only', 9)],
       [timer('beat', 60, 20), timer('once', 80)]
     )
-    assert.deepEqual(mergeTimers(siblings), [timer('beat', 100, 20), timer('once', 70), timer('only', 9)])
+    assert.deepEqual(mergeTimers(siblings.flatMap(({ timers = [] }) => timers)), [
+      timer('beat', 100, 20),
+      timer('once', 70),
+      timer('only', 9)
+    ])
   })
 
   it('are due for the object, and for the replica', () => {

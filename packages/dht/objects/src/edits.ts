@@ -5,6 +5,8 @@
 // dots that it replaces. `local` is this replica's private data, and `ticks` the last tick that it has run of each timer with on: 'replica'.
 
 import {
+  areSameBytes,
+  type Basis,
   type Content,
   covers,
   type Dot,
@@ -13,6 +15,7 @@ import {
   type EncodedValue,
   INCARNATION_DIGITS,
   includesDot,
+  isStoredAs,
   type Millis,
   type Mutable,
   namesOf,
@@ -20,7 +23,9 @@ import {
   outrankedIn,
   packLocal,
   receiptsIn,
+  reconciledSiblings,
   type Sibling,
+  sameDot,
   type Ticks,
   UNSTORED,
   type VersionVector,
@@ -31,15 +36,14 @@ import type { Succeeded } from './invocation.ts'
 import { hasRivals, present } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
-/**
- * The dots that an edit of a live version supersedes: those of all versions that are equal to it, or of the versions that it was merged
- * from.
- */
-export function dotsOf(
-  { record, made }: Pick<EventFacts, 'record' | 'made'>,
-  sibling: Sibling
-): readonly Dot[] {
-  return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
+/** The dots that an edit of a live version supersedes: those of the versions that it stands for, or that it was made from. */
+export function dotsOf({ record, made, standsFor }: EventFacts, sibling: Sibling): readonly Dot[] {
+  return made.get(sibling) ?? standsFor?.get(sibling.dot) ?? dotsOfEquals(reconciledSiblings(record), sibling)
+}
+
+/** The basis of an edit that continues a live version. */
+export function basisOf({ record }: EventFacts, version: Sibling): Basis | undefined {
+  return version.dot === UNSTORED ? undefined : { version, siblings: record.siblings }
 }
 
 /** The edit that stores a handler's changes to its version. Without changes: the version itself if onMerge has just made it, or else undefined. */
@@ -54,7 +58,7 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
   content.writtenAt = facts.now
   if ((timers ?? outcome.timers) !== undefined)
     Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
-  return { supersedes, content }
+  return { supersedes, content, basis: basisOf(facts, sibling) }
 }
 
 function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable<Content> {
@@ -62,17 +66,31 @@ function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable
 }
 
 /** The edit that stores a version which a merge, an upgrade or a constructor has made in this event. Undefined for other versions. */
-export function mergeEdit({ made }: EventFacts, sibling: Sibling): Edit | undefined {
-  const supersedes = made.get(sibling)
-  if (supersedes === undefined) return undefined
-  const { dot, ...content } = sibling
-  return dot === UNSTORED ? { supersedes, content } : { supersedes, content, derived: 'unchanged' }
+export function mergeEdit(facts: EventFacts, sibling: Sibling): Edit | undefined {
+  return facts.made.has(sibling) ? storingEdit(facts, sibling) : undefined
 }
 
-/** The stored versions behind a live one: those that are equal to it, or that it was made from. */
-export function storedAs(facts: Pick<EventFacts, 'record' | 'made'>, sibling: Sibling): readonly Sibling[] {
+/** The edit that stores a live version as the event sees it. */
+export function storingEdit(facts: EventFacts, sibling: Sibling): Edit {
+  const supersedes = dotsOf(facts, sibling)
+  const { dot, ...content } = sibling
+  if (dot === UNSTORED) return { supersedes, content }
+  return { supersedes, content, basis: basisOf(facts, sibling), derived: 'unchanged' }
+}
+
+/** Whether the record lacks something of a live version: it was made in this event, or has parts of its siblings. */
+export function isUnstored(facts: EventFacts, sibling: Sibling): boolean {
+  return (
+    facts.made.has(sibling) || dotsOf(facts, sibling).some((dot) => !isStoredAs(facts.record, dot, sibling))
+  )
+}
+
+/** The stored versions that have given a live one its state. */
+export function storedAs(facts: EventFacts, sibling: Sibling): readonly Sibling[] {
   const dots = dotsOf(facts, sibling)
-  return facts.record.siblings.filter(({ dot }) => includesDot(dots, dot))
+  const all = facts.record.siblings.filter(({ dot }) => includesDot(dots, dot))
+  const { state } = all.find(({ dot }) => sameDot(dot, sibling.dot)) ?? sibling
+  return all.filter((stored) => areSameBytes(stored.state, state))
 }
 
 export function tombstone(

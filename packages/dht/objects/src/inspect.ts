@@ -19,7 +19,9 @@ import {
   type ReplicaSummary,
   ROWS_TABLE,
   type Sibling,
-  type VersionSummary
+  successorsAmong,
+  type VersionSummary,
+  withoutFailureMessages
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
@@ -59,13 +61,15 @@ type Asking = Pick<Turn, 'request' | 'caller'> & { readonly options: { readonly 
 
 /** @param versions with their owners verified */
 export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSummary[] {
-  return versions.map((version) => {
-    const { timerFailures: all } = version
-    if (all === undefined) return summary(version)
-    const timerFailures = maySeeState(turn, version, versions)
-      ? all
-      : all.map(({ message: _, ...rest }) => rest)
-    return { ...summary(version), timerFailures }
+  const successors = successorsAmong(versions)
+  // Replaced code comes first, because tools take the last version for the object.
+  const ordered = versions.toSorted((a, b) => Number(successors.has(b)) - Number(successors.has(a)))
+  return ordered.map((version) => {
+    const successor = successors.get(version)
+    const upgradeFailure = successor && version.upgradeFailure
+    const all = { ...summary(version), ...defined({ timerFailures: version.timerFailures, upgradeFailure }) }
+    // The new code decides what a get shows of a version that it will upgrade.
+    return maySeeState(turn, successor ?? version, versions) ? all : withoutFailureMessages(all)
   })
 }
 

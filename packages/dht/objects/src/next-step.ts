@@ -19,6 +19,7 @@ import {
   type ObjectRecord
 } from '@halley/model'
 import { bucketPutStep } from './events/bucket.ts'
+import { withCatchUp } from './events/catch-up.ts'
 import { pinMismatch, preconditionFailure, topicTakeover, withImpliedContext } from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
@@ -80,7 +81,7 @@ export function needsPermissionAnyway({ request, caller, live }: EventFacts): bo
 export function nextStep(facts: EventFacts): Step {
   const step = isOrdered(facts.request.key)
     ? orderedStep(facts, replicatedStep)
-    : withReceipt(replicatedStep(facts), facts)
+    : withReceipt(withCatchUp(facts, replicatedStep), facts)
   if (step.do !== 'commit') return step
   for (const { content } of step.edits) {
     const failure = timersFull(content?.timers)

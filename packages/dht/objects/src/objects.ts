@@ -44,6 +44,7 @@ import {
   OUT_OF_TURN,
   type PutRequest,
   type ReadObject,
+  reconciledSiblings,
   sentBytes,
   TransitMap,
   withUnknownOutcome
@@ -64,6 +65,7 @@ import { CLOCK_UNCHECKED, clockFailure, clockOff, lifetimeFailure } from './cloc
 import { OBJECTS_COUNTS } from './counts.ts'
 import { packedLocal } from './edits.ts'
 import type { ObjectsEffect } from './effects.ts'
+import { awaitingUpgrade } from './events/catch-up.ts'
 import { withoutVoidEffects } from './events/class-upgrade.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { enforceRestriction, mayCall, shouldDecline } from './events/direct.ts'
@@ -258,7 +260,7 @@ export class Objects {
     if (request.op === 'inspect') {
       const accounts = { ...this.#init, spending: this.spending, chains: this.#chains }
       const spent = budgetUsageOf(accounts, object, turn, now)
-      const siblings = object.record.siblings.map((version) =>
+      const siblings = reconciledSiblings(object.record).map((version) =>
         this.#replicaFailures.addTo(request.key, version)
       )
       const versions = summaries(turn, this.#owners.verified(request.key, siblings))
@@ -277,7 +279,8 @@ export class Objects {
     const facts = this.#see(turn, object)
     if (shouldDecline(request, object, facts.live, this.#init.self, facts))
       return this.#end(turn, DECLINED, false)
-    if (request.op === 'get' && needsNoHandler(request, facts.live)) return this.#advance(turn)
+    const isPlainGet = request.op === 'get' && needsNoHandler(request, facts.live)
+    if (isPlainGet && awaitingUpgrade(facts).length === 0) return this.#advance(turn)
     if (this.#mailboxes.inside(request.key) === id) return this.#advance(turn)
     // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor has.
     turn.phase = 'waiting'

@@ -4,6 +4,7 @@
 //   - An object becomes a key's only by that key's own request: when it creates the object, or adopts it. Handing it on only says who may adopt it.
 //   - Values and deletes are left to the handlers. But no value may replace the object, or stand beside it.
 import {
+  areRelated,
   type Content,
   claimOf,
   defined,
@@ -25,6 +26,7 @@ import {
   termsOf,
   titleOf
 } from '@halley/model'
+import type { Replaced } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
 /** Whether the holder of the public key has signed the text. It may throw if the key is malformed. */
@@ -90,6 +92,11 @@ export function asClaimed(request: PutRequest, content: Content, former?: Owners
 
 export function changesHands({ key, handTo = key }: OwnerClaim, ownership: Ownership | undefined): boolean {
   return titleOf(ownership) !== titleOf({ key, handTo })
+}
+
+/** Whether a former owner's code has made the state, which the present owner then has to vouch for. */
+export function needsAdoption({ version, successor }: Replaced): boolean {
+  return version.ownership?.key !== successor.ownership?.key && !areRelated(version, successor)
 }
 
 /** Why the object is not the one that the reader demands. As with a pin, a get or a delete of an absent object passes. */

@@ -38,10 +38,16 @@ import { deploys, pinOf, type TurnRequest } from './turn-request.ts'
 export interface Rivalry {
   /** The incarnations that have no say in the event. */
   readonly outranked: ReadonlySet<string>
-  /** The signatures of the owners' deploys whose versions have no say (owned-versions.ts). */
-  readonly outdated?: ReadonlySet<string | undefined>
   /** The versions that the event neither sees nor supersedes. */
   readonly passedOver: readonly Sibling[]
+  /** Those of them that belong to the event's object, and only lack its new code (current-versions.ts). */
+  readonly replaced?: readonly Replaced[]
+}
+
+export interface Replaced {
+  readonly version: Sibling
+  /** The sibling that has the new code. */
+  readonly successor: Sibling
 }
 
 /** What the functions need of the facts of an event (step.ts). */
@@ -124,13 +130,8 @@ function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sib
   }
 }
 
-export function hasSay(
-  { rivalry }: Pick<Versions, 'rivalry'>,
-  { born, ownership }: Pick<Sibling, 'born' | 'ownership'>
-): boolean {
-  return (
-    rivalry === undefined || !(rivalry.outranked.has(born) || rivalry.outdated?.has(ownership?.signature))
-  )
+export function hasSay({ rivalry }: Pick<Versions, 'rivalry'>, { born }: Pick<Sibling, 'born'>): boolean {
+  return rivalry === undefined || !rivalry.outranked.has(born)
 }
 
 /** The live versions that decide the event. */

@@ -35,7 +35,7 @@ import { hasDeployedLimits } from './budgets/trust.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
 import type { ObjectsOptions } from './options.ts'
 import type { ReplicaTick } from './replica-failures.ts'
-import { hasRivals, partOf, type Rivalry } from './rivals.ts'
+import { hasRivals, partOf, present, type Rivalry } from './rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
@@ -53,9 +53,11 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
-  /** The object's live versions (neither deleted nor expired), in the order of their dots. Equal versions count as one. */
+  /** The object's live versions (neither deleted nor expired), in the order of their dots. One stands for all that count as one. */
   readonly live: readonly Sibling[]
-  /** Present if the versions do not count alike. Then `live` has only those that rivals.ts and owned-versions.ts select, in their order. */
+  /** If the record has siblings: the stored versions that each live one stands for, by its dot (distinct-versions.ts). */
+  readonly standsFor?: ReadonlyMap<Dot, readonly Dot[]>
+  /** Present if the versions do not count alike. Then `live` has only those that rivals.ts and current-versions.ts select, in their order. */
   readonly rivalry?: Rivalry | undefined
   /** Live versions that a merge, an upgrade or a constructor has made in this event. They are not stored yet. Each has the dots that it replaces. */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>
@@ -176,8 +178,8 @@ export function invoke(
 }
 
 /** The incarnation of the live version whose state this is. Null if there is none, as for the new object of a put. */
-function incarnationWith({ live }: EventFacts, state: EncodedValue | undefined): string | null {
-  return live.find((version) => version.state === state)?.born ?? null
+function incarnationWith(facts: EventFacts, state: EncodedValue | undefined): string | null {
+  return present(facts).find((version) => version.state === state)?.born ?? null
 }
 
 /** The first invocation has the seed of its event. */
@@ -219,6 +221,20 @@ export function localChange(facts: EventFacts): { local?: EncodedValue } {
   for (const outcome of facts.outcomes)
     if (outcome.ok && outcome.localChanged && local !== null) return { local }
   return {}
+}
+
+/** Runs the rest of the event, on the versions that its first `invocationCount` invocations have made. */
+export function nextStage<C extends EventFacts>(
+  facts: C,
+  invocationCount: number,
+  event: (facts: C) => Step
+): Step {
+  const local = localChange({ ...facts, outcomes: facts.outcomes.slice(0, invocationCount) })
+  // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps the seeds distinct.
+  const seed = (): string => `${facts.seed()}+`
+  const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
+  // What the earlier stages did to the replica's private data (`local`) is kept only if the event writes a version. A later stage's `local` overrides it.
+  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
 /** The step that fails a request because the handler has refused it. */

@@ -3,6 +3,7 @@
 // what is derived from it; objects.ts advances it. A turn's phase says what it is waiting for.
 
 import {
+  activeSiblings,
   type Caller,
   type ClientResponse,
   type Commit,
@@ -11,14 +12,11 @@ import {
   correctForClockRollback,
   type Dot,
   distinctSiblings,
-  dotsOfEquals,
   holderOf,
-  includesDot,
   isBucket,
   isGetOrCall,
   liveSiblings,
   type Millis,
-  mergeTimers,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,
@@ -31,17 +29,18 @@ import {
   type Usage,
   unpackTicks,
   type WriteResponse,
-  withoutOutranked
+  withoutReplaced
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
 import type { Charge } from './budgets/senders.ts'
 import type { Spender, Trigger } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
+import { selectCurrent } from './current-versions.ts'
+import { withDistinctVersions } from './distinct-versions.ts'
 import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
-import { selectOwned } from './owned-versions.ts'
 import type { Owners } from './owners.ts'
-import { asHeirOf, hasSay, localFor, present, select } from './rivals.ts'
+import { localFor, present, select } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, CommitStep, EventFacts } from './step.ts'
 import { actsAsOwner, isBackground, isForWatcher, type TurnRequest } from './turn-request.ts'
@@ -149,6 +148,7 @@ export interface Turn {
 }
 
 const NONE_MADE: EventFacts['made'] = new Map()
+const NO_TICKS: EventFacts['ticks'] = new Map()
 
 /** What a turn has read of its object, from a quorum or from this node's copy. */
 export type SeenObject = Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'>
@@ -163,10 +163,8 @@ export function factsOf(
   const { record, local, quorum, attachments, term } = object
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const verified = owners.verified(request.key, correctForClockRollback(liveSiblings(record, now), now))
-  const { live: alive, rivalry } = selectOwned(request, record, select(turn, record, verified))
-  const live = alive.length < 2 ? alive : distinctVersions(alive, { options, rivalry })
-  const incarnations = local === null ? [] : present({ live, rivalry }).map(({ born }) => born)
-  return {
+  const { live, rivalry } = selectCurrent(request, record, select(turn, record, verified))
+  const seen: EventFacts = {
     request,
     key: request.key,
     caller,
@@ -174,10 +172,10 @@ export function factsOf(
     live,
     rivalry,
     made: NONE_MADE,
-    local: localFor({ live, rivalry, options }, local),
+    local: null,
     attachments,
     term,
-    ticks: unpackTicks(incarnations, local),
+    ticks: NO_TICKS,
     options,
     target,
     isWritingCall,
@@ -188,21 +186,10 @@ export function factsOf(
     seed: () => seeds.of(turn.id),
     outcomes
   }
-}
-
-function distinctVersions(
-  alive: readonly Sibling[],
-  facts: Pick<EventFacts, 'options' | 'rivalry'>
-): Sibling[] {
-  return distinctSiblings(alive).map((sibling) => {
-    const dots = dotsOfEquals(alive, sibling)
-    if (dots.length < 2) return sibling
-    const equals = alive.filter(({ dot }) => includesDot(dots, dot))
-    // Equal versions may have different timers, because each coordinator sets them by its own clock.
-    const timers = mergeTimers(equals.filter((equal) => hasSay(facts, equal)))
-    const version = timers.length === 0 ? sibling : { ...sibling, timers }
-    return sibling.code === undefined ? version : asHeirOf(version, equals, facts)
-  })
+  const facts = live.length < 2 ? seen : withDistinctVersions(seen)
+  if (local === null) return facts
+  const incarnations = present(facts).map(({ born }) => born)
+  return { ...facts, local: localFor(facts, local), ticks: unpackTicks(incarnations, local) }
 }
 
 /** Who pays for a handler: the object, and its owning node. For code that comes with the request, the caller's node pays instead. */
@@ -275,8 +262,8 @@ function describeVersions(
   { code, over }: PutRequest,
   now: Millis
 ): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
-  const live = distinctSiblings(liveSiblings(record, now))
-  const currentHash = liveSiblings(withoutOutranked(record), now).at(-1)?.code?.hash
+  const live = distinctSiblings(withoutReplaced(liveSiblings(record, now)))
+  const currentHash = activeSiblings(record, now).at(-1)?.code?.hash
   const isCodeRefused =
     code !== undefined && over !== 'rehearse' && !live.some((version) => version.code?.source === code)
   return {

@@ -33,7 +33,10 @@ it('a response for 0.6.0 has nothing that it would refuse', () => {
     ],
     [{ op: 'put', ttlIgnored: true, warnings: [] }, { op: 'put' }],
     [
-      { op: 'inspect', versions: [{ owner: 'A', ownedBy, handedTo: 'nobody', timerFailures }] },
+      {
+        op: 'inspect',
+        versions: [{ owner: 'A', ownedBy, handedTo: 'nobody', timerFailures, upgradeFailure: {} }]
+      },
       { op: 'inspect', versions: [{ owner: 'A' }] }
     ]
   ])

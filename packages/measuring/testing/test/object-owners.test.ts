@@ -270,15 +270,18 @@ describe('after a partition', () => {
     await all.heal()
     await assert.rejects(right.deploy('k', { code: v3, ...asAnn }), NOT_OWNER)
     await assert.rejects(right.get('k', ofAnn), MISMATCH)
-    assert.deepEqual([await answers(right, ofBen), await answers(right)], [['v1'], ['v2', 'v1']])
+    assert.deepEqual([await answers(right, ofBen), await answers(right)], [['v1'], ['v1']])
+    const failures = async () =>
+      (await right.inspect('k')).versions.flatMap(({ upgradeFailure }) => upgradeFailure?.code ?? [])
+    assert.deepEqual(await failures(), ['NOT_OWNER'])
     await right.deploy('k', { code: v3, ...asBen })
-    assert.deepEqual(await answers(right), ['v2', 'v3'])
+    assert.deepEqual([await answers(right), await failures()], [['v3'], ['NOT_OWNER']])
     await right.deploy('k', { code: v3, ...asBen, adopt: true })
-    assert.deepEqual(await answers(right), ['v3'])
+    assert.deepEqual([await answers(right), await failures()], [['v3'], []])
   })
 
   for (const open of [true, false])
-    test(`a fix beats a concurrent update, which the next deploy merges${open ? '' : ', in a private cluster'}`, async () => {
+    test(`a fix upgrades and merges a concurrent update${open ? '' : ', in a private cluster'}`, async () => {
       const stubborn = `export default {
         text: '',
         onGet({ payload }) { return 'old' + (payload ?? '') },
@@ -290,13 +293,9 @@ describe('after a partition', () => {
       const { left, right } = all
       await left.deploy('k', { code: fixed, ...asAnn })
       await right.put('k', { value: { text: 'concurrent' } })
+      await left.put('k', { value: { text: 'later' }, ...ofAnn })
       await all.heal()
-      assert.deepEqual(await answers(right, { ...ofAnn, payload: 'password' }), ['old', 'fixed'])
-      await right.put('k', { value: { text: 'later' }, ...ofAnn })
-      const { value } = await right.deploy('k', { code: fixed, ...asAnn, dryRun: true })
-      assert.deepEqual(value, { text: 'concurrent' })
-      await right.deploy('k', { code: fixed, ...asAnn })
-      assert.deepEqual(await answers(right), ['fixed'])
+      assert.deepEqual(await answers(right, { ...ofAnn, payload: 'password' }), ['fixed'])
       assert.deepEqual((await right.deploy('k', { code: fixed, ...asAnn, dryRun: true })).value, {
         text: 'concurrent,later'
       })
@@ -309,7 +308,7 @@ describe('after a partition', () => {
     const { code: pin } = await left.deploy('k', { code: shown('v2'), ...asAnn })
     await right.put('k', { value: { text: 'concurrent' } })
     await all.heal()
-    assert.deepEqual([await answers(right), await answers(right, { pin })], [['v1', 'v2'], ['v2']])
+    assert.deepEqual([await answers(right), await answers(right, { pin })], [['v2'], ['v2']])
     const sources = JSON.stringify(await right.source('k'))
     assert.deepEqual([sources.includes("'v1'"), sources.includes("'v2'")], [false, true])
   })
@@ -341,9 +340,9 @@ describe('after a partition', () => {
     await left.deploy('j', { code: v2, ...asAnn })
     await right.put('j', { value: { text: 'concurrent' }, ...ofAnn })
     await all.heal()
-    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v1', 'v2'])
+    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v2'])
     await right.deploy('j', { code: version('v4'), ...asBen, adopt: true })
-    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v1', 'v2'])
+    assert.deepEqual(await answers(right, ofAnn, 'j'), ['v2'])
     await right.delete('j', ofAnn)
     assert.deepEqual(await answers(right, {}, 'j'), ['v4'])
   })

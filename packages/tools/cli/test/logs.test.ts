@@ -98,3 +98,11 @@ test('logs fails if a node does not answer', async () => {
   assert.equal(code, 1)
   assert.match(err, /NODE_UNREACHABLE/)
 })
+
+test('inspect says why a version was not upgraded', async (t) => {
+  const node = new FakeNode()
+  const upgradeFailure = { codeHash: 'a'.repeat(64), code: 'HANDLER_THREW', message: 'no letters' }
+  node.inspecting = async () => ({ ...INSPECTED, versions: [{ ...INSPECTED.versions[0]!, upgradeFailure }] })
+  const { out } = await captured('inspect', 'k', '--node', await logging(t, [], node))
+  assert.match(out, /not upgraded .*HANDLER_THREW: no letters/)
+})

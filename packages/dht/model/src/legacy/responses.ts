@@ -1,8 +1,10 @@
 // Responses as earlier releases read them. They refuse a flag that they do not know, both in a message and in the receipt that a group has stored.
 import type { ClientResponse } from '../request.ts'
 
-/** The response without the warnings of a put. */
+/** The response without the warnings of a put, and without failed upgrades. */
 export function toResponseOf07(response: ClientResponse): ClientResponse {
+  if (response.ok && response.op === 'inspect')
+    return { ...response, versions: response.versions.map(({ upgradeFailure, ...version }) => version) }
   if (!('warnings' in response)) return response
   const { warnings: _, ...earlier } = response
   return earlier

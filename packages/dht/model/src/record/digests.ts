@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto'
 import type { Key } from '../key.ts'
 import { type Bits64, hashBits } from '../positions.ts'
 import { titleOf } from './ownership.ts'
-import { distinctSiblings, type ObjectRecord } from './record.ts'
+import { sameContent } from './reconcile.ts'
+import type { ObjectRecord } from './record.ts'
 
 /** 64 bits of SHA-256 over the key, the version vector and the dots of the siblings. */
 export function digestOf(key: Key, { context, siblings }: ObjectRecord): Bits64 {
@@ -27,7 +28,9 @@ export const CONTENT_DIGEST_BYTES = 8
  */
 export function contentDigest({ siblings }: Pick<ObjectRecord, 'siblings'>): Uint8Array {
   if (siblings.length === 0) return new Uint8Array(0)
-  const digests = distinctSiblings(siblings).map((sibling) => {
+  // Earlier releases compute the same digest, so it covers the versions as they are stored.
+  const distinct = siblings.filter((one) => siblings.findLast((other) => sameContent(one, other)) === one)
+  const digests = distinct.map((sibling) => {
     const { kind, code, state, quorum, born, expiresAt } = sibling
     const timers = (sibling.timers ?? []).map(({ name, every, on }) => [name, every, on])
     const parts = [

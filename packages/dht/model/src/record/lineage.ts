@@ -2,22 +2,25 @@
 // version that no client has asked for. Such a version is derived, and its lineage names the clients' writes that it continues.
 //
 //   1. A derived version goes when all those writes have been superseded, by clients or by a deletion.
-//   2. If a tick has changed its state, it stays as a remnant instead, as long as the object lives on with the same code. A remnant has only its
-//      state to give: no timers, no longer lifetime, and no say in the quorum.
+//   2. If a tick has changed its state, it stays as a remnant instead, as long as the object lives on. A remnant is merged like any version
+//      (reconcile.ts), but runs no timers by itself.
 //   3. A version that only repeats another one with new timers also goes when that one has been changed in any way.
 //
 //   one side ticks:  {a:2} [a2, continues a1]          the other deletes:  {a:1, b:1} [b1: tombstone]
 //   The second record knows a1, and has no version that continues it. So a1 was superseded, and a2 goes:  {a:2, b:1} [b1: tombstone]
 //
-// No tick is lost that way. The version that stays has not seen it, so its timer is still due.
+// No tick is lost when its version goes. The version that stays has not seen it, so its timer is still due.
 //
 // Earlier releases write no lineages, and 0.3.0 loses those that it is sent. So a version with code and without a lineage may continue any write, and a
 // record that has one proves nothing. That is why the clients' writes to such objects have a lineage too, which says only that they are not derived.
 import { parseStub } from '../instance.ts'
 import { SIBLINGS } from '../limits.ts'
 import type { Millis } from '../time.ts'
-import { FLAG, flagged, hex, list, optional, struct, whole } from '../wire/codecs.ts'
+import { FLAG, flagged, list, optional, whole } from '../wire/codecs.ts'
 import type { Code } from './code.ts'
+import { DOT } from './dot-set.ts'
+import { areRelated, type History } from './history.ts'
+import type { Timer } from './timer.ts'
 import { covers, type Dot, includesDot, sameDot, type VersionVector } from './version.ts'
 
 export interface Lineage {
@@ -40,8 +43,6 @@ interface Derivation {
   readonly isUnsure?: true | undefined
 }
 
-const DOT = struct({ actor: hex(16), counter: whole(1) })
-
 const DERIVATION = flagged({
   writes: list(DOT, SIBLINGS),
   writtenAt: whole(),
@@ -58,10 +59,11 @@ interface Version {
   readonly born: string
   readonly code?: Code
   readonly state: Uint8Array
-  readonly timers?: unknown
+  readonly timers?: readonly Timer[]
   readonly writtenAt: Millis
   readonly expiresAt?: Millis
   readonly lineage?: Lineage
+  readonly history?: History
 }
 
 function lineageOf({ dot, lineage }: Version): Lineage | undefined {
@@ -179,14 +181,18 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
   const others = versions.filter((version) => !isRemnant(version))
   return versions.flatMap((version) => {
     if (!isRemnant(version)) return version
-    if (!derivationOf(version)?.isChanged || !others.some((other) => livesOnIn(other, version))) return []
+    const livesOn = others.some((other) => areRelated(other, version) || looksAlike(other, version))
+    if (!derivationOf(version)?.isChanged || !livesOn) return []
     const { timers: _, ...remnant } = version
     return remnant as V
   })
 }
 
-/** Whether `other` is the same object with the same code, and lasts as long. An instance has the code of its class, whichever version it names. */
-function livesOnIn(other: Version, { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version): boolean {
+/**
+ * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without a history, such as those of 0.7.0. An instance has
+ * the code of its class, whichever version it names.
+ */
+function looksAlike(other: Version, { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version): boolean {
   const isSameCode =
     (other.code?.hash === code?.hash && other.code?.signature === code?.signature) ||
     (parseStub(other.code?.source) !== undefined && parseStub(code?.source) !== undefined)

@@ -1,8 +1,8 @@
-// The timers of an object with several concurrent versions. Each version has its own timers, but for the object each name is one timer:
+// When the timers of an object with concurrent versions are due, and on which version they run:
 //
-//   - The latest version that has a timer of this name decides how often and where it runs.
-//   - A repeating timer is due at the latest of the due times, because a tick that has run in one version need not run for another.
-//   - A timer that runs only once is due at the earliest of the due times.
+//   - A repeating timer runs once for the object, on the last version that has it. It is due at the latest of the due times, because a tick that has run
+//     in one version need not run for another.
+//   - A timer that runs only once runs on each version, at that version's own time.
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
 
@@ -14,15 +14,34 @@ import type { Millis } from '../time.ts'
 import type { Sibling } from './record.ts'
 import { dueAtReplica, type Timer } from './timer.ts'
 
-/** The timers of the object, in the order of their names. @param versions in the order of their dots */
-export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): readonly Timer[] {
-  const byName = new Map<string, Timer>()
-  for (const { timers = [] } of versions)
-    for (const timer of timers) {
-      const earlier = byName.get(timer.name)
-      byName.set(timer.name, earlier === undefined ? timer : merged(earlier, timer))
-    }
-  return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+export interface ScheduledTimer {
+  readonly timer: Timer
+  readonly version: Sibling
+}
+
+/** The timers that will run, in the order of their names, and for one name with the last version first. */
+export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTimer[] {
+  const all = versions.flatMap((version) => version.timers?.map((timer) => ({ timer, version })) ?? [])
+  const once = all.filter(({ timer }) => timer.every === undefined)
+  const repeating = all.filter(({ timer }) => timer.every !== undefined)
+  const shared = mergeTimers(repeating.map(({ timer }) => timer)).map((timer) => {
+    const { version } = repeating.findLast((one) => one.timer.name === timer.name) as ScheduledTimer
+    return { timer, version }
+  })
+  return [...once.reverse(), ...shared].sort((a, b) => byName(a.timer, b.timer))
+}
+
+/**
+ * One timer for each name, in the order of the names. The last timer of a name decides how often and where it runs. If it repeats, it takes the latest
+ * due time, and otherwise the earliest.
+ */
+export function mergeTimers(timers: readonly Timer[]): readonly Timer[] {
+  const named = Map.groupBy(timers, ({ name }) => name)
+  return Array.from(named.values(), (same) => same.reduce(merged)).sort(byName)
+}
+
+function byName(a: Timer, b: Timer): number {
+  return Number(a.name > b.name) - Number(a.name < b.name)
 }
 
 function merged(earlier: Timer, later: Timer): Timer {
@@ -76,7 +95,7 @@ export function dueTimesOf(
     local
   )
   let [primary, replica] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
-  for (const timer of mergeTimers(values)) {
+  for (const { timer } of scheduleOf(values)) {
     if (timer.on === 'primary') primary = Math.min(primary, timer.due)
     else replica = Math.min(replica, nextAtReplica(`${node}\n${key}`, values, timer, ticksRun) ?? replica)
   }

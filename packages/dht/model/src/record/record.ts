@@ -5,15 +5,15 @@
 // any order and any number of times. A version that a node has derived by itself yields to those writes (lineage.ts). When it goes may depend on
 // the order of the merges, but a version that has gone at one replica goes at all, so they still converge.
 
-import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
+import { USER_BYTES, VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
-import { areSameBytes } from '../wire/bytes.ts'
+import { utf8 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
+import { type Basis, HISTORY, type History, nextHistory } from './history.ts'
 import {
-  isRemnant,
   LINEAGE,
   type Lineage,
   lineageOfDerived,
@@ -23,10 +23,11 @@ import {
   writesOf,
   yieldTo
 } from './lineage.ts'
-import { OWNERSHIP, type Ownership, ownershipAmong, titleOf } from './ownership.ts'
+import { OWNERSHIP, type Ownership } from './ownership.ts'
 import { prune, touch } from './pruning.ts'
-import { outrankedIn, withoutOutranked } from './seniority.ts'
+import { outrankedIn } from './seniority.ts'
 import { TIMER_FAILURES, type Timer, type TimerFailure } from './timer.ts'
+import { UPGRADE_FAILURE, type UpgradeFailure } from './upgrade-failure.ts'
 import {
   type Actor,
   compareDots,
@@ -71,13 +72,21 @@ export interface Content extends Extensible {
   readonly ownership?: Ownership
   /** The last failure of each primary timer, oldest first, until that timer succeeds or the code changes. */
   readonly timerFailures?: readonly TimerFailure[]
+  /** Which writes last changed its parts. Only `applyEdits` stores it. */
+  readonly history?: History
+  /** The user who has deployed the code, if that has an onUpgrade. Concurrent versions are upgraded in the name of this user. */
+  readonly deployer?: string
+  readonly upgradeFailure?: UpgradeFailure
 }
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
 export const CONTENT_FIELDS = new TaggedFields<Content>({
   lineage: { tag: 2, codec: LINEAGE },
   ownership: { tag: 3, codec: OWNERSHIP },
-  timerFailures: { tag: 5, codec: TIMER_FAILURES }
+  timerFailures: { tag: 5, codec: TIMER_FAILURES },
+  history: { tag: 6, codec: HISTORY },
+  deployer: { tag: 7, codec: utf8(USER_BYTES) },
+  upgradeFailure: { tag: 8, codec: UPGRADE_FAILURE }
 })
 
 /** A version with the dot, or id, of the write that made it. */
@@ -116,6 +125,8 @@ export const EMPTY_RECORD: ObjectRecord = Object.freeze({
 export interface Edit {
   readonly supersedes: readonly Dot[]
   readonly content?: Content
+  /** What the new version was made from. Absent if it continues no version with code. */
+  readonly basis?: Basis | undefined
   /** No client has asked for the new version (lineage.ts). `changed`: a tick has changed its state. */
   readonly derived?: 'unchanged' | 'changed'
   /** For the write of a retry: the entry that it leaves in the vector (receipts.ts). */
@@ -213,8 +224,8 @@ export function applyEdits(
     const dot = nextDot({ context, siblings: kept }, actor)
     context = withDot(context, dot)
     touched.add(actor)
-    const { lineage: _, ...content } = edit.content
-    edited = [...edited, withLineage({ ...content, dot }, edit, parents, seen)]
+    const { lineage: _, history: __, ...content } = edit.content
+    edited = [...edited, withLineage(withHistory({ ...content, dot }, edit), edit, parents, seen)]
   }
   // The edits are concurrent with all that the record has learnt since they were made.
   const made = edited.filter(({ dot }) => !covers(record.context, dot))
@@ -223,6 +234,11 @@ export function applyEdits(
     ...yieldTo(made, record)
   ])
   return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
+}
+
+function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
+  const history = basis && nextHistory(version, basis, derived !== undefined)
+  return history === undefined ? version : { ...version, history }
 }
 
 function withLineage(
@@ -238,83 +254,6 @@ function withLineage(
       ? lineageOfWrite(version, parents)
       : lineageOfDerived(version, own, derived === 'changed' || own.length < parents.length)
   return lineage === undefined ? version : { ...version, lineage }
-}
-
-/** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides that is neither outranked nor a remnant. */
-export function ownQuorum(record: ObjectRecord): Quorum | undefined {
-  return withoutOutranked(record).siblings.findLast((version) => !isRemnant(version))?.quorum
-}
-
-/** The versions that a reader sees at `now`: without tombstones and expired versions. Remnants come first, because the last one stands for the object. */
-export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = record.siblings.filter(
-    ({ kind, expiresAt }) => kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
-  )
-  return live.length < 2 ? live : live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
-}
-
-/**
- * When the last version of the object was deleted or expires, in milliseconds since 1970. From then on a reader sees nothing. Undefined if
- * a version never expires, or if there are no versions.
- */
-export function endOfLife({ siblings }: ObjectRecord): number | undefined {
-  let latest: number | undefined
-  for (const { kind, writtenAt, expiresAt } of siblings) {
-    const at = kind === 'tombstone' ? writtenAt : expiresAt
-    if (at === undefined) return undefined
-    latest = Math.max(latest ?? at, at)
-  }
-  return latest
-}
-
-/**
- * The siblings as a reader sees them: only one of several equal ones. Equal siblings arise if a put is retried through a second
- * coordinator, or if two clients write the same. The record keeps all of them, because a later write may know only one of them. If `merge`
- * removed the others, its result would depend on the order of merging, and a write could be lost.
- */
-export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling[] {
-  if (siblings.length < 2) return siblings
-  return siblings.filter(
-    (sibling, at) => !siblings.some((other, later) => later > at && sameContent(sibling, other))
-  )
-}
-
-/** The dots of all siblings with the same content as `sibling`, its own dot included. */
-export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
-  return siblings.filter((other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
-}
-
-/**
- * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code and owner are in one
- * group: with different code, it is not clear whose onMerge should run. Groups and versions are in the order of the dots.
- */
-export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
-  if (versions.length < 2) return []
-  const mergeable = versions.filter(({ code }) => code?.handlers.includes('onMerge'))
-  const byCode = Map.groupBy(mergeable, (one) => one.code?.hash + titleOf(ownershipAmong(mergeable, one)))
-  return [...byCode.values()].filter((group) => group.length > 1)
-}
-
-/**
- * Whether the record has versions at `now` that onMerge should merge. Equal versions count as one. So if two coordinators merge the same
- * versions, their equal results are not merged again.
- */
-export function needsMerge(record: ObjectRecord, now: number): boolean {
-  return record.siblings.length > 1 && mergeGroups(distinctSiblings(liveSiblings(record, now))).length > 0
-}
-
-function sameContent(a: Sibling, b: Sibling): boolean {
-  return (
-    a.kind === b.kind &&
-    a.code?.hash === b.code?.hash &&
-    a.code?.signature === b.code?.signature &&
-    a.quorum?.n === b.quorum?.n &&
-    a.quorum?.r === b.quorum?.r &&
-    a.quorum?.w === b.quorum?.w &&
-    a.expiresAt === b.expiresAt &&
-    (a.born === b.born || titleOf(a.ownership) === titleOf(b.ownership)) &&
-    areSameBytes(a.state, b.state)
-  )
 }
 
 function hasSibling(record: CausalHistory, dot: Dot): boolean {

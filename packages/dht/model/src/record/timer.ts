@@ -40,6 +40,13 @@ export const TIMER_FIELDS = new TaggedFields<Timer>({
   given: { tag: 2, codec: PRESENCE }
 })
 
+/** Whether the lists have the same timers, with the same schedules. */
+export function sameTimers(a: readonly Timer[] = [], b: readonly Timer[] = []): boolean {
+  const isInBoth = ({ name, due, every, on }: Timer): boolean =>
+    b.some((other) => other.name === name && other.due === due && other.every === every && other.on === on)
+  return a.length === b.length && a.every(isInBoth)
+}
+
 /** Why a tick has failed. The version keeps it, because the node that ran the tick may be a stranger's. */
 export interface TimerFailure {
   readonly timer: string

@@ -1,6 +1,7 @@
 // Wire encoding of the responses to clients' requests, as a coordinator sends them to the client's node. The comment above each write
 // function lists the fields in order.
 
+import { defined } from '../defined.ts'
 import type { Failure } from '../failure.ts'
 import {
   HANDLER_CHARACTERS,
@@ -15,6 +16,7 @@ import {
 import type { Mutable } from '../mutable.ts'
 import { OWNER_KEY } from '../record/ownership.ts'
 import { TIMER_FAILURES } from '../record/timer.ts'
+import { UPGRADE_FAILURE } from '../record/upgrade-failure.ts'
 import {
   type ClientResponse,
   type GetResponse,
@@ -30,6 +32,7 @@ import { HASH } from './code.ts'
 import {
   bytes,
   type Codec,
+  FLAG,
   flagged,
   list,
   mapped,
@@ -206,8 +209,19 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
 
 // ── what an inspection has found ──
 
+/** The flags of a version are used up, so further ones share the byte of its kind. */
+const KIND = mapped(
+  flagged({ isTombstone: FLAG, upgradeFailure: optional(UPGRADE_FAILURE) }),
+  ({ kind, upgradeFailure }: Pick<VersionSummary, 'kind' | 'upgradeFailure'>) =>
+    defined({ isTombstone: kind === 'tombstone' || undefined, upgradeFailure }),
+  ({ isTombstone, upgradeFailure }) => ({
+    kind: isTombstone ? ('tombstone' as const) : ('value' as const),
+    ...defined({ upgradeFailure })
+  })
+)
+
 const VERSION = merged(
-  struct({ kind: oneOf(['value', 'tombstone']) }),
+  KIND,
   flagged({
     dot: DOT,
     handlers: list(text(HANDLER_CHARACTERS), HANDLERS),

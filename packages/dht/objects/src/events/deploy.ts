@@ -19,7 +19,9 @@
 import {
   type Code,
   type Content,
+  type Edit,
   type Failure,
+  isOrdered,
   latestOwnership,
   type PutRequest,
   type Sibling
@@ -27,7 +29,7 @@ import {
 import { trustOf } from '../budgets/trust.ts'
 import { dotsOf } from '../edits.ts'
 import type { Failed, Succeeded } from '../invocation.ts'
-import { asClaimed, changesHands, deployRefusal, hasOwner } from '../owners.ts'
+import { asClaimed, changesHands, deployRefusal, hasOwner, needsAdoption } from '../owners.ts'
 import { hasRivals } from '../rivals.ts'
 import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
@@ -73,7 +75,9 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     return invoke(facts, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
-  const former = live.filter((version) => isReplaced(version, live, newCode, request))
+  const former = [...leftBehind(facts, live), ...live].filter((version) =>
+    isReplaced(version, live, newCode, request)
+  )
   const upgrades: Succeeded[] = []
   let at = 1 + deciders.length
   for (const version of former) {
@@ -84,16 +88,27 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     at += upgraded.runs
   }
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
-  const edits = former.map((version, at) => ({
-    supersedes: dotsOf(facts, version),
-    content: asClaimed(
-      request,
-      contentOf(facts, version, upgrades[at] as Succeeded),
-      latestOwnership(live, version)
-    )
-  }))
+  const edits = former.map(
+    (version, at): Edit => ({
+      supersedes: dotsOf(facts, version),
+      basis: { version, siblings: facts.record.siblings, sets: ['code'] },
+      content: asClaimed(
+        request,
+        contentOf(facts, version, upgrades[at] as Succeeded),
+        latestOwnership(live, version)
+      )
+    })
+  )
   const decided = { ...facts, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] }
   return commitPut(decided, edits, { ...localChange(decided), quorum: facts.quorum })
+}
+
+/** The versions that an earlier deploy has not reached, or could not upgrade (catch-up.ts). Their code is not asked. */
+function leftBehind({ request, rivalry }: EventFacts<PutRequest>, live: readonly Sibling[]): Sibling[] {
+  return (rivalry?.replaced ?? [])
+    .filter(({ version }) => live.some(({ born }) => born === version.born))
+    .filter((replaced) => request.claim?.adopt === true || !needsAdoption(replaced))
+    .map(({ version }) => version)
 }
 
 /** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
@@ -109,9 +124,9 @@ function isReplaced(
   return code.hash !== newCode.hash || code.signature !== newCode.signature || gainsTrust
 }
 
-/** @param at the index of the upgrade's first outcome */
-function upgrade(
-  facts: EventFacts<PutRequest>,
+/** The next run of a version's upgrade, or its result. @param at the index of the upgrade's first outcome */
+export function upgrade(
+  facts: EventFacts,
   code: ReturnType<typeof codeOf>,
   handlers: readonly string[],
   version: Sibling,
@@ -135,7 +150,7 @@ function upgrade(
 
 function contentOf(
   facts: EventFacts<PutRequest>,
-  { dot: _, timers, timerFailures, ...version }: Sibling,
+  { dot: _, timers, timerFailures, deployer: formerDeployer, upgradeFailure, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
   const { request, caller, now } = facts
@@ -144,8 +159,11 @@ function contentOf(
   // The same code with a new signature does not upgrade the object.
   const isSameCode = code.hash === version.code?.hash
   const removed = isSameCode ? version.code?.removed : outcome.removed
+  const mayUpgradeLater = handlers.includes('onUpgrade') && !isOrdered(request.key)
+  const deployer = isSameCode ? formerDeployer : caller.user
   return {
     ...version,
+    ...(mayUpgradeLater && deployer !== undefined && { deployer }),
     ...(isSameCode && timerFailures && { timerFailures }),
     ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, facts),
     code: { ...code, handlers, ...trustOf(facts, handlers), ...(removed && { removed }) },

@@ -27,9 +27,10 @@ import {
   stubOf,
   UNSTORED
 } from '@halley/model'
+import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Succeeded } from '../invocation.ts'
-import { contextOnly, type EventFacts, invoke, localChange, refused, type Step } from '../step.ts'
+import { contextOnly, type EventFacts, invoke, nextStage, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { getStep } from './get.ts'
@@ -79,7 +80,7 @@ export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => St
  * Events at a single replica (`alone`, or a tick that is not `on: 'primary'`) cannot change the state. A get of the `source` and an import (`restored`)
  * run no handler, and a deploy brings its own code.
  */
-function mayUpgrade(request: TurnRequest): boolean {
+export function mayUpgrade(request: TurnRequest): boolean {
   switch (request.op) {
     case 'call':
       return !request.alone
@@ -145,7 +146,7 @@ function upgradeStep<C extends EventFacts>(
     after[live.indexOf(version)] = upgraded
     made.set(upgraded, dotsOf(facts, version))
   }
-  const step = nextStage({ ...facts, live: after, made }, runs, event)
+  const step = nextStage(afterUpgrades(facts, after, made), runs, event)
   const [first] = made.keys()
   return step.do === 'commit' && first !== undefined ? { ...step, upgradedState: first.state } : step
 }
@@ -163,16 +164,6 @@ function upgradedVersion(
   // Siblings keep their times, by which a merge may choose the latest write.
   const writtenAt = isOrdered(facts.key) ? facts.now : version.writtenAt
   return { ...version, ...upgradedTimers(outcome, former, facts), code, state, writtenAt }
-}
-
-/** Runs the rest of the event, on the versions that its first `invocationCount` invocations have made. */
-function nextStage<C extends EventFacts>(facts: C, invocationCount: number, event: (facts: C) => Step): Step {
-  const local = localChange({ ...facts, outcomes: facts.outcomes.slice(0, invocationCount) })
-  // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps the seeds distinct.
-  const seed = (): string => `${facts.seed()}+`
-  const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
-  // What the earlier stages did to the replica's private data (`local`) is kept only if the event writes a version. A later stage's `local` overrides it.
-  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
 function methodStep(facts: CallFacts, terms: InstanceTerms): Step {

@@ -2,7 +2,7 @@
 //
 //   [a1: x] [b1: y]  ──merge──► z, which replaces a1 and b1 ──get, update──► one edit that supersedes a1 and b1
 //
-// - Only versions with the same code are merged with each other (model/record/record.ts).
+// - Only versions with the same code are merged with each other (model/record/siblings.ts).
 // - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two coordinators that merge the same
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
@@ -13,18 +13,17 @@
 import {
   type Code,
   clientTimeOf,
+  combine,
   isRemnant,
   mergeGroups,
-  mergeTimers,
   type Sibling,
   showDot
 } from '@halley/model'
-import { dotsOf, mergeEdit } from '../edits.ts'
+import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
 import { asHeirOf, hasRivals, hasSay, partOf } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
-import { sorted } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
 type Group = readonly Sibling[]
@@ -70,9 +69,14 @@ export function afterMerge<S extends EventFacts>(
   return event({ ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) })
 }
 
-/** Stores the merged versions, if there are any. */
+/**
+ * Stores the versions that were upgraded, or made of several. One that only has a sibling's settings is left as it is: with a new dot, it would take that
+ * sibling's place as the value of a get.
+ */
 export function storeMergedStep(facts: EventFacts): Step {
-  const edits = facts.live.flatMap((version) => mergeEdit(facts, version) ?? [])
+  const isNew = (version: Sibling): boolean =>
+    facts.made.has(version) || (dotsOf(facts, version).length > 1 && isUnstored(facts, version))
+  const edits = facts.live.filter(isNew).map((version) => storingEdit(facts, version))
   return unlessSiblingsFull(facts, { do: 'commit', edits, quorum: facts.quorum, answer: contextOnly })
 }
 
@@ -112,17 +116,9 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
   return invoke(facts, latest.code as Code, 'merge', { state: latest.state, siblings })
 }
 
-// The state comes from onMerge, the times are the latest ones, the timers are merged, and all else is the latest version's. So every
-// coordinator gets the same result from the same versions.
-function mergedVersion(versions: Group, outcome: Outcome): Sibling | undefined {
+/** Every coordinator gets the same result from the same versions. */
+function mergedVersion(members: Group, outcome: Outcome): Sibling | undefined {
   if (!outcome.ok) return undefined
-  const { expiresAt: _, timers: __, ...latest } = versions.at(-1) as Sibling
-  const neverExpires = versions.some(({ expiresAt }) => expiresAt === undefined)
-  return {
-    ...latest,
-    ...sorted(mergeTimers(versions)),
-    state: outcome.state,
-    writtenAt: Math.max(...versions.map((version) => timeOf(version, versions))),
-    ...(neverExpires ? {} : { expiresAt: Math.max(...versions.map(({ expiresAt }) => expiresAt as number)) })
-  }
+  const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
+  return { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
 }

@@ -10,6 +10,7 @@
 // versions from an export, which have all of this already.
 
 import {
+  areRelated,
   type Content,
   checkDuration,
   decodeBoxed,
@@ -58,18 +59,24 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   if (request.op === 'put') checkN(content.quorum, options)
   if (content.code === undefined || isMerged(content, facts)) return edit
   if (request.op === 'put' && request.restored !== undefined) return edit
-  const before = facts.live.findLast(({ dot }) => includesDot(edit.supersedes, dot))
+  const parents = facts.live.filter(({ dot }) => includesDot(edit.supersedes, dot))
+  const before = parents.at(-1)
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit
-  const own = ownQuorum(choice, content.quorum ?? quorum)
+  // The version may have the quorum that a sibling has chosen since. A choice that the event has left alone must not undo that.
+  const hasSibling = facts.live.some(
+    (other) => !parents.includes(other) && before && areRelated(other, before)
+  )
+  const keepsQuorum = hasSibling && sameQuorumChoice(choice, choiceOf(before as Sibling))
+  const own = keepsQuorum ? undefined : ownQuorum(choice, content.quorum ?? quorum)
   checkN(own, options)
   return {
     ...edit,
     content: {
       ...content,
       ...(own === undefined ? {} : { quorum: own }),
-      ...lifetime(choice, content, before, facts),
+      ...lifetime(choice, edit, parents, facts),
       ...interval(choice, content, facts)
     }
   }
@@ -83,7 +90,7 @@ type Choice = Readonly<Record<string, Value>>
 
 // Decoding takes time, and most objects choose nothing. CBOR stores property names verbatim, so a state without these bytes lacks the
 // property.
-function choiceOf({ state }: Content): Choice | undefined {
+function choiceOf({ state }: Pick<Content, 'state'>): Choice | undefined {
   if (!includesBytes(state, PROPERTY_BYTES)) return undefined
   const value: unknown = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
   const choice = isPlainObject(value) ? value[PROPERTY] : undefined
@@ -100,6 +107,10 @@ function ownQuorum({ n, r, w }: Choice, base: Quorum): Quorum | undefined {
   return n === undefined && r === undefined && w === undefined ? undefined : parseQuorum({ n, r, w }, base)
 }
 
+function sameQuorumChoice(a: Choice, b: Choice | undefined): boolean {
+  return a.n === b?.n && a.r === b?.r && a.w === b?.w
+}
+
 function checkN(quorum: Quorum | undefined, { replicasAtMost }: ObjectsOptions): void {
   if (quorum === undefined || quorum.n <= replicasAtMost) return
   throw new ModelError('QUORUM_INVALID', `N is ${quorum.n}; this node allows at most ${replicasAtMost}`)
@@ -107,14 +118,18 @@ function checkN(quorum: Quorum | undefined, { replicasAtMost }: ObjectsOptions):
 
 function lifetime(
   { lifetime }: Choice,
-  { expiresAt }: Content,
-  before: Sibling | undefined,
+  { content, basis }: Edit,
+  parents: readonly Sibling[],
   { options, now }: EventFacts
 ): Pick<Content, 'expiresAt'> {
   if (lifetime === undefined) return {}
   const ms = durationBetween('lifetime', lifetime, options.lifetimeLeastMs, options.lifetimeMostMs)
-  const isSame = before !== undefined && choiceOf(before)?.lifetime === lifetime
-  const at = isSame ? (before.expiresAt ?? expiresAt) : now + ms
+  const hasChosen = (version: Pick<Content, 'state'>): boolean => choiceOf(version)?.lifetime === lifetime
+  // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or with an upgrade, which may have chosen another.
+  const before = basis?.version ?? parents.at(-1)
+  const isSame =
+    before !== undefined && hasChosen(before) && parents.some((one) => one === before || hasChosen(one))
+  const at = isSame ? (before.expiresAt ?? content?.expiresAt) : now + ms
   return at === undefined ? {} : { expiresAt: at }
 }
 

@@ -14,8 +14,10 @@
 // (the whole put fails). A put with `over: 'set'` is the client's `set`: its value also replaces the versions without code that the client has not seen.
 
 import {
+  type Basis,
   type Code,
   type Content,
+  combine,
   covers,
   type Dot,
   defined,
@@ -27,6 +29,8 @@ import {
   HANDLER_CHARACTERS,
   HANDLERS,
   hasSeen,
+  includesDot,
+  latestExpiry,
   type PutRequest,
   type Sibling,
   sha256,
@@ -35,7 +39,7 @@ import {
   writesOf
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
-import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
+import { basisOf, contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Outcome, Succeeded } from '../invocation.ts'
 import { asClaimed, creationRefusal, replacementRefusal } from '../owners.ts'
 import { asHeirOf, hasRivals, isPassedOver, overruled, partyOf, speakers } from '../rivals.ts'
@@ -163,7 +167,30 @@ function updateEdits(
   const content = contentOf(facts, accepted?.state ?? incoming, loaded)
   // The new object inherits its incarnation id (`born`) from the versions that accepted it, not from another sibling.
   const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts)
-  return [...kept, { supersedes, content: { ...content, born } }]
+  const basis = basisOfPut(facts, content, supersedes)
+  return [...kept, { supersedes, content: { ...content, born }, basis }]
+}
+
+/**
+ * A put continues the versions with its code that it replaces. It overwrites nothing of their siblings, which the client may not have seen.
+ * Other code begins a new history.
+ */
+function basisOfPut(
+  facts: EventFacts<PutRequest>,
+  { code }: Content,
+  supersedes: readonly Dot[]
+): Basis | undefined {
+  if (code === undefined) return undefined
+  const members = speakers(facts).filter(
+    (one) => one.code?.hash === code.hash && dotsOf(facts, one).every((dot) => includesDot(supersedes, dot))
+  )
+  const host = members.at(-1)
+  if (host === undefined) return undefined
+  // An onUpdate may pass the state on unchanged. Without one, the client has chosen it.
+  return {
+    version: combine({ host, members }),
+    sets: handles(host, 'onUpdate') ? ['lifetime'] : ['lifetime', 'state']
+  }
 }
 
 /** The edit that leaves the object as the only version: `set` supersedes its siblings that have no code. */
@@ -176,7 +203,7 @@ function soleVersionEdits(
   if (values.length === 0) return kept === undefined ? [] : [kept, ...ofRivals]
   const latest = deciders.at(-1) as Sibling
   const { dot: _, ...content } = latest
-  const edit = kept ?? { supersedes: dotsOf(facts, latest), content }
+  const edit = kept ?? { supersedes: dotsOf(facts, latest), content, basis: basisOf(facts, latest) }
   return [
     { ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(facts, value))] },
     ...ofRivals
@@ -253,12 +280,6 @@ function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Su
     writtenAt: now,
     ...(expiresAt === undefined ? {} : { expiresAt })
   }
-}
-
-/** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
-function latestExpiry(versions: readonly Sibling[]): number | undefined {
-  const end = Math.max(...versions.map(({ expiresAt }) => expiresAt ?? Number.POSITIVE_INFINITY))
-  return Number.isFinite(end) ? end : undefined
 }
 
 /** The value that the last handler passed to comet.answer. */

@@ -1,7 +1,7 @@
 // Runs a timer of an object that is due. One such run is called a tick. If several timers are due, this event runs the most overdue one;
 // the others get their own events. A timer runs either once for the object (`primary`) or at each of its replicas (homes):
 //
-//   primary   The object is read from a quorum. If the timer is still due, onTimer runs on the latest version that has it. Its changes and the
+//   primary   The object is read from a quorum. If the timer is still due, onTimer runs on a version in which it is. Its changes and the
 //             timer's next due time are one write. So a committed tick never runs again, and another home runs a tick that was not
 //             committed. That write yields to the concurrent writes of clients (model/src/record/lineage.ts).
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
@@ -15,12 +15,13 @@ import {
   type Edit,
   encodeValue,
   type Failure,
-  mergeTimers,
   NOT_THE_HANDLERS_FAULT,
   nextAtReplica,
   parseStub,
   retryName,
+  type ScheduledTimer,
   type Sibling,
+  scheduleOf,
   TIMER_FAILURE_CHARACTERS,
   type Tick,
   type Ticks,
@@ -28,7 +29,7 @@ import {
   type TimerFailure
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
-import { dotsOf, tombstone } from '../edits.ts'
+import { basisOf, dotsOf, tombstone } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { hasOwner } from '../owners.ts'
 import { withFailure } from '../replica-failures.ts'
@@ -83,9 +84,10 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const supersedes = dotsOf(facts, version)
   const { content } = after
+  const derived = areSameBytes(content.state, version.state) ? 'unchanged' : 'changed'
   const edit: Edit = isDeleted
     ? { supersedes, content: tombstone(now, version) }
-    : { supersedes, content, derived: areSameBytes(content.state, version.state) ? 'unchanged' : 'changed' }
+    : { supersedes, content, basis: basisOf(facts, version), derived }
   const local = outcome?.ok === true ? localChange(facts) : {}
   return unlessSiblingsFull(facts, {
     do: 'commit',
@@ -248,25 +250,23 @@ function invokeTick(facts: EventFacts<TickRequest>, version: Sibling, timer: Tic
   })
 }
 
-/** The most overdue timer, if one is due, and the latest version that has it. */
+/** The most overdue timer, if one is due. */
 function mostOverdue(
   { live, now }: EventFacts,
   dueTime: (timer: Timer) => number | undefined
-): { readonly timer: Timer; readonly version: Sibling } | undefined {
-  let found: { readonly timer: Timer; readonly due: number } | undefined
-  for (const timer of mergeTimers(live)) {
+): ScheduledTimer | undefined {
+  let found: (ScheduledTimer & { readonly due: number }) | undefined
+  for (const { timer, version } of scheduleOf(live)) {
     const due = dueTime(timer)
-    if (due !== undefined && due <= now && (found === undefined || due < found.due)) found = { timer, due }
+    if (due !== undefined && due <= now && (found === undefined || due < found.due))
+      found = { timer, version, due }
   }
-  if (found === undefined) return undefined
-  const { timer } = found
-  const version = live.findLast(({ timers }) => timers?.some(({ name }) => name === timer.name)) as Sibling
-  return { timer, version }
+  return found
 }
 
 /** This replica's record of the ticks that it has run, with the new entry, and without the entries of timers that no longer exist. */
 function ticksAfter({ live, ticks }: EventFacts, entry: string, time: number): Ticks {
-  const names = new Set(mergeTimers(live).flatMap(({ name }) => [name, retryName(live, name)]))
+  const names = new Set(scheduleOf(live).flatMap(({ timer }) => [timer.name, retryName(live, timer.name)]))
   return new Map([...ticks, [entry, time] as const].filter(([known]) => names.has(known)))
 }
 

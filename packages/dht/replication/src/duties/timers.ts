@@ -16,6 +16,7 @@
 // stored before the horizon, it moves nearer. A node that is not a home of an object drops its timer from memory. It may become a home
 // later, so it reads all timers again after REVIEW_MS.
 import {
+  activeSiblings,
   type Cancel,
   compareTimerEntries,
   correctForClockRollback,
@@ -26,11 +27,9 @@ import {
   earliest,
   earliestDue,
   type Key,
-  liveSiblings,
   type Millis,
   type Timer,
-  type TimerEntry,
-  withoutOutranked
+  type TimerEntry
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 import type { ReplicationOptions } from '../options.ts'
@@ -201,7 +200,7 @@ export class Timers {
   #dueTimesOf(key: Key, { record, local }: Copy): DueTimes {
     const { self, wall } = this.#init
     return dueTimesOf(self, key, {
-      siblings: correctForClockRollback(liveSiblings(withoutOutranked(record), wall()), wall()),
+      siblings: correctForClockRollback(activeSiblings(record, wall()), wall()),
       local
     })
   }

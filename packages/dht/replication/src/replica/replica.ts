@@ -24,6 +24,7 @@
 // `trees.storage` enforces the quotas: `admit` reserves the bytes that a change adds (its growth), until `release` at the end of its store.
 import {
   type Actor,
+  activeSiblings,
   actorOfStart,
   type Dot,
   defined,
@@ -45,8 +46,7 @@ import {
   sameDatabase,
   sameDot,
   sameRecord,
-  TransitMap,
-  withoutOutranked
+  TransitMap
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 import {
@@ -523,7 +523,7 @@ function timerChangeOf(
   after: Copy
 ): { readonly dueAt: Millis | undefined; readonly change: TimerChange } | undefined {
   const dueTime = ({ record, local }: Copy): Millis | undefined =>
-    earliestDue(dueTimesOf(node, key, { siblings: withoutOutranked(record).siblings, local }))
+    earliestDue(dueTimesOf(node, key, { siblings: activeSiblings(record, BEFORE_ANY_EXPIRY), local }))
   const previous = dueTime(before)
   const dueAt = dueTime(after)
   if (previous === undefined && dueAt === undefined) return undefined

@@ -9,7 +9,8 @@ import {
   REPLICAS,
   SIBLINGS,
   VALUE_BYTES,
-  WAIT_MS
+  WAIT_MS,
+  withoutFailureMessages
 } from '@halley/model'
 import {
   type GetResult,
@@ -259,7 +260,7 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), `writtenAt` and `expiresAt` (milliseconds since 1970)',
+      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
     replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent:
@@ -398,12 +399,16 @@ function mayOperate(call: Call): boolean {
   }
 }
 
-/** The message of a failed timer may quote a state that `onGet` hides. This node may see it, but not each of its clients. */
+/** The message of a failure may quote a state that `onGet` hides. This node may see it, but not each of its clients. */
 function withoutSecrets(inspection: Inspection): Inspection {
-  const versions = inspection.versions.map((version) => {
-    if (version.timerFailures === undefined || !version.handlers.includes('onGet')) return version
-    return { ...version, timerFailures: version.timerFailures.map(({ message: _, ...rest }) => rest) }
-  })
+  const hidden = inspection.versions
+    .filter(({ handlers }) => handlers.includes('onGet'))
+    .map(({ codeHash }) => codeHash)
+  const versions = inspection.versions.map((version) =>
+    hidden.includes(version.upgradeFailure?.codeHash ?? version.codeHash)
+      ? withoutFailureMessages(version)
+      : version
+  )
   return { ...inspection, versions }
 }
 

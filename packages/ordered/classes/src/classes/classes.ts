@@ -496,7 +496,7 @@ export class NodeClasses {
 
 /** The timers of an instance whose last tick has failed. */
 function failingAmong(timers: readonly Timer[], id: string): FailingTimer[] {
-  return mergeTimers([{ timers }]).flatMap(({ name, failures, due }) =>
+  return mergeTimers(timers).flatMap(({ name, failures, due }) =>
     failures === undefined ? [] : { id, name, failures, due }
   )
 }

@@ -28,6 +28,7 @@ import {
   type SendSummary,
   type Timer,
   type TimerFailure,
+  type UpgradeFailure,
   type VersionSummary
 } from '@halley/model'
 import type { ConnectionsPage, Inspection } from 'halley'
@@ -103,11 +104,13 @@ function show(
       expiresAt,
       ownedBy,
       handedTo,
-      timerFailures = []
+      timerFailures = [],
+      upgradeFailure
     }) =>
       aligned([
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
         ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
+        ['not upgraded', upgradeFailure && showUpgradeFailure(upgradeFailure, ownedBy)],
         ['owner', ownedBy && printableLine(ownedBy)],
         ['handed to', handedTo && showHeir(handedTo)],
         ['handlers', handlers.length === 0 || isRun ? undefined : handlers.join(', ')],
@@ -241,14 +244,24 @@ function showHeir(heir: string): string {
 
 export function showTimerFailure(failure: TimerFailure, ownedBy: string | undefined): string {
   const { timer, at, code, message, line, isDropped } = failure
-  const who =
-    ownedBy === undefined ? 'an operator of the node that put it sees' : '"halley inspect --owned" shows'
-  const why =
-    message === undefined ? `; the object hides its state, so only ${who} the message` : `: ${message}`
+  const why = showMessage(message, ownedBy)
   const when = `${isDropped ? 'was dropped' : 'failed'} at ${new Date(at).toISOString()}`
   return printableLine(
     `the timer ${timer} ${when} with ${code}${line === undefined ? '' : ` in line ${line}`}${why}`
   )
+}
+
+function showUpgradeFailure({ code, message }: UpgradeFailure, ownedBy: string | undefined): string {
+  return printableLine(
+    `this version is kept for the next deploy, and does not run. Its upgrade failed with ${code}${showMessage(message, ownedBy)}`
+  )
+}
+
+function showMessage(message: string | undefined, ownedBy: string | undefined): string {
+  if (message !== undefined) return `: ${message}`
+  const who =
+    ownedBy === undefined ? 'an operator of the node that put it sees' : '"halley inspect --owned" shows'
+  return `; the object hides its state, so only ${who} the message`
 }
 
 /** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */

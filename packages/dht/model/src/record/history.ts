@@ -1,0 +1,325 @@
+// The history of a version with code: which write last changed each of its parts, and which writes the version knows. With it, reconcile.ts can tell a
+// part that one side has changed from a part that it has only copied.
+//
+//   a1 creates a mailbox             state: a1   timer: a1   knows a1
+//   a2 moves the timer               state: a1   timer: a2   knows a1, a2
+//   b1 adds a letter, concurrently   state: b1   timer: a1   knows a1, b1
+//
+// A change is overwritten if some version knows it, but names another one for that part. So a2 has overwritten the timer of b1, and b1 the state of a2.
+//
+// Forgetting is safe. A version without a history, such as one of an earlier release, counts as having changed every part and knowing only itself. It
+// then overwrites nothing, and only its descendants overwrite it.
+import { UNSTORED } from '../instance.ts'
+import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
+import { type Quorum, sameQuorum } from '../quorum.ts'
+import { areSameBytes } from '../wire/bytes.ts'
+import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
+import { Writer } from '../wire/writer.ts'
+import { DOT, DOT_SET, type DotSet, dotSetOf, hasDot, intersects, isSubset, unionOf } from './dot-set.ts'
+import type { Timer } from './timer.ts'
+import { type Dot, includesDot, sameDot } from './version.ts'
+
+/**
+ * The change that has given a setting its value, and then the concurrent changes that the version knows without having overwritten them.
+ * The settings are the code, the lifetime, the quorum and each timer.
+ */
+export type Changes = readonly Dot[]
+
+export interface History {
+  /** The version's own dot. Releases before 0.8.0 copy the field into the next version, where it is void. */
+  readonly of: Dot
+  /** The version, and those whose states have gone into it. */
+  readonly ancestors: DotSet
+  /** Those, and the siblings whose settings it has seen. Absent if it has only seen its ancestors. */
+  readonly known?: DotSet | undefined
+  /** The last change of the state. UNSTORED in a version that was combined in memory: the write that stores it will be that change. */
+  readonly state: Dot
+  /** If that change was the upgrade to the present code: the change before it. */
+  readonly upgradedFrom?: Dot | undefined
+  readonly code: Changes
+  readonly lifetime: Changes
+  readonly quorum: Changes
+  /** The version's timers, and then those that have ended most recently. */
+  readonly timers: readonly TimerHistory[]
+}
+
+export interface TimerHistory {
+  readonly name: string
+  /** The clients' requests that last set or cleared the timer. */
+  readonly set: Changes
+  /** The last tick or upgrade that has changed it since. UNSTORED as for the state. */
+  readonly advanced?: Dot | undefined
+  /** What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers, so it needs this copy for its merge. */
+  readonly advancedTo?: Omit<Timer, 'name'> | undefined
+}
+
+/** Of more concurrent changes, a history names only some. The others then count as overwritten by the value that was merged from all. */
+const CONCURRENT_CHANGES = 4
+const TIMER_HISTORIES = 2 * TIMERS
+
+/** Earlier releases refuse a version with over 4,096 bytes of fields that they do not know. This leaves room for the other new fields. */
+const HISTORY_BYTES = 2_048
+
+const CHANGES = list(DOT, CONCURRENT_CHANGES)
+
+const SCHEDULE = flagged({
+  due: whole(),
+  every: optional(whole(TIMER_EVERY_MS)),
+  on: oneOf(['primary', 'replica']),
+  failures: optional(whole(1)),
+  scheduled: optional(whole()),
+  given: FLAG
+}) as Codec<Omit<Timer, 'name'>>
+
+const TIMER_HISTORY = flagged({
+  name: utf8(TIMER_NAME_BYTES),
+  set: CHANGES,
+  advanced: optional(DOT),
+  advancedTo: optional(SCHEDULE)
+})
+
+export const HISTORY = flagged({
+  of: DOT,
+  ancestors: DOT_SET,
+  known: optional(DOT_SET),
+  state: DOT,
+  upgradedFrom: optional(DOT),
+  code: CHANGES,
+  lifetime: CHANGES,
+  quorum: CHANGES,
+  timers: list(TIMER_HISTORY, TIMER_HISTORIES)
+})
+
+/** The parts of a version (record.ts) that have a history. */
+interface Version {
+  readonly dot: Dot
+  readonly born: string
+  readonly code?: { readonly hash: string }
+  readonly ownership?: { readonly key: string }
+  readonly state: Uint8Array
+  readonly timers?: readonly Timer[]
+  readonly quorum?: Quorum
+  readonly expiresAt?: number
+  readonly history?: History
+}
+
+/** What an event has made a new version from. */
+export interface Basis {
+  /** The version as the handlers saw it. The new one has the same `Timer` objects, except for the timers that the event has set. */
+  readonly version: Version
+  /** The siblings whose settings the event has seen, and so overwrites. */
+  readonly siblings?: readonly Version[]
+  /** The parts that the request sets, even to the values that they have. */
+  readonly sets?: readonly ('state' | 'code' | 'lifetime')[]
+}
+
+export function historyOf({ dot, history, timers = [] }: Version): History {
+  if (history !== undefined && sameDot(history.of, dot)) return history
+  const own = [dot]
+  return {
+    of: dot,
+    ancestors: dotSetOf(own),
+    state: dot,
+    code: own,
+    lifetime: own,
+    quorum: own,
+    timers: timers.map(({ name }) => ({ name, set: own }))
+  }
+}
+
+export function timerHistoryOf({ timers }: History, name: string): TimerHistory {
+  return timers.find((timer) => timer.name === name) ?? { name, set: [] }
+}
+
+/**
+ * Whether the versions have their settings in common: both have code, and continue the same put. Code that a former owner has deployed concurrently
+ * with a transfer is related to nothing of the new owner's, who has not vouched for it.
+ */
+export function areRelated(a: Version, b: Version): boolean {
+  if (a.born !== b.born || a.code === undefined || b.code === undefined) return false
+  if (a.ownership?.key !== b.ownership?.key && a.code.hash !== b.code.hash)
+    return hasSeenCode(a, b) || hasSeenCode(b, a)
+  return intersects(historyOf(a).ancestors, historyOf(b).ancestors)
+}
+
+function hasSeenCode(version: Version, other: Version): boolean {
+  const { ancestors, known = ancestors } = historyOf(version)
+  return historyOf(other).code.every((deploy) => hasDot(known, deploy))
+}
+
+/** The versions in groups of relatives. A group is limited, because the work of reconciling it grows faster than its size. */
+export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
+  const families: V[][] = []
+  for (const version of versions) {
+    const family = families.find(
+      (members) => members.length < SIBLINGS && members.every((member) => areRelated(member, version))
+    )
+    if (family === undefined) families.push([version])
+    else family.push(version)
+  }
+  return families
+}
+
+/** The changes of a setting that none of the histories has overwritten. */
+export function latestChanges(
+  histories: readonly History[],
+  changesOf: (history: History) => Changes
+): Changes {
+  const latest: Dot[] = []
+  for (const change of histories.flatMap(changesOf)) {
+    const overwrites = (history: History): boolean =>
+      hasDot(history.known ?? history.ancestors, change) && !includesDot(changesOf(history), change)
+    if (!includesDot(latest, change) && !histories.some(overwrites)) latest.push(change)
+  }
+  return latest
+}
+
+/** The history of a version whose settings were reconciled from those of `sources`. */
+export function withSettingsOf(version: Version, sources: readonly Version[]): History {
+  const own = historyOf(version)
+  const all = sources.map(historyOf)
+  const changes = (
+    changesOf: (history: History) => Changes,
+    hasValue: (source: Version) => boolean
+  ): Changes => {
+    const latest = latestChanges(all, changesOf)
+    const origin = sources
+      .filter(hasValue)
+      .flatMap((source) => changesOf(historyOf(source)).slice(0, 1))
+      .find((change) => includesDot(latest, change))
+    const ordered = origin === undefined ? latest : [origin, ...latest.filter((one) => !sameDot(one, origin))]
+    return ordered.slice(0, CONCURRENT_CHANGES)
+  }
+  const names = new Set(all.flatMap(({ timers }) => timers.map(({ name }) => name)))
+  const timers = [...names].map((name): TimerHistory => {
+    const set = changes(
+      (history) => timerHistoryOf(history, name).set,
+      (source) => timerNamed(source, name)?.due === timerNamed(version, name)?.due
+    )
+    const before = timerHistoryOf(own, name)
+    return isCurrent(before.set, set) ? { ...before, set } : { name, set }
+  })
+  return {
+    ...own,
+    known: unionOf(all.map(({ ancestors, known = ancestors }) => known)),
+    code: changes(
+      ({ code }) => code,
+      ({ code }) => code?.hash === version.code?.hash
+    ),
+    lifetime: changes(
+      ({ lifetime }) => lifetime,
+      ({ expiresAt }) => expiresAt === version.expiresAt
+    ),
+    quorum: changes(
+      ({ quorum }) => quorum,
+      ({ quorum }) => sameQuorum(quorum, version.quorum)
+    ),
+    timers
+  }
+}
+
+/** Whether a setting has the value of one of the latest changes. A history names no change for a timer that was cleared long ago. */
+export function isCurrent([origin]: Changes, latest: Changes): boolean {
+  return origin === undefined ? latest.length === 0 : includesDot(latest, origin)
+}
+
+/**
+ * The history of a new version. Undefined if it would be too large.
+ *
+ * @param isDerived no client has asked for the version (lineage.ts)
+ */
+export function nextHistory(version: Version, basis: Basis, isDerived: boolean): History | undefined {
+  const { dot } = version
+  const { version: base, sets = [] } = basis
+  const before = historyBefore(basis)
+  const isDeploy = sets.includes('code')
+  const setsLifetime = sets.includes('lifetime') || version.expiresAt !== base.expiresAt
+  const setsQuorum = !sameQuorum(version.quorum, base.quorum)
+  return fitted(version, {
+    of: dot,
+    ...nextKnowledge(dot, before),
+    ...nextState(version, basis, before),
+    code: isDeploy ? [dot] : before.code,
+    lifetime: setsLifetime ? [dot] : before.lifetime,
+    quorum: setsQuorum ? [dot] : before.quorum,
+    timers: nextTimers(version, base, before, { isDerived, isDeploy })
+  })
+}
+
+function historyBefore({ version, siblings = [] }: Basis): History {
+  const own = historyOf(version)
+  if (siblings.length < 2) return own
+  const families = familiesOf(siblings).filter((family) =>
+    family.some(({ dot }) => hasDot(own.ancestors, dot))
+  )
+  return withSettingsOf(version, [version, ...families.flat()])
+}
+
+function nextKnowledge(dot: Dot, before: History): Pick<History, 'ancestors' | 'known'> {
+  // A set forgets its last ranges. So the changes that concurrent versions may still name move to the front, however old they are.
+  const named = [before.state, ...before.code, ...before.lifetime, ...before.quorum]
+  for (const { set } of before.timers) named.push(...set)
+  const extended = (set: DotSet): DotSet =>
+    unionOf([[...dotSetOf([dot, ...named.filter((change) => hasDot(set, change))]), ...set]])
+  const ancestors = extended(before.ancestors)
+  if (before.known === undefined) return { ancestors }
+  const known = extended(before.known)
+  return isSubset(known, ancestors) ? { ancestors } : { ancestors, known }
+}
+
+function nextState(
+  { dot, state, code }: Version,
+  { version: base, sets = [] }: Basis,
+  before: History
+): Pick<History, 'state' | 'upgradedFrom'> {
+  if (sets.includes('state') || before.state === UNSTORED) return { state: dot }
+  const isUpgrade = code?.hash !== base.code?.hash
+  if (!areSameBytes(state, base.state))
+    return { state: dot, ...(isUpgrade && { upgradedFrom: before.state }) }
+  const { upgradedFrom } = before
+  return { state: before.state, ...(upgradedFrom && !isUpgrade && { upgradedFrom }) }
+}
+
+function nextTimers(
+  version: Version,
+  base: Version,
+  before: History,
+  { isDerived, isDeploy }: { readonly isDerived: boolean; readonly isDeploy: boolean }
+): TimerHistory[] {
+  const { dot, timers = [] } = version
+  const names = new Set([...timers, ...(base.timers ?? []), ...before.timers].map(({ name }) => name))
+  return [...names].slice(0, TIMER_HISTORIES).map((name) => {
+    const timer = timerNamed(version, name)
+    const { set, advanced, advancedTo } = timerHistoryOf(before, name)
+    if (timer !== timerNamed(base, name))
+      return isDerived || isDeploy ? advancedTimer({ name, set }, dot, timer) : { name, set: [dot] }
+    // A remnant that a client writes becomes an ordinary version without timers. That must not look as if a tick had ended them.
+    const isLost = timer === undefined && advancedTo !== undefined && !isDerived
+    if (advanced === undefined || isLost) return { name, set }
+    const schedule = timer ?? (advancedTo && { ...advancedTo, name })
+    return advancedTimer({ name, set }, advanced === UNSTORED ? dot : advanced, schedule)
+  })
+}
+
+/** The history of a timer that the write `advanced` has left as `timer`. */
+export function advancedTimer(before: TimerHistory, advanced: Dot, timer: Timer | undefined): TimerHistory {
+  if (timer === undefined) return { ...before, advanced }
+  const { name, unknownFields, ...advancedTo } = timer
+  return { ...before, advanced, advancedTo }
+}
+
+export function timerNamed({ timers }: Pick<Version, 'timers'>, name: string): Timer | undefined {
+  return timers?.find((timer) => timer.name === name)
+}
+
+const scratch = new Writer()
+
+/** The history, without as many of the ended timers as it has no room for. */
+function fitted(version: Version, history: History): History | undefined {
+  const { timers } = history
+  if (timers.length === 0) return history
+  HISTORY.write(scratch.begin(), history)
+  if (scratch.length <= HISTORY_BYTES) return history
+  const hasEnded = timers.length > (version.timers?.length ?? 0)
+  return hasEnded ? fitted(version, { ...history, timers: timers.slice(0, -1) }) : undefined
+}

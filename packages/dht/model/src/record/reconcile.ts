@@ -1,0 +1,309 @@
+// The rules for concurrent versions of an object. Each part merges by itself, and a side that has changed it beats a side that has not (history.ts).
+//
+//   part       one side has changed it                  both have, and their states become one
+//   ─────────  ───────────────────────────────────────  ─────────────────────────────────────────────────────────────
+//   state      the versions count as one                onMerge
+//   code       the other side is upgraded               the owner's latest deploy; without an owner they stay apart
+//   lifetime   the other side takes it                  the longest
+//   quorum     the other side takes it                  that of the last version
+//   a timer    the other side takes a client's change   `mergeTimers`
+//
+// Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
+// sibling runs a one-shot timer for itself.
+//
+// All functions are pure, and stored versions never change. So nodes that hold the same versions agree, in whatever order those arrived.
+import { defined } from '../defined.ts'
+import { UNSTORED } from '../instance.ts'
+import { TIMERS } from '../limits.ts'
+import { sameQuorum } from '../quorum.ts'
+import { areSameBytes } from '../wire/bytes.ts'
+import { hasDot, unionOf } from './dot-set.ts'
+import {
+  advancedTimer,
+  areRelated,
+  type Changes,
+  familiesOf,
+  type History,
+  historyOf,
+  isCurrent,
+  latestChanges,
+  type TimerHistory,
+  timerHistoryOf,
+  timerNamed,
+  withSettingsOf
+} from './history.ts'
+import { isRemnant } from './lineage.ts'
+import { mergeTimers } from './object-timers.ts'
+import { latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
+import type { Sibling } from './record.ts'
+import type { Timer } from './timer.ts'
+import { type Dot, includesDot, sameDot } from './version.ts'
+
+type Versions = readonly Sibling[]
+
+/** The versions whose value of a setting no other has overwritten. There is always one. */
+function currentIn(versions: Versions, changesOf: (history: History) => Changes): Versions {
+  const latest = latestChanges(versions.map(historyOf), changesOf)
+  const current = versions.filter((version) => isCurrent(changesOf(historyOf(version)), latest))
+  return current.length > 0 ? current : versions
+}
+
+// ── settings ──
+
+/** The versions, each with the settings that its relatives have changed. Other code needs an upgrade instead: see `successorsAmong`. */
+export function shareSettings(versions: Versions): Versions {
+  const shared = new Map<Dot, Sibling>()
+  for (const family of familiesOf(versions).filter(({ length }) => length > 1)) {
+    let members = shareCode(family)
+    members = share(members, 'lifetime', withLifetimeOf)
+    members = share(members, 'quorum', withQuorumOf)
+    for (const member of shareTimers(members)) shared.set(member.dot, member)
+  }
+  return shared.size === 0 ? versions : versions.map((version) => shared.get(version.dot) ?? version)
+}
+
+function share(
+  family: Versions,
+  setting: 'lifetime' | 'quorum',
+  take: (version: Sibling, donors: Versions) => Sibling
+): Versions {
+  const donors = donorsOf(family, setting)
+  return family.map((version) => (donors.includes(version) ? version : take(version, donors)))
+}
+
+/** The versions that decide a setting. The change of a tick yields to that of a client. */
+function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions {
+  const current = currentIn(versions, (history) => history[setting])
+  return current.every(isRemnant) ? current : current.filter((version) => !isRemnant(version))
+}
+
+function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions): Sibling {
+  return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
+}
+
+/** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
+export function latestExpiry(versions: Versions): number | undefined {
+  const end = Math.max(...versions.map(({ expiresAt }) => expiresAt ?? Number.POSITIVE_INFINITY))
+  return Number.isFinite(end) ? end : undefined
+}
+
+function withQuorumOf({ quorum: _, ...version }: Sibling, donors: Versions): Sibling {
+  return { ...version, ...defined({ quorum: donors.at(-1)?.quorum }) }
+}
+
+// ── timers ──
+
+function shareTimers(family: Versions): Versions {
+  const settings = timerNamesIn(family).map((name) => ({ name, ...timerAmong(family, name) }))
+  return family.map((version) => {
+    if (settings.every(({ current }) => current.includes(version))) return version
+    const timers = settings.flatMap(
+      ({ name, current, timer }) => (current.includes(version) ? timerNamed(version, name) : timer) ?? []
+    )
+    // A version without room for its relatives' new timers leaves those to them.
+    const own = timers.filter(({ name }) => timerNamed(version, name) !== undefined)
+    return withTimers(version, timers.length <= TIMERS ? timers : own)
+  })
+}
+
+interface MergedTimer {
+  /** The versions whose timer no client has set or cleared since. */
+  readonly current: Versions
+  /** Those of them whose timer no tick or upgrade has advanced since. */
+  readonly furthest: Versions
+  readonly timer: Timer | undefined
+}
+
+function timerAmong(versions: Versions, name: string): MergedTimer {
+  const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
+  const furthest = current.filter((version) => !current.some((other) => isFurther(other, version, name)))
+  const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
+  return { current, furthest, timer }
+}
+
+function mergedTimers(versions: Versions): Timer[] {
+  return timerNamesIn(versions).flatMap((name) => timerAmong(versions, name).timer ?? [])
+}
+
+/** Whether `ahead` has the timer of `behind`, and has advanced it since. */
+function isFurther(ahead: Sibling, behind: Sibling, name: string): boolean {
+  const follows = (version: Sibling, other: Sibling): boolean => {
+    const { advanced } = timerHistoryOf(historyOf(other), name)
+    return advanced === undefined || hasDot(historyOf(version).ancestors, advanced)
+  }
+  const { set } = timerHistoryOf(historyOf(ahead), name)
+  const isSameTimer = timerHistoryOf(historyOf(behind), name).set.every((change) => includesDot(set, change))
+  return isSameTimer && follows(ahead, behind) && !follows(behind, ahead)
+}
+
+/** The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its ticks have advanced. */
+function timersOf(version: Sibling): readonly Timer[] {
+  if (!isRemnant(version)) return version.timers ?? []
+  return historyOf(version).timers.flatMap(({ name, advancedTo }) =>
+    advancedTo ? { name, ...advancedTo } : []
+  )
+}
+
+function timerNamesIn(versions: Versions): string[] {
+  return [...new Set(versions.flatMap(timersOf).map(({ name }) => name))].sort()
+}
+
+function withTimers({ timers: _, ...version }: Sibling, timers: readonly Timer[]): Sibling {
+  return timers.length === 0 || isRemnant(version) ? version : { ...version, timers }
+}
+
+// ── code ──
+
+/** A deploy of the same source, such as a transfer, needs no upgrade. */
+function shareCode(family: Versions): Versions {
+  const current = currentIn(family, ({ code }) => code)
+  return family.map((version) => {
+    const donor = current.findLast(({ code }) => code?.hash === version.code?.hash)
+    return donor === undefined || current.includes(version) ? version : withCodeOf(version, donor)
+  })
+}
+
+/** The version with all that a deploy has given `donor`, except for the state and the timers. */
+export function withCodeOf(version: Sibling, donor: Sibling): Sibling {
+  const { code: _code, owner: _owner, ownership: _ownership, deployer, upgradeFailure, ...rest } = version
+  const { code, owner, ownership } = donor
+  return { ...rest, ...defined({ code, owner, ownership, deployer: donor.deployer }) }
+}
+
+/** For each version whose code a deploy has replaced: the sibling that has the new code. Replaced code must not run. */
+export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Sibling> {
+  if (versions.every(({ code }) => code?.hash === versions[0]?.code?.hash)) return NO_SUCCESSORS
+  const deployed = new Map<Sibling, Sibling>()
+  for (const family of familiesOf(versions)) {
+    const current = currentIn(family, ({ code }) => code)
+    for (const version of family) {
+      const same = current.findLast(({ code }) => code?.hash === version.code?.hash)
+      deployed.set(version, current.includes(version) ? version : (same ?? (current.at(-1) as Sibling)))
+    }
+  }
+  const owned = [...deployed.values()].filter(({ code }) => code?.handlers.includes(OWNED_MARK))
+  const successors = new Map<Sibling, Sibling>()
+  for (const [version, latest] of deployed) {
+    const ownership = owned.includes(latest) ? latestOwnership(owned, latest) : undefined
+    const successor =
+      owned.find((one) => ownership !== undefined && one.ownership === ownership) ??
+      awaitedBy(latest, versions) ??
+      latest
+    if (successor.code?.hash !== version.code?.hash) successors.set(version, successor)
+  }
+  return successors
+}
+
+const NO_SUCCESSORS: ReadonlyMap<Sibling, Sibling> = new Map()
+
+/** The sibling whose code has failed to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
+function awaitedBy({ born, upgradeFailure }: Sibling, versions: Versions): Sibling | undefined {
+  if (upgradeFailure === undefined) return undefined
+  return versions.findLast(
+    (one) => one.born === born && one.code?.hash === upgradeFailure.codeHash && !one.upgradeFailure
+  )
+}
+
+// ── state ──
+
+/** Whether a reader cannot tell the versions apart. */
+export function sameContent(a: Sibling, b: Sibling): boolean {
+  return (
+    a.kind === b.kind &&
+    sameCode(a, b) &&
+    sameQuorum(a.quorum, b.quorum) &&
+    a.expiresAt === b.expiresAt &&
+    (a.born === b.born || titleOf(a.ownership) === titleOf(b.ownership)) &&
+    areSameBytes(a.state, b.state)
+  )
+}
+
+function sameCode(a: Sibling, b: Sibling): boolean {
+  return a.code?.hash === b.code?.hash && a.code?.signature === b.code?.signature
+}
+
+/** Whether the state of `host` is that of `other`, or continues it. */
+function continuesState(host: Sibling, other: Sibling): boolean {
+  return descendsFrom(host, other, historyOf(other).state)
+}
+
+/** Whether `other` has only upgraded a state that `host` continues. With the same code, `host` has been upgraded too. */
+function continuesUpgrade(host: Sibling, other: Sibling): boolean {
+  return descendsFrom(host, other, historyOf(other).upgradedFrom)
+}
+
+function descendsFrom(host: Sibling, other: Sibling, change: Dot | undefined): boolean {
+  if (change === undefined || !sameCode(host, other) || !areRelated(host, other)) return false
+  return hasDot(historyOf(host).ancestors, change)
+}
+
+/** Versions that count as one, because the state of `host` has all that theirs have. */
+export interface StateGroup {
+  readonly host: Sibling
+  /** With the host, in their former order. */
+  readonly members: Versions
+}
+
+/**
+ * Groups the versions that need no onMerge. Equal ones arise if a put is retried through a second coordinator, or if two clients write the same.
+ * The groups are in the order of their last members.
+ */
+export function groupByState(versions: Versions): StateGroup[] {
+  const groups = new Map(versions.map((version) => [version, [version]]))
+  for (const contains of [continuesState, continuesUpgrade, sameContent])
+    for (const [version, members] of groups) {
+      const takes = ([host, own]: [Sibling, Versions]): boolean =>
+        host !== version && contains(host, version) && fitInOne([...own, ...members])
+      const [, joined] = [...groups].findLast(takes) ?? []
+      if (joined === undefined) continue
+      joined.push(...members)
+      groups.delete(version)
+    }
+  const placeOf = ({ members }: StateGroup): number => versions.indexOf(members.at(-1) as Sibling)
+  return [...groups]
+    .map(([host, members]) => ({ host, members: versions.filter((version) => members.includes(version)) }))
+    .sort((a, b) => placeOf(a) - placeOf(b))
+}
+
+/** Whether one version has room for the timers of all. */
+export function fitInOne(versions: Versions): boolean {
+  return timerNamesIn(versions).length <= TIMERS || mergedTimers(versions).length <= TIMERS
+}
+
+/**
+ * The one version that several with the same code become. It has the dot of the host until it is stored.
+ *
+ * @param merged the result of onMerge, if the state is not the host's
+ */
+export function combine({ host, members }: StateGroup, merged?: Uint8Array): Sibling {
+  if (host.code === undefined || (members.length < 2 && merged === undefined)) return host
+  // A remnant that has taken in a client's write is a remnant no more.
+  const { lineage: _, ...underived } = host
+  let version = isRemnant(host) && !members.every(isRemnant) ? underived : host
+  version = withLifetimeOf(version, donorsOf(members, 'lifetime'))
+  version = withQuorumOf(version, donorsOf(members, 'quorum'))
+  version = withTimers(version, mergedTimers(members))
+  const history = combinedHistory(version, { host, members }, merged !== undefined)
+  return { ...version, state: merged ?? host.state, history }
+}
+
+function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMerged: boolean): History {
+  const others = members.filter((member) => member !== host)
+  const history = withSettingsOf(combined, members)
+  // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
+  const isNewState =
+    isMerged || !others.every((one) => continuesState(host, one) || continuesUpgrade(host, one))
+  const timers = history.timers.map(({ name, set }): TimerHistory => {
+    const { furthest, timer } = timerAmong(members, name)
+    const [first, ...rest] = furthest.flatMap((one) => timerHistoryOf(historyOf(one), name).advanced ?? [])
+    if (first === undefined) return { name, set }
+    const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED
+    return advancedTimer({ name, set }, advanced, timer)
+  })
+  return {
+    ...history,
+    ancestors: unionOf(members.map((member) => historyOf(member).ancestors)),
+    ...(isNewState && { state: UNSTORED, upgradedFrom: undefined }),
+    timers
+  }
+}

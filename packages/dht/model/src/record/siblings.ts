@@ -1,0 +1,143 @@
+// A record's versions as readers and events see them, after the rules of reconcile.ts. The record itself keeps every concurrent version as it was written,
+// because a later write may know only some of them. If `merge` removed the others, its result would depend on the order of merging.
+import type { Quorum } from '../quorum.ts'
+import { areRelated } from './history.ts'
+import { isRemnant } from './lineage.ts'
+import { latestOwnership, ownershipAmong, titleOf } from './ownership.ts'
+import {
+  combine,
+  fitInOne,
+  groupByState,
+  type StateGroup,
+  sameContent,
+  shareSettings,
+  successorsAmong
+} from './reconcile.ts'
+import type { ObjectRecord, Sibling } from './record.ts'
+import { withoutOutranked } from './seniority.ts'
+import { sameTimers } from './timer.ts'
+import { type Dot, sameDot } from './version.ts'
+
+/** A request needs the result several times. */
+const reconciled = new WeakMap<readonly Sibling[], readonly Sibling[]>()
+
+/** All versions of the record, each with the settings that count for it. */
+export function reconciledSiblings({ siblings }: Pick<ObjectRecord, 'siblings'>): readonly Sibling[] {
+  if (siblings.length < 2) return siblings
+  const versions = reconciled.get(siblings) ?? shareSettings(siblings)
+  reconciled.set(siblings, versions)
+  return versions
+}
+
+/**
+ * The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides, unless it is outranked, a remnant, or the
+ * tombstone of an object with code that has survived its deletion.
+ */
+export function ownQuorum(record: ObjectRecord): Quorum | undefined {
+  const versions = reconciledSiblings(withoutOutranked(record))
+  const isSurvived = ({ kind, born }: Sibling): boolean =>
+    kind === 'tombstone' && versions.some((other) => other.born === born && other.code !== undefined)
+  return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
+}
+
+/** The versions that are neither deleted nor expired at `now`. Remnants come first, because the last one stands for the object. */
+export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  const live = reconciledSiblings(record).filter(
+    ({ kind, expiresAt }) => kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
+  )
+  return live.length < 2 ? live : live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
+}
+
+/** The live versions whose handlers run: without rivals and replaced code, and with one for all that count as one. */
+export function activeSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  const live = liveSiblings(withoutOutranked(record), now)
+  if (record.siblings.length < 2) return live
+  return distinctSiblings(withoutReplaced(live).filter((one) => !isDeletedAfterDeploy(one, live, record)))
+}
+
+/** Whether only a tombstone has the owner's latest deploy. No code is left to upgrade the version to, so it goes with its object. */
+export function isDeletedAfterDeploy(
+  version: Sibling,
+  live: readonly Sibling[],
+  record: ObjectRecord
+): boolean {
+  if (version.ownership === undefined) return false
+  const tombstones = record.siblings.filter(({ kind }) => kind === 'tombstone')
+  const latest = latestOwnership([...live, ...tombstones], version)
+  return latest?.signature !== latestOwnership(live, version)?.signature
+}
+
+export function withoutReplaced(versions: readonly Sibling[]): readonly Sibling[] {
+  const successors = successorsAmong(versions)
+  return successors.size === 0 ? versions : versions.filter((version) => !successors.has(version))
+}
+
+/**
+ * When the last version of the object was deleted or expires, in milliseconds since 1970. From then on a reader sees nothing. Undefined if
+ * a version never expires, or if there are no versions.
+ */
+export function endOfLife(record: ObjectRecord): number | undefined {
+  let latest: number | undefined
+  for (const { kind, writtenAt, expiresAt } of reconciledSiblings(record)) {
+    const at = kind === 'tombstone' ? writtenAt : expiresAt
+    if (at === undefined) return undefined
+    latest = Math.max(latest ?? at, at)
+  }
+  return latest
+}
+
+/** The siblings, with one for all that count as one. */
+export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling[] {
+  return siblings.length < 2 ? siblings : groupByState(siblings).map((group) => combine(group))
+}
+
+/** The dots of all siblings with the same content as `sibling`, its own dot included. */
+export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
+  return siblings.filter((other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
+}
+
+/**
+ * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code and owner are in one
+ * group: with different code, it is not clear whose onMerge should run. Groups and versions are in the order of the dots.
+ */
+export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
+  if (versions.length < 2) return []
+  const mergeable = versions.filter(({ code }) => code?.handlers.includes('onMerge'))
+  const byCode = Map.groupBy(mergeable, (one) => one.code?.hash + titleOf(ownershipAmong(mergeable, one)))
+  // A rival's timers do not count, or it could prevent the merge.
+  const hasRoom = (group: readonly Sibling[]): boolean =>
+    fitInOne(group.filter(({ born }) => born === group.at(-1)?.born))
+  return [...byCode.values()].filter((group) => group.length > 1 && hasRoom(group))
+}
+
+/**
+ * Whether the record has versions at `now` that should be upgraded, or stored as one. Equal versions need not be. So if two coordinators merge the same
+ * versions, their equal results are not merged again.
+ */
+export function needsMerge(record: ObjectRecord, now: number): boolean {
+  if (record.siblings.length < 2) return false
+  const live = liveSiblings(record, now)
+  for (const [version, successor] of successorsAmong(live))
+    if (!hasFailedUpgrade(version, successor)) return true
+  const groups = groupByState(withoutReplaced(live))
+  const isUnstored = (group: StateGroup): boolean => {
+    const relatives = group.members.filter((member) => areRelated(member, group.host))
+    return relatives.length > 1 && relatives.some(({ dot }) => !isStoredAs(record, dot, combine(group)))
+  }
+  return groups.some(isUnstored) || mergeGroups(groups.map(({ host }) => host)).length > 0
+}
+
+export function hasFailedUpgrade({ upgradeFailure }: Sibling, successor: Sibling): boolean {
+  return upgradeFailure?.codeHash === successor.code?.hash
+}
+
+/** Whether the record's version with this dot has the state and the settings of `version`. */
+export function isStoredAs({ siblings }: ObjectRecord, dot: Dot, version: Sibling): boolean {
+  return siblings.some(
+    (stored) =>
+      sameDot(stored.dot, dot) &&
+      sameContent(stored, version) &&
+      sameTimers(stored.timers, version.timers) &&
+      titleOf(stored.ownership) === titleOf(version.ownership)
+  )
+}

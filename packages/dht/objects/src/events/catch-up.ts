@@ -1,0 +1,143 @@
+// Brings the versions that a concurrent write has left behind up to date, around an event:
+//
+//   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
+//
+// - The upgrade is the one that the deploy would have made, with the deployer as its caller.
+// - A version whose upgrade fails is kept with the reason. No event sees it, until a later deploy upgrades it, or a deletion takes it along.
+// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or is deleted.
+import {
+  type Code,
+  type Dot,
+  defined,
+  type Edit,
+  type Failure,
+  hasFailedUpgrade,
+  includesDot,
+  type Sibling,
+  UPGRADE_FAILURE_CHARACTERS,
+  withCodeOf
+} from '@halley/model'
+import { afterUpgrades } from '../distinct-versions.ts'
+import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
+import type { Succeeded } from '../invocation.ts'
+import { hasOwner, needsAdoption } from '../owners.ts'
+import { type Replaced, type Rivalry, speakers } from '../rivals.ts'
+import { type CommitStep, type EventFacts, handles, nextStage, type Step } from '../step.ts'
+import { isBackground } from '../turn-request.ts'
+import { isTransient } from './class-upgrade.ts'
+import { upgrade } from './deploy.ts'
+import { mayUpgrade } from './instance.ts'
+import { upgradedTimers } from './timers.ts'
+
+/** The versions that have yet to try their object's new code. */
+export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
+  return rivalry?.replaced?.filter(({ version, successor }) => !hasFailedUpgrade(version, successor)) ?? []
+}
+
+export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
+  if (facts.record.siblings.length < 2 || !mayUpgrade(facts.request)) return event(facts)
+  const upgraded = new Map<Sibling, readonly Dot[]>()
+  const failures: Edit[] = []
+  let runs = 0
+  for (const replaced of awaitingUpgrade(facts)) {
+    if (needsAdoption(replaced)) {
+      failures.push(failureEdit(replaced, NOT_ADOPTED))
+      continue
+    }
+    const result = upgradeAsDeployer(facts, replaced, runs)
+    if ('next' in result) return result.next
+    runs += result.runs
+    const { outcome } = result
+    if (!outcome.ok && isTransient(outcome.failure)) return { do: 'fail', failure: outcome.failure }
+    if (!outcome.ok) failures.push(failureEdit(replaced, outcome.failure))
+    else if (outcome.decision === 'refuse') failures.push(failureEdit(replaced, NOT_UPGRADED))
+    else upgraded.set(upgradedVersion(facts, replaced, outcome), [replaced.version.dot])
+  }
+  const caughtUp = upgraded.size === 0 ? facts : withUpgraded(facts, upgraded)
+  const step = runs === 0 ? event(caughtUp) : nextStage(caughtUp, runs, event)
+  return step.do === 'commit' ? withOtherVersions(caughtUp, step, failures) : step
+}
+
+/** The client of the present request must not appear as the caller, because an onUpgrade may grant its caller rights. */
+function upgradeAsDeployer(
+  facts: EventFacts,
+  { version, successor }: Replaced,
+  at: number
+): ReturnType<typeof upgrade> {
+  const code = successor.code as Code
+  const caller = { id: successor.owner ?? '', ...defined({ user: successor.deployer }) }
+  const request = { op: 'merge', key: facts.key } as const
+  const result = upgrade({ ...facts, request, caller }, code, code.handlers, version, at)
+  if (!('next' in result) || result.next.do !== 'invoke') return result
+  // As for a tick, the owner gets the message of a failure from an inspection.
+  if (!hasOwner(successor) || !handles(successor, 'onGet')) return result
+  return { next: { do: 'invoke', invocation: { ...result.next.invocation, isConfidential: true } } }
+}
+
+function upgradedVersion(facts: EventFacts, { version, successor }: Replaced, outcome: Succeeded): Sibling {
+  const { timers, timerFailures, ...rest } = withCodeOf(version, successor)
+  const former = { timers, handlers: (version.code as Code).handlers }
+  return { ...rest, ...upgradedTimers(outcome, former, facts), state: outcome.state }
+}
+
+/** The facts with the upgraded versions among the live ones: after the outranked rivals, and before those that had the code already. */
+function withUpgraded(facts: EventFacts, upgraded: EventFacts['made']): EventFacts {
+  const { outranked, passedOver, replaced = [] } = facts.rivalry as Rivalry
+  const dots = [...upgraded.values()].flat()
+  const rivalry = {
+    outranked,
+    passedOver: passedOver.filter(({ dot }) => !includesDot(dots, dot)),
+    replaced: replaced.filter(({ version }) => !includesDot(dots, version.dot))
+  }
+  const rivals = facts.live.filter(({ born }) => outranked.has(born))
+  return afterUpgrades({ ...facts, rivalry }, [...rivals, ...upgraded.keys(), ...speakers(facts)], upgraded)
+}
+
+/** The edit that notes why a version was not upgraded. Its basis has no siblings, so that its code still counts as replaced. */
+function failureEdit({ version, successor }: Replaced, { code, message }: Failure): Edit {
+  const { dot, ...content } = version
+  const upgradeFailure = {
+    codeHash: (successor.code as Code).hash,
+    code,
+    message: message.slice(0, UPGRADE_FAILURE_CHARACTERS).toWellFormed()
+  }
+  return {
+    supersedes: [dot],
+    content: { ...content, upgradeFailure },
+    basis: { version },
+    derived: 'unchanged'
+  }
+}
+
+/** The step, with the edits for the versions that its event has left alone. They come first, so that the event's own version stays the last. */
+function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readonly Edit[]): Step {
+  const { request, rivalry } = facts
+  const superseded = step.edits.flatMap(({ supersedes }) => supersedes)
+  const untouched = speakers(facts).filter(
+    (one) => !dotsOf(facts, one).some((dot) => includesDot(superseded, dot))
+  )
+  const deletes = step.edits.some(({ content }) => content?.kind === 'tombstone')
+  const ticks = request.op === 'tick' && step.edits.length > 0
+  const unstored = deletes || ticks ? untouched.filter((one) => isUnstored(facts, one)) : []
+  const remaining = [...untouched, ...step.edits.map(({ content }) => content)]
+  const orphans = (rivalry?.replaced ?? [])
+    .filter(({ successor }) => !remaining.some((one) => one?.code?.hash === successor.code?.hash))
+    .map(({ version }) => version.dot)
+  const others = [
+    ...(isBackground(request) && orphans.length === 0 ? failures : []),
+    ...unstored.map((version) => storingEdit(facts, version))
+  ]
+  const own = step.edits.map((edit) => ({ ...edit, supersedes: [...edit.supersedes, ...orphans] }))
+  return {
+    ...step,
+    edits: [...others, ...own],
+    answer: (record, dots) => step.answer(record, dots.slice(others.length))
+  }
+}
+
+const NOT_UPGRADED: Failure = { code: 'REFUSED', message: 'onUpgrade returned null' }
+
+const NOT_ADOPTED: Failure = {
+  code: 'NOT_OWNER',
+  message: 'the code of a former owner has made this state. If you trust it, deploy with "adopt"'
+}
