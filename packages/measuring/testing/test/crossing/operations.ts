@@ -1,0 +1,78 @@
+// The operations that cross. Each says only how it is carried out: what it should do is learnt by running it on one node.
+import {
+  asOwner,
+  type Change,
+  changeByGet,
+  changeByPut,
+  HEIR,
+  objectCode,
+  type Release,
+  type Subject,
+  type Variant
+} from './subjects.ts'
+
+/** `tag` is the operation's name, with a prime if it is the second of its kind. */
+type Send = (subject: Subject, tag: string) => Promise<unknown>
+
+export type Operation = { readonly name: string } & (
+  | { readonly kind: 'write' | 'delete'; readonly send: Send }
+  /** A timer falls due on both sides. Its tick changes the object on one side or on both, and may set a timer for `next`. */
+  | { readonly kind: 'tick'; readonly isOnBothSides: boolean; readonly next?: number }
+  | { readonly kind: 'class deploy'; readonly release: Release }
+)
+
+/** Every object begins with this timer, and with a lifetime of 12 minutes. */
+export const FIRST_TIMERS = { deadline: 300 }
+
+const write = (name: string, send: Send): Operation => ({ name, kind: 'write', send })
+
+const update = (name: string, change: (tag: string) => Change): Operation =>
+  write(name, (subject, tag) => changeByPut(subject, change(tag)))
+
+function deploy({ variant, node, key }: Subject, release: Release, options = {}): Promise<unknown> {
+  return node.deploy(key, {
+    code: objectCode(variant, release),
+    update: true,
+    ...asOwner(variant),
+    ...options
+  })
+}
+
+const OF_ALL: readonly Operation[] = [
+  update('update', (mark) => ({ mark })),
+  write('get', (subject, mark) => changeByGet(subject, { mark })),
+  update('set-timer', (tag) => ({ timers: { [tag]: 330 } })),
+  update('postpone', () => ({ timers: { deadline: 360 } })),
+  update('bring-forward', () => ({ timers: { deadline: 240 } })),
+  update('clear-timer', () => ({ clear: 'deadline' })),
+  update('renew', (mark) => ({ mark, timers: { deadline: 360 } })),
+  update('prolong', () => ({ replication: { lifetime: '15m' } })),
+  update('shorten', () => ({ replication: { lifetime: '9m' } })),
+  update('quorum', () => ({ replication: { n: 4 } })),
+  { name: 'tick', kind: 'tick', isOnBothSides: false },
+  { name: 'both-tick', kind: 'tick', isOnBothSides: true, next: 270 },
+  { name: 'delete', kind: 'delete', send: ({ node, key }) => node.delete(key) }
+]
+
+const OF_OBJECTS: readonly Operation[] = [
+  write('deploy', (subject) => deploy(subject, 2)),
+  write('reshape', (subject) => deploy(subject, 3))
+]
+
+const OF_OWNERS: readonly Operation[] = [
+  write('transfer', async (subject) => {
+    await deploy(subject, 1, { handTo: HEIR.publicKey })
+    await deploy(subject, 1, { ownerKey: HEIR.privateKey, adopt: true })
+  }),
+  write('give-up', (subject) => deploy(subject, 2, { handTo: 'nobody' }))
+]
+
+const OF_CLASSES: readonly Operation[] = [
+  { name: 'deploy', kind: 'class deploy', release: 2 },
+  { name: 'reshape', kind: 'class deploy', release: 3 }
+]
+
+export function operationsOf({ isClass, hasOwner }: Variant): readonly Operation[] {
+  if (isClass) return [...OF_ALL, ...OF_CLASSES]
+  return [...OF_ALL, ...OF_OBJECTS, ...(hasOwner ? OF_OWNERS : [])]
+}

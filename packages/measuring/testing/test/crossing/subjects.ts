@@ -1,0 +1,208 @@
+// The object on which operations cross, as a single object and as an instance of a class, and what a user can observe of it.
+//
+// Its state is a set of marks and its `replication`, so its onMerge loses nothing. It has three releases. The second differs from the first only in its
+// answer, and the third has an onUpgrade that moves the marks to another field.
+import { createOperatorKey } from 'halley'
+import { classCode } from '../../../../../test/support/class-code.ts'
+import type { TestNode } from '../../src/index.ts'
+
+export interface Variant {
+  readonly isClass: boolean
+  readonly hasMerge: boolean
+  readonly hasOwner: boolean
+  readonly isOpen: boolean
+}
+
+export type Release = 1 | 2 | 3
+
+/** What the clocks show when a network starts. All other times are seconds since then. */
+export const START = Date.UTC(2030, 0, 1)
+
+/** A lifetime counts from its operation, whose time depends on the order. So expiries are rounded down to this many seconds. */
+const LIFETIME_STEP = 180
+
+export const OWNER = createOperatorKey()
+export const HEIR = createOperatorKey()
+
+/** What a handler is asked to do. */
+export interface Change {
+  readonly mark?: string
+  /** The timers to set, with their due times. */
+  readonly timers?: Readonly<Record<string, number>>
+  readonly clear?: string
+  readonly replication?: { readonly lifetime?: string; readonly n?: number }
+}
+
+interface Answer {
+  readonly release: Release
+  readonly fields: readonly string[]
+  readonly marks: readonly string[]
+  readonly replication: NonNullable<Change['replication']>
+  readonly alarms: readonly string[]
+}
+
+interface Instance {
+  change(change: Change): void
+  answer(): Answer
+}
+
+/** The name of a timer whose tick adds a mark if it runs at one of these nodes. With `next`, it also sets a timer for that time. */
+export function tickName(mark: string, nodes: readonly TestNode[], next?: number): string {
+  return [mark, nodes.map(({ id }) => id).join(), next].join('/')
+}
+
+function methodsOf({ hasMerge }: Variant, release: Release): string[] {
+  const marks = release === 3 ? 'book.marks' : 'marks'
+  const change = `change({ mark, timers = {}, clear, replication }) {
+    if (mark) this.${marks} = [...new Set([...this.${marks}, mark])].sort()
+    for (const name in timers) comet.setTimer(name, { at: ${START} + 1000 * timers[name] })
+    if (clear) comet.clearTimer(clear)
+    if (replication) this.replication = { ...this.replication, ...replication }
+  }`
+  const answer = `answer() {
+    const fields = ['marks', 'book'].filter((name) => this[name] !== undefined)
+    return { release: ${release}, fields, marks: this.${marks} ?? ['unreadable'], replication: this.replication, alarms: this.alarms }
+  }`
+  const onTimer = `onTimer({ name, due }) {
+    const [mark, nodes, next] = name.split('/')
+    if (nodes === undefined) this.alarms.push(name + '@' + (due - ${START}) / 1000 + ' in v${release}')
+    else if (nodes.includes(comet.getNodeID())) this.change({ mark, timers: next ? { [mark]: Number(next) } : {} })
+  }`
+  const onMerge = `onMerge(siblings) {
+    const states = siblings.map(({ state }) => state)
+    this.${marks} = [...new Set(states.flatMap((state) => state.${marks}))].sort()
+    this.alarms = [...new Set(states.flatMap((state) => state.alarms))].sort()
+    for (const { replication: { lifetime, n } } of states) {
+      if (lifetime !== '12m') this.replication.lifetime = lifetime
+      if (n !== 3) this.replication.n = n
+    }
+  }`
+  const onUpgrade = `onUpgrade({ marks = ['upgraded twice'], alarms, replication }) {
+    this.book = { marks }
+    this.alarms = alarms
+    this.replication = replication
+    delete this.marks
+  }`
+  return [change, answer, onTimer, ...(hasMerge ? [onMerge] : []), ...(release === 3 ? [onUpgrade] : [])]
+}
+
+/** The onUpdate accepts other code, so that any node may deploy to an object without an owner. */
+export function objectCode(variant: Variant, release: Release): string {
+  return `export default {
+    ${release === 3 ? 'book: { marks: [] }' : 'marks: []'},
+    alarms: [],
+    replication: { lifetime: '12m', n: 3 },
+    onPut() { this.change(this.first); delete this.first },
+    onUpdate(incoming) { if (incoming.alarms) return incoming; this.change(incoming) },
+    onGet({ payload }) { if (payload) this.change(payload); return this.answer() },
+    ${methodsOf(variant, release).join(',\n')}
+  }`
+}
+
+const compiled = new Map<string, string>()
+
+export async function deployClass(
+  variant: Variant,
+  node: TestNode,
+  name: string,
+  release: Release
+): Promise<void> {
+  const text = `export default class Subject {
+    static ordered = false
+    ${release === 3 ? 'book = { marks: [] }' : 'marks = []'}
+    alarms = []
+    replication = { lifetime: '12m', n: 3 }
+    onUpdate(incoming) { this.change(incoming) }
+    ${methodsOf(variant, release).join('\n')}
+  }`
+  const code = compiled.get(text) ?? (await classCode(text))
+  compiled.set(text, code)
+  await node.classes.deploy(name, { code, ...(variant.hasOwner && { ownerKey: OWNER.privateKey }) })
+}
+
+/** One object, and the node through which a client uses it. */
+export interface Subject {
+  readonly variant: Variant
+  readonly node: TestNode
+  readonly key: string
+}
+
+export function asOwner({ hasOwner }: Variant) {
+  return hasOwner ? { owned: true, ownerKey: OWNER.privateKey } : {}
+}
+
+function instanceOf({ node, key }: Subject) {
+  const [name, id] = key.split('/') as [string, string]
+  return node.object<Instance>(name, id)
+}
+
+export function create(subject: Subject, first: Change): Promise<unknown> {
+  const { variant, node, key } = subject
+  if (variant.isClass) return instanceOf(subject).change(first)
+  return node.put(key, { code: objectCode(variant, 1), value: { first }, ...asOwner(variant) })
+}
+
+export function changeByPut({ node, key }: Subject, change: Change): Promise<unknown> {
+  return node.put(key, { value: change, update: true })
+}
+
+/** A call is the get of an instance. */
+export function changeByGet(subject: Subject, change: Change): Promise<unknown> {
+  if (subject.variant.isClass) return instanceOf(subject).change(change)
+  return subject.node.get(subject.key, { payload: change })
+}
+
+/** What a get and `inspect` show. `state` has an item for each sibling, and the other parts one for each distinct value. All are empty without an object. */
+export type Observation = Readonly<Record<keyof typeof ABSENT, readonly string[]>>
+
+const ABSENT = { state: [], code: [], owner: [], timers: [], alarms: [], expiry: [], copies: [] }
+
+export async function observe(subject: Subject): Promise<Observation> {
+  const answers = await answersOf(subject)
+  if (answers.length === 0) return ABSENT
+  const { versions, quorum } = await subject.node.inspect(subject.key)
+  const live = versions.filter(({ kind }) => kind === 'value')
+  const timers = live.flatMap((version) => version.timers ?? [])
+  return {
+    state: answers.map(({ marks, replication: { lifetime, n } }) => [...marks, lifetime, n].join(' ')).sort(),
+    code: distinct(answers.map(({ release, fields }) => `v${release} with ${fields}`)),
+    owner: distinct(live.map(({ ownedBy, handedTo }) => `${nameOf(ownedBy)} to ${nameOf(handedTo)}`)),
+    timers: distinct(timers.map(({ name, due }) => `${name}@${secondOf(due)}`)),
+    alarms: distinct(answers.flatMap(({ alarms }) => alarms.map(markRepetition))),
+    expiry: distinct(live.map(({ expiresAt }) => expiryOf(expiresAt))),
+    copies: [String(quorum.n)]
+  }
+}
+
+async function answersOf(subject: Subject): Promise<readonly Answer[]> {
+  if (subject.variant.isClass) {
+    // An instance that does not exist answers with its initial state, which has no marks.
+    const answer = await instanceOf(subject).answer()
+    return answer.marks.length === 0 ? [] : [answer]
+  }
+  const { value, siblings } = await subject.node.get<Answer>(subject.key)
+  if (siblings !== undefined) return siblings.map((sibling) => sibling.value)
+  return value === undefined ? [] : [value]
+}
+
+function markRepetition(alarm: string, at: number, all: readonly string[]): string {
+  return all.indexOf(alarm) < at ? `${alarm} again` : alarm
+}
+
+function nameOf(publicKey = 'none'): string {
+  return { [OWNER.publicKey]: 'owner', [HEIR.publicKey]: 'heir' }[publicKey] ?? publicKey
+}
+
+function secondOf(time: number): number {
+  return (time - START) / 1_000
+}
+
+function expiryOf(time: number | undefined): string {
+  if (time === undefined) return 'never'
+  const steps = Math.floor(secondOf(time) / LIFETIME_STEP)
+  return `${(steps * LIFETIME_STEP) / 60}m`
+}
+
+function distinct(texts: readonly string[]): string[] {
+  return [...new Set(texts)].sort()
+}
