@@ -20,6 +20,7 @@ import { late } from './late.ts'
 import { leases } from './leases.ts'
 import { leftovers } from './leftovers.ts'
 import { once } from './once.ts'
+import { parts } from './parts.ts'
 import { permission } from './permission.ts'
 import { proofs } from './proofs.ts'
 import { refusals } from './refusals.ts'
@@ -62,6 +63,7 @@ const CHECKERS: readonly Checker[] = [
   acknowledged,
   buried,
   bystanders,
+  parts,
   expiry,
   convergence,
   healing,

@@ -64,6 +64,8 @@ export interface ClientStep {
   readonly code?: boolean
   /** For a put: it is the dry run of a deploy. */
   readonly dry?: boolean
+  /** For a put: it deploys this program to the object, if that exists. */
+  readonly deploys?: Program
   /** For a put: whether it has the condition that there is no object. */
   readonly absent?: boolean
   /** For a put: how long its value lasts, by the clock of the client's node. */
@@ -210,6 +212,11 @@ export function isScarce(plan: Plan): boolean {
 /** Whether storage quotas are so small that the results of handlers may be refused. */
 export function lacksRoom({ world: { node } }: Plan): boolean {
   return Math.min(node.ownerStorageBytes, node.storageBytes) < 1_000_000
+}
+
+/** Whether some nodes announce an older release. */
+export function hasOlderPeers({ world }: Plan): boolean {
+  return Object.keys(world.presence.forms ?? {}).length > 0
 }
 
 /** The (N, R, W) of a key. */

@@ -102,6 +102,8 @@ export class Client extends PlannedClient {
     const { op, key, knowing, tag } = step
     if (op === 'get') return tag === undefined ? { op, key } : { op, key, payload: encodeValue(tag) }
     if (step.dry) return { op: 'put', key, over: 'rehearse', conditions: {}, code: sourceOf(REHEARSED) }
+    if (step.deploys !== undefined)
+      return { op: 'put', key, over: 'deploy', update: true, conditions: {}, code: sourceOf(step.deploys) }
     const known = knowing ? this.#contexts.get(key) : undefined
     const context = known === undefined ? {} : { context: known }
     if (op === 'put') return { ...this.#put(step), ...context }

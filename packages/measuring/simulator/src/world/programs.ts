@@ -16,6 +16,7 @@ import {
 } from '@halley/model'
 import type { Effect, Input } from '@halley/request-path'
 import { EPOCH_MS } from './clock.ts'
+import { diaryHandlers } from './diary.ts'
 
 /** What a node hands to the sandbox, and what it gets back. */
 export type Invocation = Extract<Effect, { type: 'sandbox.invoke' }>['invocation']
@@ -45,6 +46,8 @@ interface Event {
   readonly siblings: readonly Properties[]
   /** Those of them that are an outranked rival's. */
   readonly rivals: readonly Properties[]
+  /** The node's wall clock. */
+  readonly now: number
   /** Differs from run to run. */
   readonly seed: () => string
   /** The timer, in a timer event. */
@@ -224,6 +227,9 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       return { state: { ...union(siblings), own: [...new Set(own)].sort() } }
     }
   },
+  /** Notes how it changes its timers, its lifetime and its quorum. A deploy brings the second release. */
+  diary: diaryHandlers(1),
+  'fixed-diary': diaryHandlers(2),
   /** Counts its ticks for ever. */
   metronome: { onTimer: ({ state }) => ({ state: { ticks: number(state.ticks) + 1 } }) },
   /** Only dry runs bring this code. */
@@ -246,7 +252,8 @@ export const COLLECTING: ReadonlySet<Program> = new Set([
   'clock',
   'spreader',
   'ledger',
-  'lease'
+  'lease',
+  'diary'
 ])
 
 /** Programs that merge their concurrent versions. */
@@ -263,6 +270,9 @@ export const MERGING: ReadonlySet<Program> = new Set([
 export const TICKING: ReadonlySet<Program> = new Set(['idle', 'busy', 'merging'])
 
 export const REHEARSED: Program = 'rehearsed'
+
+export const DIARY: Program = 'diary'
+export const FIXED_DIARY: Program = 'fixed-diary'
 
 /** Those timers stop at this time, so that the run comes to rest. */
 const LAST_TICK_AT = EPOCH_MS + 45_000
@@ -284,6 +294,8 @@ const SPECIAL: ReadonlySet<Program> = new Set([
   'lease',
   'metronome',
   REHEARSED,
+  DIARY,
+  FIXED_DIARY,
   ...TICKING
 ])
 

@@ -199,6 +199,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
       incoming: propertiesOf(invocation.incoming),
       siblings,
       rivals: siblings.filter((_, at) => invocation.siblings?.[at]?.rival),
+      now: invocation.time,
       seed: invocation.seed,
       timer: invocation.timer,
       neighbors: invocation.neighbors ?? []

@@ -475,6 +475,20 @@ const OBJECTS: readonly Mutation[] = [
 
 const MODEL: readonly Mutation[] = [
   {
+    what: 'takes a setting that a version has only copied for a change',
+    caughtBy: 26,
+    file: 'dht/model/src/record/reconcile.ts',
+    find: 'return current.length > 0 ? current : versions',
+    replace: 'return versions'
+  },
+  {
+    what: 'keeps running code that a deploy has replaced',
+    caughtBy: 31,
+    file: 'dht/model/src/record/reconcile.ts',
+    find: 'return successors\n',
+    replace: 'return NO_SUCCESSORS\n'
+  },
+  {
     what: 'uses a dot twice',
     caughtBy: 'a-delete-overtaken-by-its-retry.txt',
     file: 'dht/model/src/record/record.ts',
@@ -498,7 +512,7 @@ const MODEL: readonly Mutation[] = [
   {
     what: 'shows values that have expired',
     caughtBy: 10,
-    file: 'dht/model/src/record/record.ts',
+    file: 'dht/model/src/record/siblings.ts',
     find: 'expiresAt <= now',
     replace: 'expiresAt < 0'
   }
@@ -651,7 +665,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'purges a copy although only some of its versions were deleted',
     caughtBy: 'granted-on-a-slow-disk.txt',
-    file: 'dht/model/src/record/record.ts',
+    file: 'dht/model/src/record/siblings.ts',
     find: 'if (at === undefined) return undefined\n',
     replace: 'if (at === undefined) continue\n'
   },
@@ -756,9 +770,9 @@ const TIMERS: readonly Mutation[] = [
   {
     what: 'loses the timers of versions when it merges them',
     caughtBy: 147,
-    file: 'dht/objects/src/events/merge.ts',
-    find: '...sorted(mergeTimers(versions))',
-    replace: '...sorted(mergeTimers([]))'
+    file: 'dht/model/src/record/reconcile.ts',
+    find: 'withTimers(version, mergedTimers(members))',
+    replace: 'withTimers(version, [])'
   },
   {
     what: 'never reads the timers from its disk',
@@ -789,8 +803,8 @@ export const BYSTANDERS: readonly Mutation[] = [
     what: 'takes a stored merge for a write',
     caughtBy: 'ticks-across-a-partition.txt',
     file: 'dht/objects/src/edits.ts',
-    find: 'dot === UNSTORED',
-    replace: 'true'
+    find: 'if (dot === UNSTORED)',
+    replace: 'if (true)'
   },
   {
     what: 'merges the timers of an outranked rival',

@@ -1,11 +1,15 @@
 // The variations that some simulation plans (../plan.ts) get when all else is drawn, such as NAT or clients that retry. Each has its own random
 // stream, so it leaves the rest of the plan as it was.
 import { KEY_BYTES, type Key, OLDEST_PEER, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
+import { DIARY_QUORUM } from '../../world/diary.ts'
+import { DIARY, FIXED_DIARY } from '../../world/programs.ts'
 import {
   type ClientPlan,
   type ClientStep,
+  hasOlderPeers,
   hasSmallQuotas,
   isCalm,
+  isScarce,
   LEDGER,
   leaversOf,
   type Plan,
@@ -26,7 +30,8 @@ const VARIATIONS = {
   users: { share: 0.3, add: withUsers },
   'older peers': { share: 0.3, add: withOlderPeers },
   'shared code': { share: 0.5, add: withSharedCode },
-  bystanders: { share: 0.2, add: withBystanders }
+  bystanders: { share: 0.2, add: withBystanders },
+  diaries: { share: 0.6, add: withDiaries }
 }
 
 type Variation = keyof typeof VARIATIONS
@@ -232,6 +237,37 @@ function withBystanders(prng: Prng, plan: Plan): Plan {
     clients: [...plan.clients, ...drawSlowClients(prng, nodes, keys)],
     watchers: [...plan.watchers, ...watchers]
   }
+}
+
+/** Adds objects that are changed before a partition of the plan, and then on both of its sides. The last one gets new code too (check/parts.ts). */
+function withDiaries(prng: Prng, plan: Plan): Plan {
+  const partition = plan.faults
+    .filter((step) => step.do === 'partition')
+    .find(({ atMs, forMs }) => atMs >= 2_000 && forMs >= 2_000)
+  // The merges and upgrades of a diary must not fail for lack of a budget.
+  if (partition === undefined || isScarce(plan) || hasOlderPeers(plan)) return plan
+  const { atMs, forMs, from } = partition
+  const founders = plan.nodes.slice(0, plan.founders)
+  const sides = [...Map.groupBy(founders, (node) => from.includes(node)).values()]
+  const keys = ['diary0', 'diary1', 'diary2', 'fixed'].map((key) => ({
+    key,
+    program: DIARY,
+    quorum: DIARY_QUORUM
+  }))
+  const clients = keys.flatMap(({ key }) =>
+    sides.map((side, at): ClientPlan => {
+      const name = `${key}${'ab'[at]}`
+      const step = { thinkMs: 0, node: prng.pick(side), key, knowing: false }
+      const change = (thinkMs: number): ClientStep => ({ ...step, thinkMs, op: 'get', tag: name })
+      const before = Array.from({ length: 5 }, () => change(Math.round(atMs / 5)))
+      const during = Array.from({ length: 3 }, () => change(prng.below(Math.round(forMs / 3))))
+      if (at > 0) return { name, steps: [...before, ...during] }
+      const creation: ClientStep = { ...step, op: 'put', tag: `${name}.1`, code: true }
+      const deploys: ClientStep[] = key === 'fixed' ? [{ ...step, op: 'put', deploys: FIXED_DIARY }] : []
+      return { name, steps: [creation, ...before, ...deploys, ...during] }
+    })
+  )
+  return { ...plan, keys: [...plan.keys, ...keys], clients: [...plan.clients, ...clients] }
 }
 
 /** Messages name long code by its hash. Simulated programs are too short for that, so this lowers the threshold to 0. */

@@ -1,0 +1,120 @@
+// Checks that a part of an object which one side has left alone never beats the other side's change. It follows the test object `diary`
+// (world/diary.ts), whose state lists the changes that it has seen, so it needs to know nothing of how nodes merge.
+//
+// 1. Once versions are merged, each timer, the lifetime and the quorum have the value of their last change. Of concurrent changes, any may win.
+// 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
+// 3. Replaced code answers no get that knows of the deploy.
+import { type Dot, decodeValue, type Key, type Sibling } from '@halley/model'
+import { hasOlderPeers } from '../plan/plan.ts'
+import { EPOCH_MS } from '../world/clock.ts'
+import {
+  type Diary,
+  diaryOf,
+  LIFETIME_STEP_MS,
+  latestValues,
+  PARTS,
+  type Part,
+  UNSET
+} from '../world/diary.ts'
+import { DIARY, FIXED_DIARY, programOf } from '../world/programs.ts'
+import { type Checker, type Stored, type Story, successOf, type Violation } from './story.ts'
+import { knows, mayResurrect, nameOf } from './versions.ts'
+
+const check = 'parts'
+
+export const parts: Checker = function* (story, plan) {
+  // The messages of an older release do not say which side has changed a part, and a version that comes back looks like a concurrent change.
+  if (hasOlderPeers(plan) || mayResurrect(plan)) return
+  for (const { key, program } of plan.keys) {
+    if (program !== DIARY) continue
+    const stores = story.stores.filter((store) => store.key === key)
+    const origins = stores.flatMap(diariesIn).flatMap((diary) => diary.origins)
+    // Objects that were created independently have no common ancestor.
+    if (new Set(origins).size > 1) continue
+    // Later versions inherit a fault, so only the first of each kind is reported.
+    yield* staleParts(stores).take(1)
+    yield* staleTicks(story, key).take(1)
+    yield* staleCode(story, key, stores).take(1)
+  }
+}
+
+function* staleParts(stores: readonly Stored[]): Generator<Violation> {
+  for (const { node, key, record, at } of stores) {
+    const [version, ...others] = record.siblings
+    if (version?.kind !== 'value' || others.length > 0) continue
+    const diary = diaryIn(version)
+    for (const part of PARTS) {
+      const allowed = latestValues(diary, part)
+      const value = valueIn(version, part)
+      if (allowed.includes(value)) continue
+      const message = `${node} holds ${nameOf(key, version.dot)}, whose "${part}" is ${value}, although it was last changed to ${allowed.join(' or ')}`
+      yield { check, message, at }
+    }
+  }
+}
+
+function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {
+  if (part === 'quorum') return quorum?.r ?? UNSET
+  if (part === 'lifetime')
+    return expiresAt === undefined ? UNSET : Math.round((expiresAt - EPOCH_MS) / LIFETIME_STEP_MS)
+  return timers?.find(({ name }) => name === part)?.due ?? UNSET
+}
+
+function* staleTicks({ only, clocks }: Story, key: Key): Generator<Violation> {
+  /** The stores of each node, since it may last have lost its copy. */
+  const held = new Map<string, Stored[]>()
+  for (const event of only('started', 'stored', 'damaged', 'unloaded', 'invoking')) {
+    const { node, at } = event
+    if (event.type !== 'started' && event.key !== key) continue
+    const stores = held.get(node) ?? []
+    if (event.type === 'invoking') {
+      const due = event.tick?.due
+      if (due === undefined) continue
+      // A version that arrives after the due time may have missed the tick's read.
+      const before = stores.findLast((store) => clocks.latest(store.at) < due)
+      if (before === undefined || !hasMoved(before, due)) continue
+      yield {
+        check,
+        message: `${node} runs the timer of ${key} that was due at ${due}, although it holds a version that has moved or cleared it`,
+        at
+      }
+    } else if (event.type !== 'stored' || event.forgotten) held.delete(node)
+    else if (event.record !== undefined) held.set(node, [...stores, event as Stored])
+  }
+}
+
+function hasMoved(store: Stored, due: number): boolean {
+  return diariesIn(store).some(({ notes }) =>
+    notes.some(({ value, isReplaced }) => value === due && isReplaced)
+  )
+}
+
+function* staleCode({ operations }: Story, key: Key, stores: readonly Stored[]): Generator<Violation> {
+  const versions = stores.flatMap(({ record }) => record.siblings)
+  const fixed: Dot[] = versions
+    .filter(({ code }) => programOf(code?.source ?? '') === FIXED_DIARY)
+    .map(({ dot }) => dot)
+  for (const operation of operations) {
+    const { request, call, askedAt } = operation
+    const success = successOf(operation)
+    // The context of a get that writes may know more than its handler did.
+    if (request.key !== key || 'payload' in request || success?.op !== 'get') continue
+    const isStale = success.replies.some(
+      ({ value }) => (decodeValue(value) as { release: number }).release === 1
+    )
+    if (isStale && fixed.some((dot) => knows(success.context, dot)))
+      yield {
+        check,
+        message: `call ${call} knows of the deploy to ${key}, but the replaced code answers it`,
+        at: askedAt
+      }
+  }
+}
+
+function diariesIn({ record }: Stored): Diary[] {
+  return record.siblings.filter(({ kind }) => kind === 'value').map(diaryIn)
+}
+
+function diaryIn({ state }: Sibling): Diary {
+  return diaryOf(decodeValue(state))
+}
