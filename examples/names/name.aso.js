@@ -21,7 +21,9 @@ export default {
     return user === this.holder
   },
   onTimer() {
-    comet.deleteSelf()
+    // If two renewals have crossed, the timer has the earlier of their times.
+    if (Date.now() < this.until) comet.setTimer('lease', { at: this.until })
+    else comet.deleteSelf()
   },
   // Without a merge, a sale that crosses the seller's renewal would leave two versions, and each would refuse the other's holder.
   onMerge(siblings) {

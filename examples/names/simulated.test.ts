@@ -1,4 +1,4 @@
-// Tests the registry on a simulated open network: leases, transfers, a fix of the code, and strangers.
+// Tests the registry on a simulated open network: leases, transfers, a fix of the code, strangers, and partitions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createOperatorKey } from 'halley-dht'
@@ -50,4 +50,48 @@ test('a lease ends unless it is renewed, and readers never get the stranger who 
   await node.put('name/tea', { code: FIXED, value: { holder: 'eve' } })
   await assert.rejects(resolve(node, ownedBy, 'tea'), { code: 'OWNER_MISMATCH' })
   await assert.rejects(fix(node, registrar, 'tea'), { code: 'NOT_OWNER' })
+})
+
+const TEN_MINUTE_LEASE = FIXED.replace('30 * 24 * 3_600_000', '600_000')
+
+const renew = { renew: true } as const
+const address = 'ann.example'
+
+/** For each name: what ann asks on the first side, what she asks on the second side after that, and the result. */
+const CROSSINGS: Record<string, { first: Change[]; second: Change[]; holder: User; address: string | null }> =
+  {
+    'renewed-then-moved': { first: [renew], second: [{ address }], holder: ann, address },
+    'moved-then-renewed': { first: [{ address }], second: [renew], holder: ann, address },
+    'renewed-twice': { first: [renew], second: [renew], holder: ann, address: null },
+    'renewed-then-sold': { first: [renew], second: [{ to: ben.id }], holder: ben, address: null },
+    'sold-then-moved': { first: [{ to: ben.id }], second: [renew, { address }], holder: ben, address: null },
+    'sold-twice': { first: [renew, { to: ben.id }], second: [{ to: cleo.id }], holder: cleo, address: null }
+  }
+
+test('a name that was renewed in a partition outlives its former lease, and keeps the change of the other side', async () => {
+  // Each half has a quorum of every name.
+  await using network = await createTestNetwork({ open: true, nodes: 4, n: 4, r: 2, w: 2 })
+  const sides = { first: network.nodes[0]!, second: network.nodes[3]! }
+  const names = Object.entries(CROSSINGS)
+  for (const [name] of names) await register(sides.first, registrar, name, ann.id, TEN_MINUTE_LEASE)
+  await network.advance('5m')
+
+  network.partition(network.nodes.slice(0, 2))
+  for (const side of ['first', 'second'] as const) {
+    await network.advance('20s')
+    for (const [name, crossing] of names)
+      for (const value of crossing[side]) await change(sides[side], ownedBy, name, ann, value)
+  }
+  network.heal()
+  await network.advance('7m')
+  const { until } = (await resolve(sides.second, ownedBy, 'renewed-twice'))!
+
+  for (const [name, expected] of names) {
+    const found = await resolve(sides.second, ownedBy, name)
+    assert.deepEqual([name, found?.holder, found?.address], [name, expected.holder.id, expected.address])
+    if (name !== 'renewed-twice') await change(sides.first, ownedBy, name, expected.holder, renew)
+  }
+  // The earlier of the two renewals has run out by then.
+  await network.advance(until - 5_000 - network.time)
+  assert.notEqual(await resolve(sides.second, ownedBy, 'renewed-twice'), undefined)
 })
