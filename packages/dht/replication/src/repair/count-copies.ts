@@ -173,7 +173,9 @@ function stillShort(cells: readonly ShortCell[], before: CopyCount['cells']): Sh
     const stuck = differing && earlier.differing && countStuck(homes, earlier.differing, differing)
     const gaps = cell.gaps.map((gap, at) => {
       const home = homes[at]
-      const then = earlier.gaps[home === undefined ? at : earlier.homes.indexOf(home)] ?? 0
+      // A vacant place or a new home inherits the largest gap, because it may replace a home that was down at the earlier count.
+      const place = home === undefined ? -1 : earlier.homes.indexOf(home)
+      const then = earlier.gaps[place] ?? Math.max(...earlier.gaps)
       return Math.min(gap, then, stuck ?? gap)
     })
     return gaps.some((gap) => gap > 0) ? [{ ...cell, gaps }] : []
