@@ -47,6 +47,8 @@ const PAUSE_MS = { first: 5_000, look: 60_000, failure: 300_000 }
 /** A backup leaves this much of its disk free, because the database may be on the same one. */
 const RESERVE_BYTES = 100_000_000
 
+class TooFewNodes extends Error {}
+
 /** The times of the backups to delete. */
 export function thinnedOut(times: readonly number[], keepMs: number): number[] {
   const sorted = times.toSorted((a, b) => a - b)
@@ -113,6 +115,8 @@ export class ScheduledBackups {
           await this.#backUp()
           await this.#thinOut(backups)
         }
+        // The backup may also be that of another node that shares the folder.
+        this.#failure = undefined
         if (!isFirst) pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
       } catch (error) {
         if (signal.aborted) return
@@ -120,7 +124,9 @@ export class ScheduledBackups {
         const message = `no backup was written to ${folder}`
         if (cause !== this.#failure) this.#log({ level: 'warn', event: 'backup-failed', message, cause })
         this.#failure = cause
-        pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
+        // Counting the peers costs nothing, so the short pause stays: the backup follows as soon as they are there.
+        if (!(error instanceof TooFewNodes))
+          pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
       }
       await setTimeout(pauseMs, undefined, { signal }).catch(() => 'the node stops')
     }
@@ -151,7 +157,7 @@ export class ScheduledBackups {
     const { folder } = this.#options
     const { peers, quorum } = this.#node.status()
     // An export knows nothing of nodes that this one has not met since its start.
-    if (peers < quorum.n - quorum.w) throw new Error('too few nodes are connected')
+    if (peers < quorum.n - quorum.w) throw new TooFewNodes('too few nodes are connected')
     const at = Math.floor(wallMs() / 1_000) * 1_000
     const file = backupFile(folder, at, tagOf(this.#node))
     const output = await openOutput(file, SILENT)
@@ -172,7 +178,6 @@ export class ScheduledBackups {
       throw error
     }
     this.#lastAt = at
-    this.#failure = undefined
   }
 }
 
