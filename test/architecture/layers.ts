@@ -65,6 +65,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/recovery', 'packages/dht/model/src/recovery.ts'],
   ['@halley/model/retries', 'packages/dht/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
+  ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
   // The library exports it, and loads libp2p only for a node.
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],

@@ -38,7 +38,15 @@ import { machineOf } from './peers/machine.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
 import { Silence } from './peers/silence.ts'
-import type { ClusterView, Network, NetworkEvents, NodeId, PeerView, ReachView } from './port.ts'
+import type {
+  ClusterClash,
+  ClusterView,
+  Network,
+  NetworkEvents,
+  NodeId,
+  PeerView,
+  ReachView
+} from './port.ts'
 import {
   BUCKET_SIZE,
   DIAL_BACK_PROTOCOL,
@@ -590,7 +598,7 @@ class Libp2pNetwork implements Network {
     return this.#gate.view()
   }
 
-  refusedPeers(): string[] {
+  refusedPeers(): ClusterClash[] {
     return this.#gate.refusedPeers()
   }
 

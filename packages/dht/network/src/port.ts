@@ -77,8 +77,8 @@ export interface Network {
   /** The cluster of this node. Absent for a network in memory. */
   cluster?(): ClusterView
 
-  /** A sentence for each peer that was lately refused as too old, or as a node of another cluster. Absent for a network in memory. */
-  refusedPeers?(): string[]
+  /** Each peer that was lately refused as too old, or as a node of another cluster. Absent for a network in memory. */
+  refusedPeers?(): ClusterClash[]
 
   /** What the last dial of each bootstrap address came to. Absent for a network in memory. */
   readonly bootstrapDials?: ReadonlyMap<string, string>

@@ -239,7 +239,7 @@ describe('an outdated node', () => {
       const [old, current] = dialler === 'old' ? [second, first] : [first, second]
       await current.recorder.until('the refusal', () => current.recorder.clashes.length > 0)
       const reason = new RegExp(`^refused the node ${old.network.self} at /ip4/127.0.0.1.*: it runs old$`)
-      assert.match(current.network.refusedPeers?.().join() ?? '', reason)
+      assert.match(current.network.refusedPeers?.()[0]?.reason ?? '', reason)
       assert.equal(
         current.recorder.misfit !== undefined,
         dialler === 'new',

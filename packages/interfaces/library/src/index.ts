@@ -105,6 +105,7 @@ export {
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
+export type { HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
 export type { GroupMember, GroupView } from '@halley/request-path'

@@ -63,3 +63,39 @@ test('a member that restarts alone names its peer, and only a first node is advi
   const url = /http:\S+/.exec(await restarted.says('HTTP'))![0]
   assert.match((await captured('get', 'key', '--node', url)).err, new RegExp(`cannot reach ${peer.id}`))
 })
+
+test('a first node warns of its missing backup only until the others have started', async (t) => {
+  const backups = ['--backup-every', '6h', '--backup-folder', temporaryFolder(t)]
+  const first = running(t, [
+    'start',
+    '--data',
+    temporaryFolder(t),
+    '--http',
+    '127.0.0.1:0',
+    '--workers',
+    '1',
+    ...backups
+  ])
+  const url = /http:\S+/.exec(await first.says('HTTP'))![0]
+  const address = /\/ip4\S+/.exec(await first.says('/ip4/127.0.0.1'))![0]
+  const warns = async () => /too few nodes are connected/.test((await captured('health', '--node', url)).out)
+  await until(warns)
+  const second = await createNode({ workers: 0, bootstrap: [address] })
+  t.after(() => second.stop())
+  // After any other failure, a backup waits for at least 30 s.
+  await until(async () => !(await warns()), 'the backup', 28_000)
+})
+
+test('a lost majority is stated once', async (t) => {
+  const options = { n: 2, r: 1, w: 1, workers: 0, tuning: { orderedGroups: 2 } }
+  const first = await createNode(options)
+  const url = await urlOf(t, first)
+  const second = await createNode({ ...options, bootstrap: first.addresses() })
+  t.after(() => second.stop())
+  await first.ordered.set('lock', 1)
+  await until(async () => (await first.health()).summary.endsWith('have all their members'))
+  await second.libp2p.stop()
+  await until(async () => (await first.ordered.groups()).every(({ state }) => state === 'lost'))
+  const { out } = await captured('health', '--node', url)
+  for (const words of ['no majority', 'halley recover']) assert.equal(out.split(words).length, 2, out)
+})

@@ -381,12 +381,9 @@ export class Gate {
   }
 
   /** Why peers were lately refused as too old or as nodes of another cluster, unless they have been admitted since. */
-  refusedPeers(): string[] {
+  refusedPeers(): ClusterClash[] {
     this.#forgetOldMismatches()
-    return [...this.#mismatches.values()].flatMap(({ clash, reason, remedy }) => {
-      if (clash === 'cluster') return `${reason}. ${remedy}`
-      return clash === 'version' ? reason : []
-    })
+    return [...this.#mismatches.values()].filter(({ clash }) => clash === 'cluster' || clash === 'version')
   }
 
   stop(): void {

@@ -41,7 +41,9 @@ const COPIES: RouteDescription = {
     failing: 'why requests fail now, a sentence each; absent if they are served',
     remedy: 'what to do about missing nodes or copies; absent if none are missing',
     beforeStop: 'why no other node may be stopped now, a sentence each; empty if one may',
-    warnings: 'as in `GET /v1/status`'
+    warnings: 'as in `GET /v1/status`',
+    problems:
+      'each [problem](../operate/operating.md#problems) once, with its `kind`, `level`, `nodes`, `message`, `remedy` and `effects`'
   }
 }
 

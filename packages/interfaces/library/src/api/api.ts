@@ -39,6 +39,7 @@ import type {
   WriteResult
 } from '@halley/local-client'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
+import type { HealthProblem } from '@halley/model/problems'
 import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/request-path'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
@@ -393,6 +394,8 @@ export interface Status {
   readonly clockAheadMs?: number
   /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
   readonly warnings: readonly string[]
+  /** The problems that this node knows of without asking others. Absent before 0.8.0. */
+  readonly problems?: readonly HealthProblem[]
   /** The result of the last count. Absent if there has been none yet. */
   readonly copies?: CopiesView
   /** Absent if the database is in memory. */
@@ -482,6 +485,8 @@ export interface HealthView {
   readonly beforeStop: readonly string[]
   /** The same warnings as in the status. */
   readonly warnings: readonly string[]
+  /** Each problem once, whereas the sentences above overlap. Absent before 0.8.0. */
+  readonly problems?: readonly HealthProblem[]
 }
 
 export interface Readiness {

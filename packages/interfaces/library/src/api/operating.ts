@@ -87,7 +87,7 @@ function statusOf(parts: OperatedParts): Status {
     peers: network.peers().filter(({ connected }) => connected).length,
     ...defined({ coordinates: node.peers.coordinates.own }),
     ...(clockAheadMs !== 0 && { clockAheadMs }),
-    warnings: health.warnings,
+    ...health.status,
     ...defined({ copies: health.copies, disk: health.disk.space }),
     records: parts.records(),
     uptimeMs: health.clock.steady() - parts.startedAt,

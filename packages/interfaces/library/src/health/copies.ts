@@ -172,15 +172,18 @@ function stretchFor(peers: number, jitter: () => number): number {
 
 /** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */
 export function copiesText(copies: CopiesView): string {
-  const { refusing = [] } = copies
+  return [countText(copies), ...refusalTexts(copies)].join('; ')
+}
+
+export function refusalTexts({ refusing = [] }: CopiesView): string[] {
   const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
   const unnamed =
     refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
-  return [countText(copies), ...named, ...unnamed].join('; ')
+  return [...named, ...unnamed]
 }
 
 /** `12 objects have one copy less than they should; repaired in about 40 s` */
-function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
+export function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
   const lacking = short.reduce((sum, count) => sum + count, 0)
   if (unknown === 1) return 'the copies could not be counted, because other nodes do not answer yet'
   const caveat = unknown === 0 ? '' : ', according to the nodes that answered'

@@ -1,17 +1,20 @@
 // Reads a snapshot of the node as an operator would: whether requests fail, why the node is alone, and what to do. The log, `halley health` and
 // the console all take their words from here, so that they agree.
 import { MAX_NAMED, someOf } from '@halley/model'
+import { isFullyReplicated } from './copies.ts'
 import { MAX_PEERS } from './groups-monitor.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
+
+export const MAKE_ROOM = 'Make room on the nodes that refuse writes, or check their disks'
 
 /** How many nodes that store are up, this one included. */
 export function countUp({ peers, isVisitor }: QuorumView): number {
   return (isVisitor ? 0 : 1) + peers.filter(({ up }) => up).length
 }
 
-function downOf({ peers }: QuorumView): string[] {
+export function downOf({ peers }: QuorumView): string[] {
   return peers.flatMap(({ id, up }) => (up === false ? id : []))
 }
 
@@ -62,15 +65,28 @@ export function adviceOnDown(snapshot: Snapshot, them: string): string {
   return `${start}, or do nothing: other nodes take the missing copies`
 }
 
+/** Whether other nodes have taken the place of those that are down. */
+function areReplaced(snapshot: Snapshot): boolean {
+  const { copies, isRing, quorum } = snapshot
+  if (isRing || copies === undefined || !isFullyReplicated(copies)) return false
+  // A count cannot see an object whose copies are all on nodes that are down.
+  if (downOf(snapshot).length >= quorum.n) return false
+  return countUp(snapshot) >= quorum.n && whyRequestsFail(snapshot, 0) === undefined
+}
+
 /** What to do about missing nodes or copies. Undefined if none are missing. */
 export function remedyOf(snapshot: Snapshot): string | undefined {
   const { quorum, copies } = snapshot
-  const [down, up] = [downOf(snapshot).length, countUp(snapshot)]
-  if (down > 0) return adviceOnDown(snapshot, down === 1 ? 'the missing node' : 'the missing nodes')
+  const down = downOf(snapshot).length
+  const up = countUp(snapshot)
+  if (down > 0) {
+    const them = down === 1 ? 'the missing node' : 'the missing nodes'
+    if (areReplaced(snapshot)) return `Start ${them} again, or do nothing: the other nodes have all copies`
+    return adviceOnDown(snapshot, them)
+  }
   if (up < quorum.n)
     return `Start more nodes: each object should be on ${quorum.n}, and ${up} ${up === 1 ? 'is' : 'are'} up`
-  if (snapshot.disk !== undefined || copies?.refusing !== undefined)
-    return 'Make room on the nodes that refuse writes, or check their disks'
+  if (snapshot.disk !== undefined || copies?.refusing !== undefined) return MAKE_ROOM
   if (copies === undefined || copies.short.length === 0) return undefined
   return 'Wait: the nodes are making new copies by themselves'
 }
@@ -97,4 +113,9 @@ export function whyAlone(
   if (quorumShortage(view) === undefined) return undefined
   if (remembered.length > 0) return `${alone} it cannot reach ${someOf(remembered)}`
   return `${alone} it has no bootstrap address, and knows no other node`
+}
+
+/** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
+export function nodesAre(ids: readonly string[]): string {
+  return `${someOf(ids)} ${ids.length === 1 ? 'is' : 'are'}`
 }

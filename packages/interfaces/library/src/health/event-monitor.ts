@@ -2,13 +2,12 @@
 // nodes join and leave, and when copies are repaired. It takes snapshots of the node, and logs what has changed. A
 // lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
 
-import { wallMs } from '@halley/clock'
 import { COUNTERS, type CounterName, TROUBLE } from '@halley/local-client'
-import { type Millis, showDuration, someOf } from '@halley/model'
-import { describeWait } from '@halley/request-path'
+import { defined, type Millis, showDuration } from '@halley/model'
 import { DebouncedCondition } from './condition.ts'
-import { copiesText } from './copies.ts'
-import { adviceOnDown, countUp, quorumShortage, remedyOf } from './diagnosis.ts'
+import { adviceOnDown, countUp, nodesAre, quorumShortage } from './diagnosis.ts'
+import type { Finding } from './findings.ts'
+import { DOWN_MS, LASTING_PROBLEMS, type LastingProblem, type LoggedFinding } from './lasting-problems.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export { quorumShortageWithoutOne } from './diagnosis.ts'
@@ -32,18 +31,11 @@ export interface LogEvent {
 /** A log event before it gets its timestamp. */
 export type UntimedEvent = Omit<LogEvent, 'at'>
 
-/** A node that is back within this time is not reported as down. */
-const DOWN_MS = 2_000
-/** Other nodes of a new network may take this long to start. */
-const STARTUP_MS = 10_000
 /** A condition is over when it has not held for this long. */
 const CLEAR_MS = 5_000
 
 /** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
 const REPAIR_THRESHOLD = 10
-
-/** The share of the storage limit from which the node warns. */
-const NEARLY_FULL = 0.9
 
 /** The maximum number of peers that are remembered. */
 const PEERS = 4_096
@@ -71,13 +63,16 @@ const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
   (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
 )
 
-/** The log messages for a condition. */
-interface Messages {
+const REPAIR: LoggedFinding = {
+  kind: 'repair-begins',
+  level: 'info',
+  message: 'copies are repaired: some nodes lack what others have',
+  remedy: 'Wait'
+}
+
+interface Tracking extends Omit<LastingProblem, 'find'> {
   /** The condition is a counter that grows. It does not grow at each check, so its warning stays for CLEAR_MS. */
   readonly isCounted?: boolean
-  readonly begins: () => UntimedEvent
-  /** Logged as information. @param lasted such as `40 s` */
-  readonly ends: (lasted: string) => Omit<UntimedEvent, 'level'>
 }
 
 export class EventMonitor {
@@ -89,7 +84,7 @@ export class EventMonitor {
   #settledPeers: Snapshot['peers'] | undefined
   readonly #conditions = new Map<string, DebouncedCondition>()
   /** The warnings that hold now, by the names of their conditions. */
-  readonly #warnings = new Map<string, string>()
+  readonly #warnings = new Map<string, Finding>()
   /** The counters at the last check, and their values when each condition began. Undefined before the first check. */
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
@@ -103,8 +98,19 @@ export class EventMonitor {
     const down = [...this.#down]
     return new Map([
       ...(down.length === 0 ? [] : [['nodes', `${nodesAre(down)} down`] as const]),
-      ...this.#warnings
+      ...this.#warnings.entries().map(([name, { message }]) => [name, message] as const)
     ])
+  }
+
+  get down(): ReadonlySet<string> {
+    return this.#down
+  }
+
+  /** The problems of counters that have grown lately, which a single snapshot cannot show. */
+  get growing(): Finding[] {
+    return [...this.#warnings].flatMap(([name, found]) =>
+      name in LASTING_PROBLEMS ? [] : { ...found, warning: found.message }
+    )
   }
 
   /** Whether a node is down, or a condition has yet to end. A later check may then have something to log, even if nothing changes. */
@@ -114,14 +120,10 @@ export class EventMonitor {
 
   check(snapshot: Snapshot, now: Millis): void {
     this.#checkPeers(snapshot, now)
-    this.#checkIpVersions(snapshot, now)
-    this.#checkDisk(snapshot, now)
-    this.#checkStorage(snapshot, now)
-    this.#checkQuorums(snapshot, now)
-    this.#checkHomes(snapshot, now)
-    this.#checkGroups(snapshot, now)
-    this.#checkClock(snapshot, now)
-    this.#checkCopies(snapshot, now)
+    for (const [name, problem] of Object.entries(LASTING_PROBLEMS))
+      this.#track(name, problem.find(snapshot), now, problem)
+    this.#checkRequests(snapshot, now)
+    this.#checkRepair(snapshot, now)
     for (const name of OTHER_FAULT_COUNTERS)
       if (name in snapshot.counters) this.#checkCounter(name, snapshot, now)
     this.#counters = snapshot.counters
@@ -180,106 +182,22 @@ export class EventMonitor {
     log('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
-  #checkIpVersions({ cutOffFrom }: Snapshot, now: Millis): void {
-    this.#track('cut off', cutOffFrom !== undefined, DOWN_MS, now, {
-      begins: () => ({
-        level: 'warn',
-        event: 'ip-version-unreachable',
-        message: `this node cannot reach nodes that have only ${cutOffFrom}: no node with both IPv4 and IPv6 relays for it`,
-        remedy: 'Let a node listen on both, and join through it. If there is one, raise its --relay',
-        details: { cutOffFrom }
-      }),
-      ends: () => ({
-        event: 'ip-version-reachable',
-        message: 'dials no longer fail for lack of a relay between IPv4 and IPv6'
-      })
-    })
-  }
-
-  #checkDisk({ disk }: Snapshot, now: Millis): void {
-    this.#track('disk', disk !== undefined, 0, now, {
-      begins: () => ({
-        level: 'error',
-        event: 'disk-refuses',
-        message: 'the disk refuses writes',
-        cause: disk?.message ?? '',
-        remedy:
-          disk?.code === 'DISK_FULL'
-            ? 'Make room: the node then writes again by itself'
-            : 'Check the disk: the node then writes again by itself. If it does not, restart it',
-        details: { code: disk?.code }
-      }),
-      ends: (lasted) => ({ event: 'disk-writes', message: `the disk takes writes again, after ${lasted}` })
-    })
-  }
-
-  #checkStorage({ storageUsed = 0 }: Snapshot, now: Millis): void {
-    this.#track('storage', storageUsed > NEARLY_FULL, 0, now, {
-      begins: () => ({
-        level: 'warn',
-        event: 'storage-nearly-full',
-        message: `objects take ${Math.floor(100 * storageUsed)} % of the allowed storage`,
-        remedy: 'Delete objects or rows, or raise --storage',
-        details: { storageUsed }
-      }),
-      ends: () => ({ event: 'storage-free', message: 'the storage has room again' })
-    })
-  }
-
-  #checkGroups({ leaderless = 0, unavailable = 0, isExposed = false }: Snapshot, now: Millis): void {
-    const groups = Math.max(leaderless, unavailable)
-    this.#track('groups', groups > 0, STARTUP_MS, now, {
-      begins: () => ({
-        level: 'error',
-        event: 'groups-leaderless',
-        message: 'this node hears no leader in some groups of ordered objects',
-        remedy:
-          '"halley health" names the members that are down. Start them: the groups then continue by themselves',
-        details: { groups }
-      }),
-      ends: (lasted) => ({ event: 'groups-led', message: `all groups have leaders again, after ${lasted}` })
-    })
-    this.#track('exposed', isExposed, 0, now, {
-      begins: () => ({
-        level: 'warn',
-        event: 'groups-exposed',
-        message:
-          'this node requires no secret, so any node that reaches it can join the groups of ordered objects and break their order',
-        remedy: 'Start all nodes with --secret-file'
-      }),
-      ends: () => ({
-        event: 'groups-closed',
-        message: 'this node is no longer reachable from other machines'
-      })
-    })
-  }
-
-  #checkQuorums(snapshot: Snapshot, now: Millis): void {
+  #checkRequests(snapshot: Snapshot, now: Millis): void {
     const missing = quorumShortage(snapshot)
-    this.#track('alone', missing !== undefined, STARTUP_MS, now, {
-      begins: () => ({
-        level: 'error',
-        event: 'quorums-lost',
-        message: missing ?? '',
-        remedy: 'Start the others, or check the network between them'
-      }),
-      ends: (lasted) => ({
-        event: 'quorums-back',
-        message: `enough nodes for reads and writes are up again, after ${lasted}`
-      })
-    })
     const failed = this.#growth(FAILED_REQUESTS, snapshot)
     const lacksNodes = missing !== undefined || this.#growth(MISSED_QUORUMS, snapshot) > 0
     // Without a quorum, a pause in the failures means only that no client has asked.
     const isStillFailing = missing !== undefined && this.#conditions.get('unserved')?.isReported === true
-    this.#track('unserved', failed > 0 || isStillFailing, 0, now, {
+    const found: LoggedFinding = {
+      kind: 'requests-fail',
+      level: 'error',
+      nodes: [],
+      ...(lacksNodes ? TOO_FEW_NODES : TOO_SLOW),
+      details: { failed },
+      repeats: ['quorums-lost', 'quorums-unmet', 'groups-lost']
+    }
+    this.#track('unserved', failed > 0 || isStillFailing ? found : undefined, now, {
       isCounted: true,
-      begins: () => ({
-        level: 'error',
-        event: 'requests-fail',
-        ...(lacksNodes ? TOO_FEW_NODES : TOO_SLOW),
-        details: { failed }
-      }),
       ends: (lasted) => {
         const all = this.#growth(FAILED_REQUESTS, snapshot, this.#countersAtBegin.get('unserved'))
         const message = `no more requests fail; ${all} failed in ${lasted}`
@@ -288,66 +206,9 @@ export class EventMonitor {
     })
   }
 
-  #checkHomes(snapshot: Snapshot, now: Millis): void {
-    this.#track('homes', snapshot.missingHomes !== undefined, STARTUP_MS, now, {
-      begins: () => ({
-        level: 'error',
-        event: 'keys-refused',
-        message: refusedKeys(snapshot) ?? '',
-        remedy:
-          'Start these nodes. Recover only if they are gone for good, because anybody can then take their keys',
-        details: { ...snapshot.missingHomes }
-      }),
-      ends: (lasted) => ({ event: 'keys-served', message: `no keys are refused any more, after ${lasted}` })
-    })
-  }
-
-  #checkClock({ clockAheadMs }: Snapshot, now: Millis): void {
-    const side = clockAheadMs > 0 ? 'ahead of' : 'behind'
-    this.#track('clock', clockAheadMs !== 0, 0, now, {
-      begins: () => ({
-        level: 'warn',
-        event: 'clock-off',
-        message: `the clock of this machine is ${showDuration(Math.abs(clockAheadMs))} ${side} those of most nodes`,
-        remedy: 'Set it. Until then, other nodes handle lifetimes and timers',
-        details: { clockAheadMs }
-      }),
-      ends: () => ({
-        event: 'clock-right',
-        message: 'the clock of this machine agrees with those of most nodes again'
-      })
-    })
-  }
-
-  #checkCopies(snapshot: Snapshot, now: Millis): void {
-    const { copies } = snapshot
-    this.#track('copies', copies !== undefined && copies.short.length > 0, STARTUP_MS, now, {
-      begins: () => ({
-        level: 'warn',
-        event: 'copies-missing',
-        message: copies === undefined ? '' : copiesText(copies),
-        remedy: `${remedyOf(snapshot)}. Stop no other node until "halley health --before-stop" agrees`,
-        details: { ...copies }
-      }),
-      ends: (lasted) => ({
-        event: 'copies-complete',
-        message: `all objects have their copies again, after ${lasted}`
-      })
-    })
-    this.#track('leaving', snapshot.isLeaving, 0, now, {
-      begins: () => ({
-        level: 'info',
-        event: 'leaving',
-        message: 'this node leaves the ring, and moves its copies to other nodes'
-      }),
-      ends: () => ({ event: 'rejoined', message: 'this node is in the ring again' })
-    })
-    this.#track('repair', this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD, 0, now, {
-      begins: () => ({
-        level: 'info',
-        event: 'repair-begins',
-        message: 'copies are repaired: some nodes lack what others have'
-      }),
+  #checkRepair(snapshot: Snapshot, now: Millis): void {
+    const isRepairing = this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD
+    this.#track('repair', isRepairing ? REPAIR : undefined, now, {
       ends: (lasted) => {
         const copies = this.#growth(MOVED_COPIES, snapshot, this.#countersAtBegin.get('repair'))
         const message = `${copies} copies were repaired in ${lasted}`
@@ -361,15 +222,14 @@ export class EventMonitor {
     const isGrowing = this.#growth([name], snapshot) > 0
     if (!isGrowing && !this.#conditions.has(name)) return
     const [what = '', ...remedy] = COUNTERS[name].split('. ')
-    this.#track(name, isGrowing, 0, now, {
+    const found: LoggedFinding = {
+      kind: 'trouble',
+      message: `${name} grows: ${what}`,
+      remedy: remedy.join('. ') || `Watch ${name} in "halley status"`,
+      details: { counter: name }
+    }
+    this.#track(name, isGrowing ? found : undefined, now, {
       isCounted: true,
-      begins: () => ({
-        level: 'warn',
-        event: 'trouble',
-        message: `${name} grows: ${what}`,
-        ...(remedy.length > 0 && { remedy: remedy.join('. ') }),
-        details: { counter: name }
-      }),
       ends: (lasted) => {
         const count = this.#growth([name], snapshot, this.#countersAtBegin.get(name))
         const message = `${name} has stopped growing: it counted ${count} in ${lasted}`
@@ -386,8 +246,9 @@ export class EventMonitor {
   }
 
   /** Logs when a condition begins, which is when it has held for `afterMs`, and when it is over. Meanwhile its message is among the warnings. */
-  #track(name: string, holds: boolean, afterMs: Millis, now: Millis, messages: Messages): void {
-    const { begins, ends, isCounted } = messages
+  #track(name: string, found: LoggedFinding | undefined, now: Millis, tracking: Tracking): void {
+    const { afterMs = 0, ends, isCounted } = tracking
+    const holds = found !== undefined
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
       if (!holds) return
@@ -398,23 +259,12 @@ export class EventMonitor {
     if (change === 'ends') this.#log({ level: 'info', ...ends(showDuration(condition.lastedMs)) })
     if (!holds && !(isCounted && condition.hasHeldWithin(CLEAR_MS, now))) this.#warnings.delete(name)
     if (!holds || !condition.isReported) return
-    const entry = begins()
+    const { kind, level = 'warn', message, cause, details } = found
     // The numbers in the message may have changed.
-    if (entry.level !== 'info') this.#warnings.set(name, entry.message)
+    if (level !== 'info') this.#warnings.set(name, found)
     if (change !== 'begins') return
     this.#countersAtBegin.set(name, this.#counters ?? {})
-    this.#log(entry)
+    const remedy = level === 'info' ? undefined : found.remedy
+    this.#log({ level, event: kind, message, ...defined({ cause, remedy, details }) })
   }
-}
-
-/** A message if this node refuses keys whose homes are missing. */
-export function refusedKeys({ missingHomes, wall = wallMs() }: Snapshot): string | undefined {
-  if (missingHomes === undefined) return undefined
-  const until = new Date(missingHomes.until).toJSON()
-  return `some keys are refused until ${until}, because their only copies may be at ${describeWait(missingHomes, wall)}`
-}
-
-/** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
-function nodesAre(ids: readonly string[]): string {
-  return `${someOf(ids)} ${ids.length === 1 ? 'is' : 'are'}`
 }

@@ -1,7 +1,8 @@
 // Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
 
-import { someOf } from '@halley/model'
+import { defined, someOf } from '@halley/model'
 import type { GroupMember, GroupView } from '@halley/request-path'
+import type { Finding } from './findings.ts'
 
 export interface GroupsVerdict {
   /** `all 16 groups of ordered objects have all their members` */
@@ -12,6 +13,8 @@ export interface GroupsVerdict {
   readonly failing?: string
   /** The reason why no further node may be stopped, or undefined. */
   readonly beforeStop: string | undefined
+  /** The worst state of any group. `nodes` are the members that are down or behind, which the message leaves out. */
+  readonly worst?: Required<Pick<Finding, 'kind' | 'message' | 'nodes'>>
 }
 
 /**
@@ -31,7 +34,7 @@ export function judgeGroups(
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
   const absent = new Set(groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node)))
-  const absentText = absent.size === 0 ? '' : ` (down or behind: ${someOf([...absent])})`
+  const nodes = [...absent]
   const lost = groups.filter(({ state }) => state === 'lost')
   // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
   const waiting = groups.filter(
@@ -53,24 +56,57 @@ export function judgeGroups(
       (members.length > 0 && 2 * members.filter(({ node }) => isDown(node)).length >= members.length)
   )
 
-  let warning: string | undefined
-  if (lost.length > 0) warning = `${phrase(lost, 'has', 'have')} no majority${absentText}. ${LOST_REMEDY}`
-  else if (waiting.length > 0)
-    warning = `${phrase(waiting, 'is', 'are')} still electing a leader or gathering members${absentText}`
-  else if (incomplete.length > 0) warning = `${phrase(incomplete, 'lacks', 'lack')} a member${absentText}`
-  const haveLeaders = lost.length + waiting.length === 0
-  const wouldLose =
-    withoutSpare.length === 0
-      ? undefined
-      : `${phrase(withoutSpare, 'would lose its', 'would lose their')} majority if a member stopped${absentText}`
+  const stateOf = (kind: string, found: readonly GroupView[], one: string, many: string, what: string) =>
+    found.length === 0 ? undefined : { kind, nodes, message: `${phrase(found, one, many)} ${what}` }
+  const leaderless =
+    stateOf('groups-lost', lost, 'has', 'have', 'no majority') ??
+    stateOf('groups-electing', waiting, 'is', 'are', 'still electing a leader or gathering members')
+  const faulty = leaderless ?? stateOf('groups-incomplete', incomplete, 'lacks', 'lack', 'a member')
+  const failing = stateOf('groups-lost', stuck, 'has', 'have', 'no majority')
+  const fragile = stateOf(
+    'no-spare-member',
+    withoutSpare,
+    'would lose its',
+    'would lose their',
+    'majority if a member stopped'
+  )
+
+  const advice = lost.length > 0 ? `. ${LOST_REMEDY}` : ''
+  const warning = faulty && faulty.message + absentText(nodes) + advice
+  const wouldLose = fragile && fragile.message + absentText(nodes)
   return {
     summary: warning ?? `all ${groups.length} groups of ordered objects have all their members`,
     warning,
-    ...(stuck.length > 0 && { failing: `${phrase(stuck, 'has', 'have')} no majority` }),
-    beforeStop: haveLeaders ? wouldLose : warning
+    beforeStop: leaderless === undefined ? wouldLose : warning,
+    ...defined({ failing: failing?.message, worst: failing ?? faulty ?? fragile })
   }
 }
 
+/**
+ * @param down the nodes that another problem names already
+ * @param isLeaderless some group has had no leader for so long that its requests fail
+ */
+export function groupFindings(
+  verdict: GroupsVerdict | undefined,
+  down: readonly string[],
+  isLeaderless: boolean
+): Finding[] {
+  if (verdict?.worst === undefined) return []
+  const { worst, warning, beforeStop } = verdict
+  const message = worst.message + absentText(worst.nodes.filter((node) => !down.includes(node)))
+  const common = { ...worst, message, warning, beforeStop }
+  if (warning === undefined)
+    return [{ ...common, level: 'info', remedy: 'Stop a node only if ordered objects may be unavailable' }]
+  const failing = verdict.failing ?? (isLeaderless ? warning : undefined)
+  const level = failing === undefined ? 'warn' : 'error'
+  const remedy = 'Start any member that is down: the groups then recover by themselves'
+  return [{ ...common, level, remedy, failing, isDegraded: true, isShortage: true }]
+}
+
+function absentText(nodes: readonly string[]): string {
+  return nodes.length === 0 ? '' : ` (down or behind: ${someOf(nodes)})`
+}
+
 /** No node can tell whether another one will return, so the operator has to. */
-const LOST_REMEDY =
+export const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'

@@ -5,30 +5,34 @@
 //   #groups    decides when to poll the status of all Raft groups, and keeps the result
 //
 // `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
+// Every report is derived from a list of findings (findings.ts).
 import { type Counters, HalleyError } from '@halley/local-client'
-import { bareKey, defined, MAX_NAMED, type Millis, type Quorum, someOf } from '@halley/model'
+import { defined, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
 import type { GroupView, Node } from '@halley/request-path'
-import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
+import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness, Status } from '../api/api.ts'
 import type { AddressBook } from '../driver/disk/address-book.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
+import { copyFindings, nodeFindings, quorumFindings } from './cluster-problems.ts'
 import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
-import {
-  type QuorumView,
-  quorumShortage,
-  quorumShortageWithoutOne,
-  remedyOf,
-  whyAlone,
-  whyRequestsFail
-} from './diagnosis.ts'
+import { downOf, type QuorumView, remedyOf } from './diagnosis.ts'
 import type { DiskHealth } from './disk-health.ts'
-import { EventMonitor, type LogEvent, refusedKeys, type UntimedEvent } from './event-monitor.ts'
-import { judgeGroups } from './groups.ts'
+import { EventMonitor, type LogEvent, type UntimedEvent } from './event-monitor.ts'
+import { type Finding, problemsOf, sentencesOf } from './findings.ts'
+import { groupFindings, judgeGroups, LOST_REMEDY } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
 import { type HealthClock, MACHINE_CLOCK } from './health-clock.ts'
+import { lastingFindings } from './lasting-problems.ts'
+import {
+  lossFindings,
+  mismatchFindings,
+  portFindings,
+  STOPPING,
+  solitudeFinding,
+  warningFindings
+} from './part-problems.ts'
 import { Refusals } from './refusals.ts'
 import type { SeenPeer, Snapshot } from './snapshot.ts'
-import { udpPortWarning } from './udp-port.ts'
 
 const CHECK_MS = 2_000
 /** The checks stop when nothing has happened for this long. Then one runs at this interval, because counts of copies fall due without an event. */
@@ -92,6 +96,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   #checks: { readonly everyMs: Millis; readonly stop: () => void } | undefined
   /** Checks since the last activity. */
   #quietChecks = 0
+  /** The used share of the storage limit at the last check. */
+  #storageUsed = 0
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -128,47 +134,27 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   // ── for operators ──
 
   /** Current warnings for the operator, a sentence each. */
-  get warnings(): string[] {
-    return [...this.#monitor.warnings.values(), ...this.#otherWarnings()]
+  get warnings(): readonly string[] {
+    return this.status.warnings
+  }
+
+  /** The problems that this node knows of without asking others. */
+  get status(): Pick<Status, 'warnings' | 'problems'> {
+    const monitored = this.#monitored
+    if (monitored === undefined) return { warnings: sentencesOf(this.#partFindings(), 'warning') }
+    const snapshot = this.#snapshotOf(monitored)
+    const findings = this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys()))
+    // The last count may be older than a node's failure, so it cannot show that the node was replaced.
+    const copies = snapshot.copies?.short.length === 0 ? undefined : snapshot.copies
+    return {
+      warnings: sentencesOf(findings, 'warning'),
+      problems: problemsOf(findings, monitored.network.self, remedyOf({ ...snapshot, copies }))
+    }
   }
 
   /** Why this node has no peers, if it has none and should. */
   get whyAlone(): string | undefined {
-    if (this.#monitored === undefined) return undefined
-    const { network, addressBook } = this.#monitored
-    if (network.peers().some(({ connected }) => connected)) return undefined
-    return whyAlone(this.#quorumView(this.#monitored), {
-      refusal: network.cluster?.().misfit ?? network.refusedPeers?.()[0],
-      bootstrap: network.bootstrapDials ?? new Map(),
-      remembered: [...addressBook.nodes.keys()]
-    })
-  }
-
-  /** The warnings that do not come from the checks. */
-  #otherWarnings(): string[] {
-    const refused = this.#monitored?.network.refusedPeers?.().slice(0, MAX_NAMED) ?? []
-    const others = [this.disk, this.classes].flatMap((part) => part?.warnings ?? [])
-    return [...this.#lossWarnings(), ...this.#portWarnings(), ...refused].concat(
-      this.whyAlone ?? [],
-      this.provider?.problem ?? [],
-      others
-    )
-  }
-
-  #portWarnings(): string[] {
-    const { closedUdpPort: port, takenUdpPorts = [] } = this.#monitored?.network ?? {}
-    if (takenUdpPorts.length > 0) return takenUdpPorts.map(udpPortWarning)
-    if (port === undefined) return []
-    return [
-      `no lookup arrives at UDP port ${port}, so other nodes have to connect for theirs: open that port`
-    ]
-  }
-
-  #lossWarnings(): string[] {
-    for (const key of this.#lost) if (this.#monitored?.stores(key)) this.#lost.delete(key)
-    if (this.#lost.size === 0) return []
-    const keys = [...this.#lost].map((key) => JSON.stringify(bareKey(key)))
-    return [`since the start, the disk has damaged the only copy of ${someOf(keys)}`]
+    return this.#monitored && this.#solitude(this.#monitored)?.warning
   }
 
   /** The result of the last count of copies. */
@@ -202,7 +188,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   /** Counts the copies of all objects now, and the members of all groups. */
   async view(): Promise<HealthView> {
     const monitored = this.#monitored as MonitoredNode
-    const { node, quorum, requests } = monitored
+    const { node, network, quorum, requests } = monitored
     const [copies, groups] = await Promise.all([
       monitored.copies.check(),
       this.#polled(requests.survey('order.survey'))
@@ -210,37 +196,32 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
-    const reasons = [
-      isFullyReplicated(copies) ? undefined : text,
-      quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
-      verdict?.beforeStop,
-      this.#isDraining ? 'this node is about to stop' : undefined,
-      snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
-      diskRefusal(snapshot)
+    const logged = new Set(this.#monitor.warnings.keys())
+    const refusing = copies.refusing?.map((one) => one.node) ?? []
+    if (snapshot.disk !== undefined || logged.has('storageFull')) refusing.push(network.self)
+    const isLeaderless = logged.has('groups') && this.#groups.unavailable > 0
+    // The count and the poll replace what the log knows of copies and groups. Refused keys are a warning at once.
+    const warned = logged.difference(new Set(['copies', 'groups'])).add('homes')
+    const findings = [
+      ...copyFindings(snapshot, copies),
+      ...quorumFindings(snapshot, refusing),
+      ...this.#findings(monitored, snapshot, warned),
+      ...groupFindings(verdict, [...this.#monitor.down, ...downOf(snapshot)], isLeaderless)
     ]
-    // The monitor's warnings about copies, homes and groups are left out, because the results above are newer.
-    const warnings = [...this.#monitor.warnings].flatMap(([name, warning]) =>
-      ['copies', 'homes', 'groups'].includes(name) ? [] : [warning]
-    )
-    const isFull = snapshot.disk !== undefined || this.#monitor.warnings.has('storageFull')
-    const isLeaderless = this.#monitor.warnings.has('groups') && this.#groups.unavailable > 0
-    // Failed requests do not count, because any client can ask for a quorum that the cluster cannot meet.
-    const failing = [
-      whyRequestsFail(snapshot, (copies.refusing?.length ?? 0) + Number(isFull)),
-      refusedKeys(snapshot),
-      verdict?.failing ?? (isLeaderless ? verdict?.warning : undefined)
-    ].filter((reason) => reason !== undefined)
-    // The warning about a lost majority has its own advice.
-    const remedy = groups.some(({ state }) => state === 'lost') ? undefined : remedyOf(snapshot)
+    const failing = sentencesOf(findings, 'failing')
+    const isLost = groups.some(({ state }) => state === 'lost')
+    const remedy = isLost ? LOST_REMEDY : remedyOf(snapshot)
     const hasOnlyOrdered = copies.objects === 0 && isFullyReplicated(copies)
     return {
       summary: verdict === undefined ? text : `${hasOnlyOrdered ? '' : `${text}; `}${verdict.summary}`,
       copies,
       ...(verdict === undefined ? {} : { groups }),
       ...(failing.length > 0 && { failing }),
-      ...defined({ remedy }),
-      beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: warnings.concat(refusedKeys(snapshot) ?? [], verdict?.warning ?? [], this.#otherWarnings())
+      // The warning about a lost majority includes its remedy.
+      ...(!isLost && defined({ remedy })),
+      beforeStop: sentencesOf(findings, 'beforeStop'),
+      warnings: sentencesOf(findings, 'warning'),
+      problems: problemsOf(findings, network.self, remedy)
     }
   }
 
@@ -253,18 +234,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   readiness(ordered: boolean): Readiness {
     this.#probedAt = this.clock.steady()
     const monitored = this.#monitored as MonitoredNode
-    const snapshot = this.#snapshotOf(monitored)
-    const mismatch = monitored.network.cluster?.().misfit
-    const reasons = [
-      this.#isDraining ? 'the node is about to stop' : undefined,
-      snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
-      quorumShortage(snapshot),
-      mismatch === undefined ? undefined : `the node does not fit into its cluster: ${mismatch}`,
-      diskRefusal(snapshot),
-      ordered && this.#groups.unavailable > this.#groups.counts.serving
-        ? 'most groups of ordered objects have no leader that this node reaches'
-        : undefined
-    ].filter((reason) => reason !== undefined)
+    const findings = this.#probedFindings(monitored, this.#snapshotOf(monitored), new Set())
+    const reasons = sentencesOf(findings, 'unready')
+    if (ordered && this.#groups.unavailable > this.#groups.counts.serving)
+      reasons.push('most groups of ordered objects have no leader that this node reaches')
     return { ready: reasons.length === 0, reasons }
   }
 
@@ -273,6 +246,44 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     this.#isDraining = true
     const isProbed = this.clock.steady() - this.#probedAt < PROBED_WITHIN_MS
     await this.clock.sleep(ms ?? (isProbed ? DRAIN_MS : 0))
+  }
+
+  // ── findings ──
+
+  /** @param warned the lasting problems that get a warning */
+  #findings(monitored: MonitoredNode, snapshot: Snapshot, warned: ReadonlySet<string>): Finding[] {
+    return nodeFindings(snapshot, this.#monitor.down).concat(
+      this.#probedFindings(monitored, snapshot, warned),
+      this.#monitor.growing,
+      portFindings(monitored.network),
+      this.#solitude(monitored) ?? [],
+      this.#partFindings()
+    )
+  }
+
+  /** The findings that can make the node unready. None reads the disk, because anybody may send a probe. */
+  #probedFindings({ network }: MonitoredNode, snapshot: Snapshot, warned: ReadonlySet<string>): Finding[] {
+    return [
+      ...(this.#isDraining ? [STOPPING] : []),
+      ...lastingFindings(snapshot, warned),
+      ...mismatchFindings(network)
+    ]
+  }
+
+  #solitude(monitored: MonitoredNode): Finding | undefined {
+    const { network, addressBook } = monitored
+    if (network.peers().some(({ connected }) => connected)) return undefined
+    return solitudeFinding(network, this.#quorumView(monitored), [...addressBook.nodes.keys()])
+  }
+
+  #partFindings(): Finding[] {
+    for (const key of this.#lost) if (this.#monitored?.stores(key)) this.#lost.delete(key)
+    return [
+      ...lossFindings(this.#lost),
+      ...warningFindings('jwt-keys-unavailable', this.provider?.problem),
+      ...warningFindings('folder-set-aside', this.disk.warnings),
+      ...warningFindings('class-migrating', this.classes?.warnings)
+    ]
   }
 
   // ── checks ──
@@ -290,8 +301,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 
   #check(monitored: MonitoredNode): void {
     const now = this.clock.steady()
+    this.#storageUsed = monitored.node.storageUsed(now)
     const snapshot = this.#snapshotOf(monitored)
-    this.#monitor.check({ ...snapshot, storageUsed: monitored.node.storageUsed(now) }, now)
+    this.#monitor.check(snapshot, now)
     if (monitored.watch === undefined || this.#monitor.isAlert) this.#wake()
     else if (++this.#quietChecks === REST_MS / CHECK_MS) this.#checkEvery(REST_MS)
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
@@ -358,6 +370,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       wall: this.clock.wall(),
       counters,
       copies: copies.last,
+      storageUsed: this.#storageUsed,
       missingHomes: node.missingHomes,
       leaderless: node.leaderless,
       unavailable: this.#groups.unavailable,
@@ -370,8 +383,4 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 /** Requests of a node that is stopping fail with a HalleyError. */
 function unlessStopping(error: unknown): void {
   if (!(error instanceof HalleyError)) throw error
-}
-
-function diskRefusal({ disk }: Snapshot): string | undefined {
-  return disk === undefined ? undefined : `the disk refuses writes: ${disk.message}`
 }

@@ -1,5 +1,6 @@
 // What a node tells its operator when another program has its UDP port.
 import type { UntimedEvent } from './event-monitor.ts'
+import type { Finding } from './findings.ts'
 
 const REMEDY = 'Give that program or this node another port'
 
@@ -7,8 +8,9 @@ function problemAt(port: number): string {
   return `UDP port ${port} is in use by another program, so other nodes have to connect for their lookups`
 }
 
-export function udpPortWarning(port: number): string {
-  return `${problemAt(port)}: ${REMEDY.toLowerCase()}`
+export function takenPortFinding(port: number): Finding {
+  const message = problemAt(port)
+  return { kind: 'udp-port-taken', message, remedy: REMEDY, warning: `${message}: ${REMEDY.toLowerCase()}` }
 }
 
 /** @param cause undefined if the node has the port now */

@@ -10,6 +10,7 @@ import {
   type Terminal
 } from '@halley/cli-kit'
 import { FORMS } from '@halley/model'
+import { bySection } from '@halley/model/problems'
 import type { HealthView, ProgramsView } from 'halley'
 
 interface HealthOptions extends NodeOptions {
@@ -27,7 +28,7 @@ export function addHealth(program: Command, terminal: Terminal): void {
     .examples('halley health', 'halley health --check', 'until halley health --before-stop; do sleep 5; done')
     .action(async ({ json, check, beforeStop, ...target }: HealthOptions) => {
       const answer = await getJson<HealthView>(target, '/v1/health')
-      const failing = check ? (answer.failing ?? failuresOfOlderNode(answer)) : []
+      const failing = check ? failuresOf(answer) : []
       if (failing.length > 0)
         throw new CliError('NOT_SERVING', `requests fail: ${failing.join('; ')}`, { reasons: failing })
       const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
@@ -38,8 +39,9 @@ export function addHealth(program: Command, terminal: Terminal): void {
     })
 }
 
-/** Nodes before 0.7.0 do not say whether requests fail, but these sentences of theirs do. */
-function failuresOfOlderNode({ beforeStop, warnings }: HealthView): string[] {
+function failuresOf({ failing, problems, beforeStop, warnings }: HealthView): readonly string[] {
+  if (failing !== undefined || problems !== undefined) return failing ?? []
+  // Nodes before 0.7.0 do not say whether requests fail, but these sentences of theirs do.
   const failure = /^reads and writes need \d+ nodes, and \d|^some keys are refused|^\d+ of the .* no majority/
   return [...new Set([...beforeStop, ...warnings])].filter((text) => failure.test(text))
 }
@@ -57,20 +59,28 @@ async function blindness(target: Target): Promise<string[]> {
   return isBlind ? [reason] : []
 }
 
-function show({ summary, failing = [], remedy, beforeStop, warnings }: HealthView): string {
-  const reasons = beforeStop.filter((reason) => reason !== summary)
-  // A reason may repeat a warning, with its cause added.
-  const others = [
-    ...reasons,
-    ...warnings.filter((warning) => !beforeStop.some((reason) => reason.startsWith(warning)))
-  ].filter((text) => text !== summary && !failing.includes(text))
+function show(health: HealthView): string {
+  const { failing, degraded, warnings, notes, remedies } = bySection(health)
+  const rows = (label: string, texts: readonly string[]) =>
+    texts.map((text, at) => [at === 0 ? label : '', text] as const)
   return [
-    summary,
+    headlineOf(health, degraded),
     aligned([
-      ...failing.map((text, at) => [at === 0 ? 'requests fail' : '', text] as const),
-      ['what to do', remedy],
-      ['next stop', beforeStop.length === 0 ? 'another node may be stopped now' : 'stop no other node now'],
-      ...others.map((text, at) => [at === 0 ? 'warnings' : '', text] as const)
+      ...rows('requests fail', failing),
+      ...rows('what to do', remedies),
+      [
+        'next stop',
+        health.beforeStop.length === 0 ? 'another node may be stopped now' : 'stop no other node now'
+      ],
+      ...rows('warnings', [...notes, ...warnings])
     ])
   ].join('\n')
+}
+
+function headlineOf({ summary, problems = [] }: HealthView, degraded: readonly string[]): string {
+  if (degraded.length > 0) return degraded.join('; ')
+  // The summary would repeat a problem that is listed under "requests fail".
+  return problems.some(({ effects }) => effects.includes('degraded'))
+    ? 'some objects are unavailable'
+    : summary
 }

@@ -8,7 +8,13 @@ import { wallMs } from '@halley/clock'
 import { type BackupOptions, ScheduledBackups } from '@halley/exports'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
 import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
-import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
+import {
+  type CreateNodeOptions,
+  createNode,
+  type HalleyNode,
+  type HealthProblem,
+  type LogEvent
+} from 'halley'
 import { NO_TOKENS_WARNING } from '../commands/status.ts'
 import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
@@ -125,7 +131,7 @@ function announce(
     )
   }
   const alone = !node.peers().some(({ connected }) => connected)
-  const { quorum, cluster, warnings } = node.status()
+  const { quorum, cluster, problems = [] } = node.status()
   const { r, w } = quorum
   const answered = cluster?.misfit === undefined ? 'answered' : 'admitted this one'
   const waiting = `no bootstrap node has ${answered} yet; this node keeps trying`
@@ -144,7 +150,7 @@ function announce(
       ['data', data],
       ['peers', alone && bootstrap.length > 0 ? waiting : undefined],
       ['cluster', cluster?.misfit && `this node leaves all requests to others: ${cluster.misfit}`],
-      ['alone', alone && Math.max(r, w) > 1 ? aloneAdvice(r, w, warnings) : undefined]
+      ['alone', alone && Math.max(r, w) > 1 ? aloneAdvice(r, w, problems) : undefined]
     ]),
     'Other nodes join with --bootstrap and an address above; Ctrl-C stops this node.'
   ]
@@ -174,8 +180,8 @@ function faultText(fault: unknown): string {
 }
 
 // Newcomers often start a single node and put something, which fails with the default quorum. A member of a cluster must keep its quorums.
-function aloneAdvice(r: number, w: number, warnings: readonly string[]): string {
-  const isFirst = warnings.some((warning) => warning.endsWith('knows no other node'))
+function aloneAdvice(r: number, w: number, problems: readonly HealthProblem[]): string {
+  const isFirst = problems.some(({ kind }) => kind === 'peers-unknown')
   const advice = isFirst ? 'start more, or this one with --n 1 --r 1 --w 1' : 'start the other nodes'
   return `a read needs ${r} nodes and a write ${w}: ${advice}`
 }

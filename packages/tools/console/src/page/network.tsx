@@ -215,8 +215,8 @@ function Health(
         <p>Stop no node now. Open the console of another node.</p>
       </section>
     )
-  const { isWell, headline, warnings, againstStop } = problemsOf(health)
-  const { remedy, beforeStop } = health
+  const { isWell, headline, warnings, remedies, againstStop } = problemsOf(health)
+  const { beforeStop } = health
   return (
     <section class={isWell ? 'health good' : 'health'} aria-label="Health">
       <p class="sentence">{capital(withShortIds(headline))}.</p>
@@ -225,7 +225,9 @@ function Health(
           <li key={warning}>{capital(withShortIds(warning))}.</li>
         ))}
       </ul>
-      {remedy !== undefined && <p>{remedy}.</p>}
+      {remedies.map((remedy) => (
+        <p key={remedy}>{remedy}.</p>
+      ))}
       <p class="quiet">
         {plural(members.filter(({ isUp }) => isUp).length, 'node')} up.{' '}
         {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`} of each object, unless an always-writable one
