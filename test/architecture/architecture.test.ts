@@ -45,6 +45,11 @@ describe('the architecture', () => {
   it('has no import cycles, also not between types', () => assertNone(checkCycles(sources)))
   it('has no clocks, randomness or I/O in pure packages', () => assertNone(checkPurity(sources)))
   it('reads clocks in one package only', () => assertNone(checkClocks(sources)))
+  it("reads the machine's interfaces in one module, since that fails without a free descriptor", () =>
+    assert.deepEqual(
+      shippedFiles().filter((path) => read(path).includes('networkInterfaces')),
+      ['packages/dht/network/src/machine.ts']
+    ))
   it('sets flags of V8 only in the command, since they would change a program that embeds the library', () =>
     assert.deepEqual(
       shippedFiles()

@@ -67,7 +67,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
-  // The library exports it, and loads libp2p only for a node.
+  // The library exports these, and loads libp2p only for a node.
+  ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],
   ['@halley/sandbox/source-map', 'sandbox/src/source-map.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],

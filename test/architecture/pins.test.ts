@@ -22,6 +22,7 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     `${NETWORK}/libraries.test.ts`,
     'test/libp2p/plain-peers.test.ts'
   ],
+  '@libp2p/mdns': ['test/descriptors/descriptors.test.ts'],
   '@libp2p/yamux': [`${NETWORK}/muxer.test.ts`, `${NETWORK}/heartbeats.test.ts`, `${NETWORK}/routes.test.ts`],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
   lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],

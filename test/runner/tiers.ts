@@ -109,6 +109,8 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
 const ALONE: readonly string[] = [
   // This file measures the heap.
   'packages/dht/request-path/test/memory.test.ts',
+  // This file moves the monotonic clock.
+  'packages/interfaces/library/test/stand-in-wait.test.ts',
   // Each of these takes as long as a whole job of its tier.
   'packages/tools/cli/test/demo.test.ts',
   'packages/measuring/simulator/test/mutations.test.ts'

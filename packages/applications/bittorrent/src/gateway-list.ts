@@ -3,8 +3,8 @@
 // The list is a shared map (shared-map.ts) from each Mainline node's id to its addresses. A gateway writes its own entries, renews them while it runs,
 // and watches those of the others. An entry that is not renewed expires.
 import { isIP } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { every } from '@halley/clock'
+import { machineAddresses } from 'halley'
 import { canonicalIp, type Endpoint, familyOf, isLocal, isUnicast } from './addresses.ts'
 import { BittorrentCounts } from './counts.ts'
 import type { Mainline } from './mainline/start.ts'
@@ -88,7 +88,7 @@ function ipsOf({ ip }: Endpoint, multiaddrs: readonly string[]): string[] {
   if (isUnicast(ip)) return [ip]
   const direct = multiaddrs.filter((address) => !address.includes('/p2p-circuit'))
   const advertised = direct.flatMap((address) => /^\/ip[46]\/([^/]+)/.exec(address)?.[1] ?? [])
-  const interfaces = Object.values(networkInterfaces()).flatMap((all) => all ?? [])
+  const interfaces = machineAddresses()
   const all = new Set([...advertised, ...interfaces.map(({ address }) => address)].map(canonicalIp))
   const usable = [...all].filter((one) => familyOf(one) === familyOf(ip) && !one.startsWith('fe80:'))
   return usable.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, MAX_ADDRESSES)

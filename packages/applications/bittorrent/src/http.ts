@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Shares } from '@halley/membership'
+import { hasDescriptorsFor } from 'halley'
 import { canonicalIp, type Endpoint, holderOf, parseEndpoint, showEndpoint } from './addresses.ts'
 import type { BittorrentCounts } from './counts.ts'
 import { invalidAddress, listenError } from './errors.ts'
@@ -58,7 +59,8 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
   const open = new Shares(connections)
   server.on('connection', (socket) => {
     const { remoteAddress: ip } = socket
-    const release = ip === undefined ? undefined : open.tryTake([holderOf(canonicalIp(ip))])
+    const mayStay = ip !== undefined && hasDescriptorsFor('client')
+    const release = mayStay ? open.tryTake([holderOf(canonicalIp(ip))]) : undefined
     if (release !== undefined) return void releases.set(socket.once('close', release), release)
     if (ip !== undefined) {
       counts.add(busy)

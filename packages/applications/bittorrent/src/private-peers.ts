@@ -5,7 +5,7 @@
 //   at a wildcard address    those in a network of this machine
 //   at a public address      none
 import { BlockList } from 'node:net'
-import { networkInterfaces } from 'node:os'
+import { machineAddresses } from 'halley'
 import { type Endpoint, isLocal, typeOf } from './addresses.ts'
 
 /** The networks of the machine may change. If a peer is in none of them, they are read again, but not more often than this. */
@@ -32,7 +32,7 @@ export function privatePeers(places: readonly Endpoint[], now: () => number): (i
 
 function ownNetworks(): BlockList {
   const networks = new BlockList()
-  for (const { address, cidr } of Object.values(networkInterfaces()).flatMap((all) => all ?? []))
+  for (const { address, cidr } of machineAddresses())
     if (cidr !== null && isLocal(address))
       networks.addSubnet(address, Number(cidr.split('/')[1]), typeOf(address))
   return networks

@@ -30,9 +30,22 @@ export function activeMs(): number {
   return process.getBuiltinModule('node:perf_hooks').performance.eventLoopUtilization().active
 }
 
+/** Wraps a timer's work or a listener, so that its error or rejection is printed, and does not end the program that hosts the node. */
+export function guarded<Args extends unknown[]>(act: (...args: Args) => unknown): (...args: Args) => void {
+  const report = (error: unknown): void => console.error('halley: a timer or listener failed:', error)
+  return (...args) => {
+    try {
+      const result = act(...args)
+      if (result instanceof Promise) result.catch(report)
+    } catch (error) {
+      report(error)
+    }
+  }
+}
+
 /**
  * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a process are aligned, because waking an idle
- * node costs more than the work that it then does.
+ * node costs more than the work that it then does. `act` is `guarded`.
  *
  * @returns a function that stops the timer
  */
@@ -43,7 +56,7 @@ export function every(ms: number, act: () => void): () => void {
   }
   const elapsed = (): void => {
     wait()
-    act()
+    guarded(act)()
   }
   wait()
   return () => clearTimeout(timer)
@@ -55,7 +68,7 @@ export function onDemand(ms: number, act: () => void): { request(): void; stop()
   let isStopped = false
   const elapsed = (): void => {
     timer = undefined
-    act()
+    guarded(act)()
   }
   return {
     request() {

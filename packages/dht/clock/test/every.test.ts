@@ -1,7 +1,8 @@
 // What is done at regular times shares its moments.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { untilNext } from '../src/index.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { every, onDemand, untilNext } from '../src/index.ts'
 
 test('calls at different intervals come at common moments', () => {
   for (const [ms, now, next] of [
@@ -13,4 +14,13 @@ test('calls at different intervals come at common moments', () => {
     [5_000, 1_012, 5_000]
   ] as const)
     assert.equal(Math.floor(now + untilNext(ms, now)), next)
+})
+
+test('the error or rejection of a timer is printed, and the timer continues', async (t) => {
+  const printed: unknown[] = []
+  t.mock.method(console, 'error', (_: string, error: Error) => printed.push(error.message))
+  t.after(every(1, () => assert.fail('thrown')))
+  onDemand(1, () => Promise.reject(new Error('rejected'))).request()
+  await until(() => printed.length > 2 && printed.includes('rejected'))
+  assert.deepEqual(new Set(printed), new Set(['thrown', 'rejected']))
 })

@@ -66,6 +66,12 @@ export const STAND_IN_MS = 10_000
 /** The overlay forgets a node whose dials have failed for this long. From then on, only a doubt keeps its keys from seeming free. */
 export const FORGET_MS = 60_000
 
+/** Replaces FORGET_MS in a cluster with a secret. A forgotten home is replaced at once, so a longer wait for a stand-in has to put that off too. */
+export function forgetAfter(standInAfterMs: number): number {
+  const extraMs = Math.max(0, standInAfterMs - STAND_IN_MS)
+  return Math.min(FORGET_MS + extraMs, OUTAGE_MS)
+}
+
 /**
  * The views of former homes (replication/src/repair/outages.ts). Changes within `together` share a view, which is checked at the longer interval `every`.
  * Advice about a view may have travelled for `transit`, so it arrives within ARRIVAL_MS, before a mistaken doubt is passed on.

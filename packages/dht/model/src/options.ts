@@ -3,7 +3,7 @@
 //
 // The tables are in the model because the command line reads them without loading the network or the disk.
 import { MEMBER_WEIGHT, REPLICAS, TTL_MS } from './limits.ts'
-import { OUTAGE_MS } from './neighbour-times.ts'
+import { OUTAGE_MS, STAND_IN_MS } from './neighbour-times.ts'
 import { HIGHEST_OBJECT_LIMITS, OBJECT_LIMITS, type ObjectLimits } from './object-limits.ts'
 import { DEFAULT_QUORUM } from './quorum.ts'
 
@@ -277,6 +277,12 @@ export const TUNING_OPTIONS = {
     type: 'duration',
     default: 7 * 24 * 3_600_000,
     text: 'time in which each stored copy is read once, to find and replace damaged ones'
+  },
+  standInAfterMs: {
+    flag: '--stand-in-after <duration>',
+    type: 'duration',
+    default: STAND_IN_MS,
+    text: 'time for which a node may be down before all its objects are copied to others; without a secret, a minute at most; not in a ring; the same at all nodes'
   },
   outageMs: {
     flag: '--outage-wait <duration>',

@@ -45,3 +45,8 @@ for (const [rule, chain] of Object.entries(ASCENDING))
       chain.toSorted((a, b) => a - b)
     )
   )
+
+test('a longer wait for a stand-in puts off the forgetting, up to a day', () => {
+  const waits = [1, times.STAND_IN_MS, 120_000, 2 * times.OUTAGE_MS]
+  assert.deepEqual(waits.map(times.forgetAfter), [60_000, 60_000, 170_000, times.OUTAGE_MS])
+})

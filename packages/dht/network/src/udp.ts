@@ -6,9 +6,9 @@ import { createSocket, type SocketOptions } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { isIP } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { every } from '@halley/clock'
 import { LruMap } from '@halley/model'
+import { machineAddresses } from './machine.ts'
 
 /** Gets a packet, its source, and the local address that it was sent to, if the listener has several. */
 export type UdpReceiver = (
@@ -116,7 +116,7 @@ async function openAtEachAddress(
 
 /** Without link-local IPv6 addresses, which need a zone. */
 function ownAddresses(): string[] {
-  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  const all = machineAddresses()
   return all.filter(({ scopeid }) => !scopeid).map(({ address }) => address)
 }
 

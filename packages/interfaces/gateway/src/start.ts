@@ -9,6 +9,7 @@
 // `incidents` (the log of closed connections). An API address has three adapters to the same routes: WebSockets, a fast path for simple requests, and fastify.
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
+import { guarded } from '@halley/clock'
 import { defined, Quota } from '@halley/model'
 import type { OptionNames } from '@halley/model/spelling'
 import type { FastifyInstance } from 'fastify'
@@ -99,10 +100,9 @@ export interface Gateway {
 /** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID */
 export async function startGateway(node: HalleyNode, options: GatewayOptions): Promise<Gateway> {
   const { admin, page, names = [], connections: allowed = GATEWAY_LIMITS.connections } = options
-  const {
-    onFault = (fault) => console.error('halley gateway:', fault),
-    onNotice = (line) => console.error('halley gateway:', line)
-  } = options
+  const print = (what: unknown) => console.error('halley gateway:', what)
+  const onFault = guarded(options.onFault ?? print)
+  const onNotice = guarded(options.onNotice ?? print)
   for (const warning of checkOptions(options, OPTION_NAMES)) onNotice(warning)
   const { tokens, certificate, pageOptions } = await readFiles(options, onNotice)
   const isProxy = namedProxies(options.proxies ?? [])
@@ -220,6 +220,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   http.open = openApp !== undefined
 
   const endHour = hour.begin()
+  const endLag = metrics.lag.begin()
   const endVisits = tokens && visits.begin()
   const reload = async () => {
     if (await tokens?.reload()) for (const connections of connected) connections.recheck()
@@ -230,9 +231,12 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   }
   warnings.log(onNotice)
   const isReloading = (tokens ?? certificate ?? pageOptions) !== undefined
-  const reloading = isReloading ? setInterval(reload, GATEWAY_LIMITS.reloadMs).unref() : undefined
+  const reloading = isReloading
+    ? setInterval(() => reload().catch(onFault), GATEWAY_LIMITS.reloadMs).unref()
+    : undefined
   const stop = async () => {
     endHour()
+    endLag()
     endVisits?.()
     clearInterval(reloading)
     const grace = setTimeout(() => {

@@ -107,6 +107,7 @@ export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
+export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
 export type { GroupMember, GroupView } from '@halley/request-path'
 export type {

@@ -86,3 +86,13 @@ test('the node joins a running cluster, and commands use it once the first node 
   const status = await halley('status')
   assert.match(status.out, new RegExp(`HTTP +https://127.0.0.1:${port + 1}`), status.err)
 })
+
+test('init lets a node reboot before another stands in, except in a ring', async (t) => {
+  const waitAfter = async (...args: string[]) => {
+    const folder = join(temporaryFolder(t), 'cluster')
+    await captured('cluster', 'init', ...args, '--no-tls', '--out', folder)
+    return JSON.parse(readFileSync(join(folder, 'node-1/node.json'), 'utf8'))['stand-in-after']
+  }
+  assert.equal(await waitAfter(), '2m')
+  assert.equal(await waitAfter('--placement', 'ring'), undefined)
+})

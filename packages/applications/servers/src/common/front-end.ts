@@ -2,11 +2,11 @@
 // their servers share, and serving.ts starts and stops them.
 import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import { networkInterfaces } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import {
   type HalleyError,
   type HalleyNode,
+  machineAddresses,
   type Remote,
   retryOf,
   type Storable,
@@ -112,7 +112,7 @@ export async function addressOf(text: string) {
 /** The addresses at which others reach a server, the best first. For a wildcard address, these are the machine's IPv4 addresses, with loopback last. */
 export function ownAddresses(address: string): string[] {
   if (address !== '::' && address !== '0.0.0.0') return [address]
-  const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
+  const all = machineAddresses()
   const outer = all.filter(({ internal, family }) => !internal && family === 'IPv4')
   return [...outer.map((one) => one.address), '127.0.0.1']
 }

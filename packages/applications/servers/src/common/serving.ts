@@ -5,7 +5,7 @@ import { createServer, IncomingMessage, type Server } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import type { ParseArgsConfig, parseArgs } from 'node:util'
-import type { CreateNodeOptions, HalleyNode } from 'halley-dht'
+import { type CreateNodeOptions, type HalleyNode, hasDescriptorsFor } from 'halley-dht'
 import { Access } from './access.ts'
 import { proxiesOf } from './forwarded.ts'
 
@@ -111,6 +111,9 @@ export async function listen(
     await stop()
     throw error
   }
+  server.on('connection', (socket) => {
+    if (!hasDescriptorsFor('client')) socket.destroy()
+  })
   server.on('error', (error) => warn(error.message))
   const address = `${host.includes(':') ? `[${host}]` : host}:${(server.address() as AddressInfo).port}`
   return { url: `${secure ? 'https' : 'http'}://${address}/`, stop }

@@ -3,9 +3,8 @@
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { type AddressInfo, connect, isIP, isIPv6, type Socket } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { connect as connectTls, Server as TlsServer } from 'node:tls'
-import type { UdpListener, UdpReceiver } from 'halley-dht'
+import { machineAddresses, type UdpListener, type UdpReceiver } from 'halley-dht'
 import { unmapped } from '../common/forwarded.ts'
 import { ownAddresses } from '../common/front-end.ts'
 import { serveUdp } from '../common/udp.ts'
@@ -73,8 +72,8 @@ export class Sockets {
     const own = this.#server.address() as AddressInfo
     if (port !== own.port) return false
     if (`${inUri(host)}:${port}` === this.self || host === own.address) return true
-    const all = own.address === '::' || own.address === '0.0.0.0' ? Object.values(networkInterfaces()) : []
-    return all.flat().some((one) => one?.address === host)
+    const all = own.address === '::' || own.address === '0.0.0.0' ? machineAddresses() : []
+    return all.some((one) => one.address === host)
   }
 
   isOpen(party: Party): boolean {

@@ -13,6 +13,7 @@ import {
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE
 } from 'dns-packet'
+import { hasDescriptorsFor } from 'halley-dht'
 import { serveUdp } from '../common/udp.ts'
 import type { Directory } from './directory.ts'
 
@@ -47,9 +48,12 @@ export async function serveDns(
     },
     stopping
   )
-  const server = createServer((connection) => serveConnection(connection, zones))
+  const server = createServer((connection) =>
+    hasDescriptorsFor('client') ? serveConnection(connection, zones) : connection.destroy()
+  )
   server.maxConnections = CONNECTIONS
   await once(server.listen({ host: address, port: socket.local.port, signal: stopping }), 'listening')
+  server.on('error', console.error)
 }
 
 /** Each message has its length in front. */

@@ -25,6 +25,7 @@ import { withHandler, withParts } from './components.ts'
 import { encrypter, NOISE_PROTOCOL } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
 import { identifyServices } from './identify.ts'
+import { guardedMdns, withLastAddresses } from './interface-readers.ts'
 import { withLastPorts } from './last-ports.ts'
 import { findMovedPeers } from './moved-peers.ts'
 import { muxer } from './muxer.ts'
@@ -121,7 +122,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
   if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
-  if (settings.mdns) discovery.push((await import('@libp2p/mdns')).mdns())
+  if (settings.mdns) discovery.push(await guardedMdns())
   const host = await createLibp2p({
     start: false,
     privateKey: settings.privateKey,
@@ -148,7 +149,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     transports: [
       relayedTransport(tuning.maxConnections),
       ...withBuiltIn(settings.transports ?? [], [tcp(), webSockets(tuning)]).map((one) =>
-        withLastPorts(one, settings.listen, settings.ports)
+        withLastPorts(withLastAddresses(one), settings.listen, settings.ports)
       )
     ].map((one) => withDialTimeout(one, tuning.dialTimeoutMs)),
     connectionProtector: () => proposing(NOISE_PROTOCOL),

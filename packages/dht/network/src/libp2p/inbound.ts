@@ -8,6 +8,7 @@
 import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
 import type { Gate } from '../cluster/gate.ts'
 import { limitBytes } from '../faults.ts'
+import { hasDescriptorsFor } from '../machine.ts'
 import type { NetworkTuning } from '../options.ts'
 import { isOwnProtocol } from '../protocol.ts'
 import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
@@ -44,6 +45,7 @@ export class Inbound {
     denyInboundConnection: (socket) => {
       if (socket.status !== 'open' || !this.#connections.hasRoomFor([sourceOf(socket.remoteAddr)]))
         return true
+      if (!hasDescriptorsFor('peer')) return true
       this.#begin(socket)
       return false
     },

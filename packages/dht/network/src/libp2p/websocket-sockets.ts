@@ -9,6 +9,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { WebSocket, WebSocketServer } from 'ws'
 import { type WebSocketEndpoint, webSocketOf } from '../addresses.ts'
+import { hasDescriptorsFor } from '../machine.ts'
 import type { NetworkTuning } from '../options.ts'
 
 /** The largest message that a node of any release of Halley accepts. Longer writes are split. */
@@ -65,7 +66,9 @@ export class SocketServer {
         'This port takes WebSocket connections of other nodes. Does the proxy forward "Upgrade"?\n'
       )
     })
-    this.#server.on('connection', (socket) => this.#watch(socket))
+    this.#server.on('connection', (socket) =>
+      hasDescriptorsFor('peer') ? this.#watch(socket) : socket.destroy()
+    )
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       const { remoteAddress, remotePort } = socket
       if (remoteAddress === undefined || remotePort === undefined) return void socket.destroy()

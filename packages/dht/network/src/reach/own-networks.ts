@@ -1,9 +1,9 @@
 // A snapshot of this machine's IP addresses and their subnets. NAT traversal uses it to tell local peers from remote ones, and to notice
 // when the machine has moved to another network.
 import { BlockList } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { LruMap } from '@halley/model'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { readInterfaces } from '../machine.ts'
 import type { Endpoint } from './messages.ts'
 
 /** The size of the cache `#towards`: a node's usual limit on connections. */
@@ -16,7 +16,7 @@ export class OwnNetworks {
   readonly #towards = new LruMap<string, { readonly own: string | undefined }>(CACHED)
   #fingerprint = ''
 
-  constructor(interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces()) {
+  constructor(interfaces = readInterfaces()) {
     for (const { address, cidr, family, mac } of Object.values(interfaces).flatMap((one) => one ?? [])) {
       const neighbours = new BlockList()
       const bits = Number(cidr?.split('/')[1])

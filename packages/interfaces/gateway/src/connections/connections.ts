@@ -16,7 +16,7 @@ import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { steadyMs } from '@halley/clock'
 import { type Quota, type Source, sourceOf } from '@halley/model'
-import { HalleyError } from 'halley'
+import { HalleyError, hasDescriptorsFor } from 'halley'
 import { clientAddress, type IsProxy } from '../admission/proxies.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -74,6 +74,12 @@ export class Connections {
   constructor(server: Server, options: ConnectionOptions) {
     this.#options = options
     server.prependListener('connection', (tcp: Socket) => this.#accept(tcp))
+    // A failed accept would otherwise end the process.
+    server.once('listening', () =>
+      server.on('error', ({ message }) =>
+        options.errors.add(`a connection could not be accepted: ${message}`)
+      )
+    )
     const isSecure = server instanceof TlsServer
     if (isSecure) this.#followHandshakes(server)
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
@@ -258,6 +264,10 @@ export class Connections {
     this.#follow(tcp, connection)
     if (needsToken) this.#strangers.add(connection)
     else if (this.#hasFreeSlot()) this.takeSlotIfFree(connection)
+    if (!hasDescriptorsFor('client')) {
+      counts.refused++
+      return this.drop(connection, 'file descriptors are running short; raise their limit (ulimit -n)')
+    }
     if (this.#lobby.size <= GATEWAY_LIMITS.lobby) return
     const [oldest] = this.#lobby.largest()
     counts.refused++

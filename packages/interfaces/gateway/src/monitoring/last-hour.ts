@@ -1,5 +1,5 @@
 // Keeps the last hour of metrics in memory, for the console and for operators without Prometheus: one sample every ten seconds.
-import { steadyMs, wallMs } from '@halley/clock'
+import { guarded, steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { METHOD_PATH } from '../routes/methods.ts'
 import { OBJECT_PATH, ORDERED_PATH } from '../routes/objects.ts'
@@ -49,15 +49,16 @@ export class LastHour {
 
   /** Takes a sample every ten seconds. @returns a function that stops the sampling */
   begin(): () => void {
-    const timer = setInterval(() => {
+    const sample = guarded(() => {
       try {
         this.take(steadyMs(), wallMs())
       } catch (error) {
-        // A program may stop its node before the gateway. An error in a timer would end that program.
+        // A program may stop its node before the gateway.
         if ((error as { code?: string }).code !== 'CLOSED') throw error
         clearInterval(timer)
       }
-    }, EVERY_MS).unref()
+    })
+    const timer = setInterval(sample, EVERY_MS).unref()
     return () => clearInterval(timer)
   }
 

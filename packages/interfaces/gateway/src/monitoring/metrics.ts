@@ -5,6 +5,7 @@ import { COUNTERS, type CounterName, type HalleyNode, type Status, TIMING_BOUNDS
 import { Counter, collectDefaultMetrics, Gauge, type Metric, Registry } from 'prom-client'
 import manifest from '../../package.json' with { type: 'json' }
 import type { Answer } from '../call.ts'
+import { Lag, type LagSummary } from './lag.ts'
 import type { LastHour } from './last-hour.ts'
 
 /** A metric from another part of the process. It is exposed as `halley_NAME`, or `halley_NAME_total` for a counter. */
@@ -190,7 +191,41 @@ const RING: MetricTable<HalleyNode> = {
   }
 }
 
+/** These replace prom-client's gauges of the same names. */
+const LAG: MetricTable<LagSummary> = {
+  nodejs_eventloop_lag_min_seconds: {
+    help: 'The minimum recorded event loop delay.',
+    read: ({ min }) => min
+  },
+  nodejs_eventloop_lag_max_seconds: {
+    help: 'The maximum recorded event loop delay.',
+    read: ({ max }) => max
+  },
+  nodejs_eventloop_lag_mean_seconds: {
+    help: 'The mean of the recorded event loop delays.',
+    read: ({ mean }) => mean
+  },
+  nodejs_eventloop_lag_stddev_seconds: {
+    help: 'The standard deviation of the recorded event loop delays.',
+    read: ({ stddev }) => stddev
+  },
+  nodejs_eventloop_lag_p50_seconds: {
+    help: 'The 50th percentile of the recorded event loop delays.',
+    read: ({ p50 }) => p50
+  },
+  nodejs_eventloop_lag_p90_seconds: {
+    help: 'The 90th percentile of the recorded event loop delays.',
+    read: ({ p90 }) => p90
+  },
+  nodejs_eventloop_lag_p99_seconds: {
+    help: 'The 99th percentile of the recorded event loop delays.',
+    read: ({ p99 }) => p99
+  }
+}
+
 export class Metrics {
+  readonly lag = new Lag()
+  #lagSummary = this.lag.take()
   readonly #registry = new Registry()
   readonly #node: HalleyNode
   readonly #hour: LastHour
@@ -205,8 +240,10 @@ export class Metrics {
     this.#node = node
     this.#hour = hour
     this.#status = node.status()
-    // By default, event loop lag is sampled 100 times a second, which costs an idle node 0.25 % of a core.
-    collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
+    // prom-client's own sampling of the lag cannot be turned off, only made rare.
+    collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 3_600_000 })
+    for (const name of Object.keys(LAG)) registry.removeSingleMetric(name)
+    this.add(LAG, () => this.#lagSummary)
     addBuildInfo(registry)
     for (const [name, help] of Object.entries(COUNTERS) as [CounterName, string][])
       this.#register(`halley_${snakeCase(name)}_total`, 'counter', {
@@ -239,6 +276,7 @@ export class Metrics {
 
   async scrape(): Promise<Answer> {
     this.#status = this.#node.status()
+    this.#lagSummary = this.lag.take()
     const headers = { 'content-type': this.#registry.contentType }
     return { status: 200, headers, content: await this.#registry.metrics() }
   }

@@ -8,14 +8,16 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'
-import { onDemand, steadyMs, wallMs } from '@halley/clock'
+import { guarded, onDemand, steadyMs, wallMs } from '@halley/clock'
 import { Client, Logs, Operators, publicError } from '@halley/local-client'
 import {
   actorOfStart,
   classLimitsOf,
   defined,
   deployedSandboxLimits,
+  FORGET_MS,
   FRAME_BYTES,
+  forgetAfter,
   formatPeerVersion,
   type Key,
   lowerLimits,
@@ -218,7 +220,8 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   const requests = new OperatorRequests(feed)
   const address = addressOf(options.listen?.[0])
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
-  const logs = new Logs(wallMs, options.onObjectLog)
+  const onObjectLog = options.onObjectLog && guarded(options.onObjectLog)
+  const logs = new Logs(wallMs, onObjectLog)
   const getCache = new GetCache(() => counters.add('rememberedInvocations'))
   const activity: ClassActivity = new ClassActivity({
     self: identity.id,
@@ -246,7 +249,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     refusals: health.refusals,
     whyAlone: () => health.whyAlone,
     log: health.log,
-    onRun: options.development === true ? withWarnings(publishRun, options.onObjectLog) : publishRun,
+    onRun: options.development === true ? withWarnings(publishRun, onObjectLog) : publishRun,
     classes
   })
   closers.push(() => driver.stop())
@@ -386,7 +389,8 @@ async function connect(
     neighbours?.check()
   }
   const events = { ...driver.events, onConnected, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
-  const network = await joinNetwork(opened, { cluster, role, events, lastPorts })
+  const forgetAfterMs = settings.isClosed ? forgetAfter(settings.standInAfterMs) : FORGET_MS
+  const network = await joinNetwork(opened, { cluster, role, events, lastPorts, forgetAfterMs })
   closers.push(() => network.stop())
   closers.push(keepAddressBook(opened, network, { node, driver }))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
@@ -427,7 +431,10 @@ async function startSandbox(
 
 async function joinNetwork(
   { options, addressBook, identity }: Opened,
-  { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>
+  {
+    events,
+    ...parts
+  }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts' | 'forgetAfterMs'>
 ): ReturnType<typeof createLibp2pNetwork> {
   const { listen, announce = [], bootstrap = [], mdns, upnp, transports, services } = options
   return createLibp2pNetwork({

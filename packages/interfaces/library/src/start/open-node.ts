@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { guarded } from '@halley/clock'
 import { Counters, HalleyError } from '@halley/local-client'
 import { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from '@halley/network'
 import { membersOn } from '@halley/request-path'
@@ -47,7 +48,10 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const isWiped = (given !== undefined || hadKey) && !hasFile(data, 'halley.mdb')
   const identity = await identityOf(data, given)
   const counters = new Counters()
-  const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
+  const health = new Health(
+    new DiskHealth(options.data, counters.timings),
+    guarded(options.log ?? (() => {}))
+  )
   const provider = await providerOf(options, settings.isClosed === true, health)
   closers.push(() => provider?.close())
   health.provider = provider

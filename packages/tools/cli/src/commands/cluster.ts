@@ -96,6 +96,8 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   const settings = {
     placement: options.placement,
     groups,
+    // Long enough for a reboot, which then moves only the writes that the node has missed. A ring has no stand-ins.
+    ...(options.placement !== 'ring' && { 'stand-in-after': '2m' }),
     ...(!tls && { 'http-proxy': [LOOPBACK] }),
     'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,
     'jwt-issuer': options.jwtIssuer,

@@ -84,7 +84,7 @@ const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
 const FLAG_GROUPS = {
   Node: 'config data workers log json drain',
   Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
-  Replication: 'n r w groups placement weight zone strict rejoin repair-percent outage-wait',
+  Replication: 'n r w groups placement weight zone strict rejoin repair-percent stand-in-after outage-wait',
   HTTP: 'http tls allow-origin page-options webhooks',
   Security: 'secret tokens jwt operator-key revoke allow-query allow-export',
   'Storage and backups': 'storage backup check-every compact moved refill',

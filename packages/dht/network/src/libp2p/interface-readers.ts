@@ -1,0 +1,40 @@
+// Guards the modules of libp2p that read the machine's interfaces by themselves. They do so in timers and listeners, and would end the process
+// when no file descriptor is free.
+import { withLastAnswer } from '../machine.ts'
+import type { TransportFactory } from './types.ts'
+
+/** A listener on a wildcard address reads the interfaces whenever libp2p asks for its addresses. */
+export function withLastAddresses(create: TransportFactory): TransportFactory {
+  return (components) => {
+    const transport = create(components)
+    const createListener = transport.createListener.bind(transport)
+    transport.createListener = (options) => {
+      const listener = createListener(options)
+      listener.getAddrs = withLastAnswer(listener.getAddrs.bind(listener), [])
+      return listener
+    }
+    return transport
+  }
+}
+
+interface MdnsService {
+  start(): Promise<void>
+  readonly mdns?: { update(): void }
+}
+
+/** mDNS looks for new interfaces every five seconds. */
+export async function guardedMdns(): Promise<ReturnType<typeof import('@libp2p/mdns').mdns>> {
+  const { mdns } = await import('@libp2p/mdns')
+  return (components) => {
+    const discovery = mdns()(components)
+    const service = discovery as unknown as MdnsService
+    const start = service.start.bind(service)
+    service.start = () => {
+      const started = start()
+      // This cannot wait for the start, because the timer takes the function as soon as the socket listens.
+      if (service.mdns !== undefined) service.mdns.update = withLastAnswer(service.mdns.update, undefined)
+      return started
+    }
+    return discovery
+  }
+}

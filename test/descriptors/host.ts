@@ -1,0 +1,71 @@
+// A program that hosts a node and its gateway, and runs out of file descriptors. It listens on all addresses and uses mDNS, so it needs a
+// network namespace. Its first argument is the data folder.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { closeSync, openSync } from 'node:fs'
+import { connect } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { startGateway } from '@halley/gateway'
+import { createNode, machineAddresses } from 'halley'
+
+assert.deepEqual(Object.keys(networkInterfaces()), ['lo'])
+
+const node = await createNode({
+  data: process.argv[2] as string,
+  n: 1,
+  listen: ['/ip4/0.0.0.0/tcp/4001', '/ip4/0.0.0.0/tcp/4002/ws'],
+  mdns: true,
+  onObjectLog: () => assert.fail('a faulty listener')
+})
+const gateway = await startGateway(node, { host: '127.0.0.1', port: 7070 })
+const addresses = () => [machineAddresses(), node.libp2p.getMultiaddrs().map(String)]
+const before = addresses()
+
+const files: number[] = []
+assert.throws(
+  () => {
+    for (;;) files.push(openSync(import.meta.filename, 'r'))
+  },
+  { code: 'EMFILE' }
+)
+const release = (count: number): void => {
+  for (const file of files.splice(-count)) closeSync(file)
+}
+
+/** Whether the server replies to the text before it closes the connection. */
+async function replies(port: number, text: string): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1')
+  const reply = Promise.withResolvers<boolean>()
+  socket.on('data', () => reply.resolve(true))
+  for (const event of ['error', 'close']) socket.on(event, () => reply.resolve(false))
+  socket.write(text)
+  return reply.promise.finally(() => socket.destroy())
+}
+
+const HTTP = 'GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'
+const served = async () => ({
+  client: await replies(7070, HTTP),
+  peer: await replies(4001, '\x13/multistream/1.0.0\n\x07/noise\n'),
+  webSocketPeer: await replies(4002, HTTP)
+})
+
+const code = 'export default { onGet() { console.log("asked"); return 7 } }'
+assert.deepEqual(addresses(), before)
+await node.put('colour', { value: 'blue' })
+await assert.rejects(node.put('seven', { code }), { code: 'SANDBOX_FAULT' })
+// The test answers when the slowest timer has fired.
+await once(process.stdin, 'data')
+process.stdin.destroy()
+
+release(10)
+assert.deepEqual(await served(), { client: false, peer: false, webSocketPeer: false })
+release(100)
+assert.deepEqual(await served(), { client: false, peer: true, webSocketPeer: true })
+release(files.length)
+assert.deepEqual(await served(), { client: true, peer: true, webSocketPeer: true })
+
+assert.equal((await node.get('colour')).value, 'blue')
+await node.put('seven', { code })
+assert.equal((await node.get('seven')).value, 7)
+await gateway.stop()
+await node.stop()
