@@ -7,10 +7,10 @@ import {
   claimOf,
   demandedOwner,
   holderOf,
-  isDeletedAfterDeploy,
   type ObjectRecord,
   type Sibling,
-  successorsAmong
+  successorsAmong,
+  withoutReplaced
 } from '@halley/model'
 import { hasOwner } from './owners.ts'
 import { hasSay, type Selection } from './rivals.ts'
@@ -20,15 +20,11 @@ import type { TurnRequest } from './turn-request.ts'
 export function selectCurrent(request: TurnRequest, record: ObjectRecord, selected: Selection): Selection {
   if (record.siblings.length < 2) return selected
   const { live, rivalry } = selected
-  const successors = successorsAmong(live)
-  const current = namedBy(
-    request,
-    live.filter((version) => !successors.has(version) && !isDeletedAfterDeploy(version, live, record))
-  )
+  const current = namedBy(request, withoutReplaced(live, record))
   if (current.length === live.length) return selected
   // The key of a deleted object is free.
   if (!current.some((version) => hasSay(selected, version))) return { live: [] }
-  const replaced = [...successors]
+  const replaced = [...successorsAmong(live)]
     .filter(([, successor]) => current.includes(successor) && hasSay(selected, successor))
     .map(([version, successor]) => ({ version, successor }))
   const passedOver = live.filter((version) => !current.includes(version))

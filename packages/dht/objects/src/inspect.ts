@@ -9,6 +9,7 @@ import {
   type ClientResponse,
   claimOf,
   defined,
+  failedUpgradeOf,
   holderOf,
   latestOwnership,
   type Millis,
@@ -66,7 +67,7 @@ export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSu
   const ordered = versions.toSorted((a, b) => Number(successors.has(b)) - Number(successors.has(a)))
   return ordered.map((version) => {
     const successor = successors.get(version)
-    const upgradeFailure = successor && version.upgradeFailure
+    const upgradeFailure = successor && failedUpgradeOf(version)
     const all = { ...summary(version), ...defined({ timerFailures: version.timerFailures, upgradeFailure }) }
     // The new code decides what a get shows of a version that it will upgrade.
     return maySeeState(turn, successor ?? version, versions) ? all : withoutFailureMessages(all)

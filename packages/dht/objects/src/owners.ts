@@ -94,9 +94,14 @@ export function changesHands({ key, handTo = key }: OwnerClaim, ownership: Owner
   return titleOf(ownership) !== titleOf({ key, handTo })
 }
 
-/** Whether a former owner's code has made the state, which the present owner then has to vouch for. */
+/** Whether the state comes from code that a former owner has deployed, so that the present owner has to vouch for it. */
 export function needsAdoption({ version, successor }: Replaced): boolean {
-  return version.ownership?.key !== successor.ownership?.key && !areRelated(version, successor)
+  const former = version.ownership
+  const present = successor.ownership
+  if (titleOf(former) === titleOf(present) || areRelated(version, successor)) return false
+  const wasStillOwner =
+    former !== undefined && former.key === present?.key && former.signedAt < present.signedAt
+  return !wasStillOwner
 }
 
 /** Why the object is not the one that the reader demands. As with a pin, a get or a delete of an absent object passes. */

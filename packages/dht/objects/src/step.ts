@@ -55,7 +55,7 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly record: ObjectRecord
   /** The object's live versions (neither deleted nor expired), in the order of their dots. One stands for all that count as one. */
   readonly live: readonly Sibling[]
-  /** If the record has siblings: the stored versions that each live one stands for, by its dot (distinct-versions.ts). */
+  /** If the record has siblings: the stored versions that each live one stands for, by its `dot` object, which its copies share. */
   readonly standsFor?: ReadonlyMap<Dot, readonly Dot[]>
   /** Present if the versions do not count alike. Then `live` has only those that rivals.ts and current-versions.ts select, in their order. */
   readonly rivalry?: Rivalry | undefined

@@ -11,7 +11,6 @@ import {
   conditionsOf,
   correctForClockRollback,
   type Dot,
-  distinctSiblings,
   holderOf,
   isBucket,
   isGetOrCall,
@@ -28,8 +27,8 @@ import {
   type Sibling,
   type Usage,
   unpackTicks,
-  type WriteResponse,
-  withoutReplaced
+  visibleSiblings,
+  type WriteResponse
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
 import type { Charge } from './budgets/senders.ts'
@@ -262,7 +261,7 @@ function describeVersions(
   { code, over }: PutRequest,
   now: Millis
 ): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
-  const live = distinctSiblings(withoutReplaced(liveSiblings(record, now)))
+  const live = visibleSiblings(record, now)
   const currentHash = activeSiblings(record, now).at(-1)?.code?.hash
   const isCodeRefused =
     code !== undefined && over !== 'rehearse' && !live.some((version) => version.code?.source === code)

@@ -198,6 +198,17 @@ describe('a tick that has changed the state', () => {
       assert.deepEqual(await k.answers(), [`${isDeployed ? 2 : 1}: a first second`])
     })
 
+  test('does not replace the state of a client that has only moved its timer', async () => {
+    await using k = await objectWith(code(1))
+    await send(k.left, { set: { expired: { after: '1m' } } })
+    await k.split()
+    await send(k.left, { set: { expired: { after: '30m' } } })
+    await k.network.advance('2m')
+    await k.heal()
+    assert.deepEqual(await k.answers(), ['1:', '1: expired'])
+    assert.deepEqual((await k.left.get<Answer>('k')).value!.marks, [])
+  })
+
   test('does not bring back a timer that a client has cleared', async () => {
     await using k = await objectWith(code(1, MERGE))
     await send(k.left, { set: { beat: { every: '1m' } } })
@@ -301,6 +312,42 @@ describe('a write during a deploy', () => {
       log
     )
   })
+
+  test('is kept apart if its upgrade leaves it too many timers, and is not counted as a sibling', async () => {
+    const set = Object.fromEntries(Array.from({ length: 15 }, (_, at) => [at, { after: '1h' }]))
+    await using k = await crossed(
+      code(2, upgrading(`comet.setTimer('new', { after: '1h' })`)),
+      {},
+      { mark: 'b', set }
+    )
+    await k.heal()
+    assert.deepEqual(await k.answers(), ['2:'])
+    assert.equal((await k.left.inspect('k')).versions[0]!.upgradeFailure?.code, 'TIMER_INVALID')
+    assert.equal((await send(k.left, { mark: 'a' })).concurrent, undefined)
+  })
+
+  test('gets the new code even if that has expired on its own side', async () => {
+    await using k = await crossed(code(2, MERGE), {}, { mark: 'b', lifetime: '30m' })
+    await send(k.left, { lifetime: '2m' })
+    await k.network.advance('3m')
+    await k.heal()
+    assert.deepEqual(await k.answers(), ['2: b'])
+  })
+
+  for (const isEarlier of [true, false])
+    test(`with code from ${isEarlier ? 'before' : 'after'} the object was given up is ${isEarlier ? 'upgraded' : 'only kept'}`, async () => {
+      await using k = await objectWith(code(1), asOwner)
+      await k.split()
+      const steps = [
+        () => k.right.deploy('k', { code: code(2), ...asOwner }),
+        () => k.network.advance('1s'),
+        () => k.left.deploy('k', { code: code(1), ...asOwner, handTo: 'nobody' })
+      ]
+      for (const step of isEarlier ? steps : steps.toReversed()) await step()
+      await send(k.right, { mark: 'b' })
+      await k.heal()
+      assert.deepEqual(await k.answers(), [isEarlier ? '1: b' : '1:'])
+    })
 
   test("does not let a former owner's code end the object", async () => {
     const heir = createOperatorKey()

@@ -1,6 +1,6 @@
 // The code of an object, as its versions store it (record.ts).
-import { HANDLER_CHARACTERS, HANDLERS, PLAIN_VALUE_BYTES, REMOVED_FIELDS } from '../limits.ts'
-import { BOOLEAN, list, optional, PRESENCE, struct, text } from '../wire/codecs.ts'
+import { HANDLER_CHARACTERS, HANDLERS, PLAIN_VALUE_BYTES, REMOVED_FIELDS, USER_BYTES } from '../limits.ts'
+import { BOOLEAN, list, optional, PRESENCE, struct, text, utf8 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 
 /** The handlers of an object, as its author wrote them. */
@@ -18,6 +18,8 @@ export interface Code extends Extensible {
   readonly isDeployed?: true
   /** For the code of a class: the fields that only the object's earlier code had (dht/objects/src/events/upgrade-plan.ts). */
   readonly removed?: RemovedFields
+  /** The user who has deployed the code, if that has an onUpgrade. Concurrent versions are upgraded in the name of this user. */
+  readonly deployer?: string
 }
 
 export interface RemovedFields {
@@ -40,5 +42,6 @@ const REMOVED = struct({
 
 export const CODE_FIELDS = new TaggedFields<Code>({
   isDeployed: { tag: 1, codec: PRESENCE },
-  removed: { tag: 2, codec: REMOVED }
+  removed: { tag: 2, codec: REMOVED },
+  deployer: { tag: 3, codec: utf8(USER_BYTES) }
 })

@@ -16,6 +16,7 @@ import { areSameBytes } from '../wire/bytes.ts'
 import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
 import { Writer } from '../wire/writer.ts'
 import { DOT, DOT_SET, type DotSet, dotSetOf, hasDot, intersects, isSubset, unionOf } from './dot-set.ts'
+import { type Ownership, titleOf } from './ownership.ts'
 import type { Timer } from './timer.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 
@@ -95,7 +96,7 @@ interface Version {
   readonly dot: Dot
   readonly born: string
   readonly code?: { readonly hash: string }
-  readonly ownership?: { readonly key: string }
+  readonly ownership?: Ownership
   readonly state: Uint8Array
   readonly timers?: readonly Timer[]
   readonly quorum?: Quorum
@@ -133,11 +134,11 @@ export function timerHistoryOf({ timers }: History, name: string): TimerHistory 
 
 /**
  * Whether the versions have their settings in common: both have code, and continue the same put. Code that a former owner has deployed concurrently
- * with a transfer is related to nothing of the new owner's, who has not vouched for it.
+ * with handing the object on, or giving it up, is not related to it, because nobody has vouched for that code.
  */
 export function areRelated(a: Version, b: Version): boolean {
   if (a.born !== b.born || a.code === undefined || b.code === undefined) return false
-  if (a.ownership?.key !== b.ownership?.key && a.code.hash !== b.code.hash)
+  if (titleOf(a.ownership) !== titleOf(b.ownership) && a.code.hash !== b.code.hash)
     return hasSeenCode(a, b) || hasSeenCode(b, a)
   return intersects(historyOf(a).ancestors, historyOf(b).ancestors)
 }
@@ -150,14 +151,16 @@ function hasSeenCode(version: Version, other: Version): boolean {
 /** The versions in groups of relatives. A group is limited, because the work of reconciling it grows faster than its size. */
 export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
   const families: V[][] = []
-  for (const version of versions) {
+  // A version can be related to those of two owners, and then belongs to the later one.
+  const transfersOf = ({ ownership }: V): number => ownership?.transfers ?? 0
+  for (const version of versions.toSorted((a, b) => transfersOf(b) - transfersOf(a))) {
     const family = families.find(
       (members) => members.length < SIBLINGS && members.every((member) => areRelated(member, version))
     )
     if (family === undefined) families.push([version])
     else family.push(version)
   }
-  return families
+  return families.map((family) => versions.filter((version) => family.includes(version)))
 }
 
 /** The changes of a setting that none of the histories has overwritten. */
@@ -190,8 +193,7 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
     const ordered = origin === undefined ? latest : [origin, ...latest.filter((one) => !sameDot(one, origin))]
     return ordered.slice(0, CONCURRENT_CHANGES)
   }
-  const names = new Set(all.flatMap(({ timers }) => timers.map(({ name }) => name)))
-  const timers = [...names].map((name): TimerHistory => {
+  const timers = namesToKeep([version, own, ...all]).map((name): TimerHistory => {
     const set = changes(
       (history) => timerHistoryOf(history, name).set,
       (source) => timerNamed(source, name)?.due === timerNamed(version, name)?.due
@@ -286,9 +288,8 @@ function nextTimers(
   before: History,
   { isDerived, isDeploy }: { readonly isDerived: boolean; readonly isDeploy: boolean }
 ): TimerHistory[] {
-  const { dot, timers = [] } = version
-  const names = new Set([...timers, ...(base.timers ?? []), ...before.timers].map(({ name }) => name))
-  return [...names].slice(0, TIMER_HISTORIES).map((name) => {
+  const { dot } = version
+  return namesToKeep([version, base, before]).map((name) => {
     const timer = timerNamed(version, name)
     const { set, advanced, advancedTo } = timerHistoryOf(before, name)
     if (timer !== timerNamed(base, name))
@@ -299,6 +300,13 @@ function nextTimers(
     const schedule = timer ?? (advancedTo && { ...advancedTo, name })
     return advancedTimer({ name, set }, advanced === UNSTORED ? dot : advanced, schedule)
   })
+}
+
+/** The names of the first timers, as many as a history has room for. */
+function namesToKeep(holders: readonly (Version | History)[]): string[] {
+  const names = new Set<string>()
+  for (const { timers = [] } of holders) for (const { name } of timers) names.add(name)
+  return [...names].slice(0, TIMER_HISTORIES)
 }
 
 /** The history of a timer that the write `advanced` has left as `timer`. */

@@ -14,7 +14,7 @@
 // All functions are pure, and stored versions never change. So nodes that hold the same versions agree, in whatever order those arrived.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
-import { TIMERS } from '../limits.ts'
+import { SIBLINGS, TIMERS } from '../limits.ts'
 import { sameQuorum } from '../quorum.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { hasDot, unionOf } from './dot-set.ts'
@@ -37,6 +37,7 @@ import { mergeTimers } from './object-timers.ts'
 import { latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
 import type { Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
+import { failedUpgradeOf } from './upgrade-failure.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 
 type Versions = readonly Sibling[]
@@ -52,10 +53,11 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 
 /** The versions, each with the settings that its relatives have changed. Other code needs an upgrade instead: see `successorsAmong`. */
 export function shareSettings(versions: Versions): Versions {
+  // A changed copy of a version has the same `dot` object.
   const shared = new Map<Dot, Sibling>()
   for (const family of familiesOf(versions).filter(({ length }) => length > 1)) {
     let members = shareCode(family)
-    members = share(members, 'lifetime', withLifetimeOf)
+    members = outlivingReplaced(share(members, 'lifetime', withLifetimeOf))
     members = share(members, 'quorum', withQuorumOf)
     for (const member of shareTimers(members)) shared.set(member.dot, member)
   }
@@ -79,6 +81,15 @@ function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions 
 
 function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions): Sibling {
   return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
+}
+
+/** The new code lasts as long as the versions that it has to upgrade, or their replaced code would run again. */
+function outlivingReplaced(family: Versions): Versions {
+  const successors = successorsAmong(family)
+  return family.map((version) => {
+    const replaced = family.filter((other) => successors.get(other) === version)
+    return replaced.length === 0 ? version : withLifetimeOf(version, [version, ...replaced])
+  })
 }
 
 /** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
@@ -165,9 +176,9 @@ function shareCode(family: Versions): Versions {
 
 /** The version with all that a deploy has given `donor`, except for the state and the timers. */
 export function withCodeOf(version: Sibling, donor: Sibling): Sibling {
-  const { code: _code, owner: _owner, ownership: _ownership, deployer, upgradeFailure, ...rest } = version
+  const { code: _code, owner: _owner, ownership: _ownership, upgradeFailure, ...rest } = version
   const { code, owner, ownership } = donor
-  return { ...rest, ...defined({ code, owner, ownership, deployer: donor.deployer }) }
+  return { ...rest, ...defined({ code, owner, ownership }) }
 }
 
 /** For each version whose code a deploy has replaced: the sibling that has the new code. Replaced code must not run. */
@@ -197,10 +208,11 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
 const NO_SUCCESSORS: ReadonlyMap<Sibling, Sibling> = new Map()
 
 /** The sibling whose code has failed to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
-function awaitedBy({ born, upgradeFailure }: Sibling, versions: Versions): Sibling | undefined {
-  if (upgradeFailure === undefined) return undefined
+function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {
+  const failure = failedUpgradeOf(version)
+  if (failure === undefined) return undefined
   return versions.findLast(
-    (one) => one.born === born && one.code?.hash === upgradeFailure.codeHash && !one.upgradeFailure
+    (one) => one.born === version.born && one.code?.hash === failure.codeHash && !failedUpgradeOf(one)
   )
 }
 
@@ -233,8 +245,18 @@ function continuesUpgrade(host: Sibling, other: Sibling): boolean {
 }
 
 function descendsFrom(host: Sibling, other: Sibling, change: Dot | undefined): boolean {
-  if (change === undefined || !sameCode(host, other) || !areRelated(host, other)) return false
-  return hasDot(historyOf(host).ancestors, change)
+  if (change === undefined || !sameCode(host, other) || !hasDot(historyOf(host).ancestors, change))
+    return false
+  return areRelated(host, other) && !hasStaleTick(historyOf(host), historyOf(other))
+}
+
+/** Whether a tick has run that a client of the other side has called off, by moving or clearing its timer. Its change must not be all that is left. */
+function hasStaleTick(own: History, other: History): boolean {
+  return own.timers.some(({ name, advanced }) => {
+    if (advanced === undefined || includesDot(own.code, advanced) || hasDot(other.ancestors, advanced))
+      return false
+    return timerHistoryOf(other, name).set.some((change) => !hasDot(own.known ?? own.ancestors, change))
+  })
 }
 
 /** Versions that count as one, because the state of `host` has all that theirs have. */
@@ -265,9 +287,10 @@ export function groupByState(versions: Versions): StateGroup[] {
     .sort((a, b) => placeOf(a) - placeOf(b))
 }
 
-/** Whether one version has room for the timers of all. */
-export function fitInOne(versions: Versions): boolean {
-  return timerNamesIn(versions).length <= TIMERS || mergedTimers(versions).length <= TIMERS
+/** Whether one version has room for the timers of all. Their number is limited as that of a family is. */
+function fitInOne(versions: Versions): boolean {
+  const { length } = timerNamesIn(versions)
+  return length === 0 || (length <= TIMERS && versions.length <= SIBLINGS)
 }
 
 /**

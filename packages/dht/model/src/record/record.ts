@@ -5,11 +5,10 @@
 // any order and any number of times. A version that a node has derived by itself yields to those writes (lineage.ts). When it goes may depend on
 // the order of the merges, but a version that has gone at one replica goes at all, so they still converge.
 
-import { USER_BYTES, VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
+import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
-import { utf8 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { type Basis, HISTORY, type History, nextHistory } from './history.ts'
@@ -27,7 +26,7 @@ import { OWNERSHIP, type Ownership } from './ownership.ts'
 import { prune, touch } from './pruning.ts'
 import { outrankedIn } from './seniority.ts'
 import { TIMER_FAILURES, type Timer, type TimerFailure } from './timer.ts'
-import { UPGRADE_FAILURE, type UpgradeFailure } from './upgrade-failure.ts'
+import { STORED_UPGRADE_FAILURE, type StoredUpgradeFailure } from './upgrade-failure.ts'
 import {
   type Actor,
   compareDots,
@@ -74,9 +73,7 @@ export interface Content extends Extensible {
   readonly timerFailures?: readonly TimerFailure[]
   /** Which writes last changed its parts. Only `applyEdits` stores it. */
   readonly history?: History
-  /** The user who has deployed the code, if that has an onUpgrade. Concurrent versions are upgraded in the name of this user. */
-  readonly deployer?: string
-  readonly upgradeFailure?: UpgradeFailure
+  readonly upgradeFailure?: StoredUpgradeFailure
 }
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
@@ -85,8 +82,7 @@ export const CONTENT_FIELDS = new TaggedFields<Content>({
   ownership: { tag: 3, codec: OWNERSHIP },
   timerFailures: { tag: 5, codec: TIMER_FAILURES },
   history: { tag: 6, codec: HISTORY },
-  deployer: { tag: 7, codec: utf8(USER_BYTES) },
-  upgradeFailure: { tag: 8, codec: UPGRADE_FAILURE }
+  upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE }
 })
 
 /** A version with the dot, or id, of the write that made it. */

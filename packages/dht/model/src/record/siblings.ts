@@ -6,7 +6,6 @@ import { isRemnant } from './lineage.ts'
 import { latestOwnership, ownershipAmong, titleOf } from './ownership.ts'
 import {
   combine,
-  fitInOne,
   groupByState,
   type StateGroup,
   sameContent,
@@ -16,6 +15,7 @@ import {
 import type { ObjectRecord, Sibling } from './record.ts'
 import { withoutOutranked } from './seniority.ts'
 import { sameTimers } from './timer.ts'
+import { failedUpgradeOf } from './upgrade-failure.ts'
 import { type Dot, sameDot } from './version.ts'
 
 /** A request needs the result several times. */
@@ -48,28 +48,29 @@ export function liveSiblings(record: ObjectRecord, now: number): readonly Siblin
   return live.length < 2 ? live : live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
 }
 
-/** The live versions whose handlers run: without rivals and replaced code, and with one for all that count as one. */
-export function activeSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = liveSiblings(withoutOutranked(record), now)
+/** The versions that answer a get: the live ones without replaced code, and with one for all that count as one. */
+export function visibleSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  const live = liveSiblings(record, now)
   if (record.siblings.length < 2) return live
-  return distinctSiblings(withoutReplaced(live).filter((one) => !isDeletedAfterDeploy(one, live, record)))
+  return distinctSiblings(withoutReplaced(live, record))
 }
 
-/** Whether only a tombstone has the owner's latest deploy. No code is left to upgrade the version to, so it goes with its object. */
-export function isDeletedAfterDeploy(
-  version: Sibling,
-  live: readonly Sibling[],
-  record: ObjectRecord
-): boolean {
-  if (version.ownership === undefined) return false
-  const tombstones = record.siblings.filter(({ kind }) => kind === 'tombstone')
-  const latest = latestOwnership([...live, ...tombstones], version)
-  return latest?.signature !== latestOwnership(live, version)?.signature
+/** Those of them that belong to the key's object, and not to a rival. */
+export function activeSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  return visibleSiblings(withoutOutranked(record), now)
 }
 
-export function withoutReplaced(versions: readonly Sibling[]): readonly Sibling[] {
-  const successors = successorsAmong(versions)
-  return successors.size === 0 ? versions : versions.filter((version) => !successors.has(version))
+/**
+ * The live versions whose code no deploy has replaced. If the owner's latest deploy is only in a version that was deleted or has expired, none is left:
+ * the others go with their object.
+ */
+export function withoutReplaced(live: readonly Sibling[], record: ObjectRecord): readonly Sibling[] {
+  const successors = successorsAmong(live)
+  const ended = record.siblings.filter(({ dot }) => !live.some((version) => sameDot(version.dot, dot)))
+  const hasEnded = (version: Sibling): boolean =>
+    version.ownership !== undefined &&
+    latestOwnership([...live, ...ended], version)?.signature !== latestOwnership(live, version)?.signature
+  return live.filter((version) => !successors.has(version) && !hasEnded(version))
 }
 
 /**
@@ -104,10 +105,7 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
   if (versions.length < 2) return []
   const mergeable = versions.filter(({ code }) => code?.handlers.includes('onMerge'))
   const byCode = Map.groupBy(mergeable, (one) => one.code?.hash + titleOf(ownershipAmong(mergeable, one)))
-  // A rival's timers do not count, or it could prevent the merge.
-  const hasRoom = (group: readonly Sibling[]): boolean =>
-    fitInOne(group.filter(({ born }) => born === group.at(-1)?.born))
-  return [...byCode.values()].filter((group) => group.length > 1 && hasRoom(group))
+  return [...byCode.values()].filter((group) => group.length > 1)
 }
 
 /**
@@ -119,16 +117,18 @@ export function needsMerge(record: ObjectRecord, now: number): boolean {
   const live = liveSiblings(record, now)
   for (const [version, successor] of successorsAmong(live))
     if (!hasFailedUpgrade(version, successor)) return true
-  const groups = groupByState(withoutReplaced(live))
-  const isUnstored = (group: StateGroup): boolean => {
+  const groups = groupByState(withoutReplaced(live, record))
+  const isStoredApart = (group: StateGroup): boolean => {
     const relatives = group.members.filter((member) => areRelated(member, group.host))
-    return relatives.length > 1 && relatives.some(({ dot }) => !isStoredAs(record, dot, combine(group)))
+    if (relatives.length < 2) return false
+    const combined = combine(group)
+    return relatives.some(({ dot }) => !isStoredAs(record, dot, combined))
   }
-  return groups.some(isUnstored) || mergeGroups(groups.map(({ host }) => host)).length > 0
+  return mergeGroups(groups.map(({ host }) => host)).length > 0 || groups.some(isStoredApart)
 }
 
-export function hasFailedUpgrade({ upgradeFailure }: Sibling, successor: Sibling): boolean {
-  return upgradeFailure?.codeHash === successor.code?.hash
+export function hasFailedUpgrade(version: Sibling, successor: Sibling): boolean {
+  return failedUpgradeOf(version)?.codeHash === successor.code?.hash
 }
 
 /** Whether the record's version with this dot has the state and the settings of `version`. */

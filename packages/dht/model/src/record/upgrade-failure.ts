@@ -1,6 +1,6 @@
 // Why a version that was written concurrently with a deploy could not be upgraded to the new code. The version keeps the reason, for an inspection, and so
 // that the same code does not try again.
-import { flagged, hex, optional, text } from '../wire/codecs.ts'
+import { flagged, hex, optional, struct, text } from '../wire/codecs.ts'
 
 export interface UpgradeFailure {
   /** The SHA-256 of the new code. */
@@ -18,3 +18,21 @@ export const UPGRADE_FAILURE = flagged({
   code: text(64),
   message: optional(text(UPGRADE_FAILURE_CHARACTERS))
 })
+
+export interface StoredUpgradeFailure {
+  /** The hash of the version's own code. Releases before 0.8.0 keep the field through a deploy, after which it is void. */
+  readonly of: string
+  readonly failure: UpgradeFailure
+}
+
+export const STORED_UPGRADE_FAILURE = struct({ of: hex(64), failure: UPGRADE_FAILURE })
+
+export function failedUpgradeOf({
+  code,
+  upgradeFailure
+}: {
+  readonly code?: { readonly hash: string }
+  readonly upgradeFailure?: StoredUpgradeFailure
+}): UpgradeFailure | undefined {
+  return upgradeFailure?.of === code?.hash ? upgradeFailure?.failure : undefined
+}

@@ -7,6 +7,7 @@
 // - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or is deleted.
 import {
   type Code,
+  type Content,
   type Dot,
   defined,
   type Edit,
@@ -19,7 +20,7 @@ import {
 } from '@halley/model'
 import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
-import type { Succeeded } from '../invocation.ts'
+import type { Outcome } from '../invocation.ts'
 import { hasOwner, needsAdoption } from '../owners.ts'
 import { type Replaced, type Rivalry, speakers } from '../rivals.ts'
 import { type CommitStep, type EventFacts, handles, nextStage, type Step } from '../step.ts'
@@ -27,7 +28,7 @@ import { isBackground } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
 import { upgrade } from './deploy.ts'
 import { mayUpgrade } from './instance.ts'
-import { upgradedTimers } from './timers.ts'
+import { timersFull, upgradedTimers } from './timers.ts'
 
 /** The versions that have yet to try their object's new code. */
 export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
@@ -49,9 +50,9 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
     runs += result.runs
     const { outcome } = result
     if (!outcome.ok && isTransient(outcome.failure)) return { do: 'fail', failure: outcome.failure }
-    if (!outcome.ok) failures.push(failureEdit(replaced, outcome.failure))
-    else if (outcome.decision === 'refuse') failures.push(failureEdit(replaced, NOT_UPGRADED))
-    else upgraded.set(upgradedVersion(facts, replaced, outcome), [replaced.version.dot])
+    const after = upgradedVersion(facts, replaced, outcome)
+    if ('failure' in after) failures.push(failureEdit(replaced, after.failure))
+    else upgraded.set(after.version, [replaced.version.dot])
   }
   const caughtUp = upgraded.size === 0 ? facts : withUpgraded(facts, upgraded)
   const step = runs === 0 ? event(caughtUp) : nextStage(caughtUp, runs, event)
@@ -65,7 +66,7 @@ function upgradeAsDeployer(
   at: number
 ): ReturnType<typeof upgrade> {
   const code = successor.code as Code
-  const caller = { id: successor.owner ?? '', ...defined({ user: successor.deployer }) }
+  const caller = { id: successor.owner ?? '', ...defined({ user: code.deployer }) }
   const request = { op: 'merge', key: facts.key } as const
   const result = upgrade({ ...facts, request, caller }, code, code.handlers, version, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
@@ -74,10 +75,18 @@ function upgradeAsDeployer(
   return { next: { do: 'invoke', invocation: { ...result.next.invocation, isConfidential: true } } }
 }
 
-function upgradedVersion(facts: EventFacts, { version, successor }: Replaced, outcome: Succeeded): Sibling {
+function upgradedVersion(
+  facts: EventFacts,
+  { version, successor }: Replaced,
+  outcome: Outcome
+): { readonly version: Sibling } | { readonly failure: Failure } {
+  if (!outcome.ok) return outcome
+  if (outcome.decision === 'refuse') return { failure: NOT_UPGRADED }
   const { timers, timerFailures, ...rest } = withCodeOf(version, successor)
   const former = { timers, handlers: (version.code as Code).handlers }
-  return { ...rest, ...upgradedTimers(outcome, former, facts), state: outcome.state }
+  const upgraded = { ...rest, ...upgradedTimers(outcome, former, facts), state: outcome.state }
+  const failure = timersFull(upgraded.timers)
+  return failure === undefined ? { version: upgraded } : { failure }
 }
 
 /** The facts with the upgraded versions among the live ones: after the outranked rivals, and before those that had the code already. */
@@ -96,14 +105,14 @@ function withUpgraded(facts: EventFacts, upgraded: EventFacts['made']): EventFac
 /** The edit that notes why a version was not upgraded. Its basis has no siblings, so that its code still counts as replaced. */
 function failureEdit({ version, successor }: Replaced, { code, message }: Failure): Edit {
   const { dot, ...content } = version
-  const upgradeFailure = {
+  const failure = {
     codeHash: (successor.code as Code).hash,
     code,
     message: message.slice(0, UPGRADE_FAILURE_CHARACTERS).toWellFormed()
   }
   return {
     supersedes: [dot],
-    content: { ...content, upgradeFailure },
+    content: { ...content, upgradeFailure: { of: (version.code as Code).hash, failure } },
     basis: { version },
     derived: 'unchanged'
   }
@@ -111,7 +120,7 @@ function failureEdit({ version, successor }: Replaced, { code, message }: Failur
 
 /** The step, with the edits for the versions that its event has left alone. They come first, so that the event's own version stays the last. */
 function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readonly Edit[]): Step {
-  const { request, rivalry } = facts
+  const { request } = facts
   const superseded = step.edits.flatMap(({ supersedes }) => supersedes)
   const untouched = speakers(facts).filter(
     (one) => !dotsOf(facts, one).some((dot) => includesDot(superseded, dot))
@@ -119,10 +128,7 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   const deletes = step.edits.some(({ content }) => content?.kind === 'tombstone')
   const ticks = request.op === 'tick' && step.edits.length > 0
   const unstored = deletes || ticks ? untouched.filter((one) => isUnstored(facts, one)) : []
-  const remaining = [...untouched, ...step.edits.map(({ content }) => content)]
-  const orphans = (rivalry?.replaced ?? [])
-    .filter(({ successor }) => !remaining.some((one) => one?.code?.hash === successor.code?.hash))
-    .map(({ version }) => version.dot)
+  const orphans = orphansOf(facts, [...untouched, ...step.edits.flatMap(({ content }) => content ?? [])])
   const others = [
     ...(isBackground(request) && orphans.length === 0 ? failures : []),
     ...unstored.map((version) => storingEdit(facts, version))
@@ -133,6 +139,13 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
     edits: [...others, ...own],
     answer: (record, dots) => step.answer(record, dots.slice(others.length))
   }
+}
+
+/** The versions that could not be upgraded, if the event deletes or replaces the last one that has their new code. They go with their object. */
+function orphansOf({ rivalry }: EventFacts, remaining: readonly Content[]): Dot[] {
+  return (rivalry?.replaced ?? [])
+    .filter(({ successor }) => !remaining.some(({ code }) => code?.hash === successor.code?.hash))
+    .map(({ version }) => version.dot)
 }
 
 const NOT_UPGRADED: Failure = { code: 'REFUSED', message: 'onUpgrade returned null' }

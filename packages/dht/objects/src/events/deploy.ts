@@ -19,6 +19,7 @@
 import {
   type Code,
   type Content,
+  defined,
   type Edit,
   type Failure,
   isOrdered,
@@ -150,7 +151,7 @@ export function upgrade(
 
 function contentOf(
   facts: EventFacts<PutRequest>,
-  { dot: _, timers, timerFailures, deployer: formerDeployer, upgradeFailure, ...version }: Sibling,
+  { dot: _, timers, timerFailures, upgradeFailure, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
   const { request, caller, now } = facts
@@ -160,13 +161,17 @@ function contentOf(
   const isSameCode = code.hash === version.code?.hash
   const removed = isSameCode ? version.code?.removed : outcome.removed
   const mayUpgradeLater = handlers.includes('onUpgrade') && !isOrdered(request.key)
-  const deployer = isSameCode ? formerDeployer : caller.user
+  const deployer = isSameCode ? version.code?.deployer : caller.user
   return {
     ...version,
-    ...(mayUpgradeLater && deployer !== undefined && { deployer }),
     ...(isSameCode && timerFailures && { timerFailures }),
     ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, facts),
-    code: { ...code, handlers, ...trustOf(facts, handlers), ...(removed && { removed }) },
+    code: {
+      ...code,
+      handlers,
+      ...trustOf(facts, handlers),
+      ...defined({ removed, deployer: mayUpgradeLater ? deployer : undefined })
+    },
     state,
     owner: caller.id,
     writtenAt: now

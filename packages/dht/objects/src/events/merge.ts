@@ -24,6 +24,7 @@ import type { MergedVersion, Outcome } from '../invocation.ts'
 import { asHeirOf, hasRivals, hasSay, partOf } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
+import { timersFull } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
 type Group = readonly Sibling[]
@@ -120,5 +121,7 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
 function mergedVersion(members: Group, outcome: Outcome): Sibling | undefined {
   if (!outcome.ok) return undefined
   const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
-  return { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
+  const merged = combine({ host: members.at(-1) as Sibling, members }, outcome.state)
+  // Versions with too many timers between them stay siblings, until some have run.
+  return timersFull(merged.timers) ? undefined : { ...merged, writtenAt }
 }

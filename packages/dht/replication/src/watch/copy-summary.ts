@@ -1,14 +1,13 @@
 // Decides whether a watcher (a client that follows an object's changes) is out of date. It compares two summaries of the object's versions:
 // what a node reports about its copy (`CopySummary`), and what the watcher has been sent so far (`SeenVersions`).
 import {
+  activeSiblings,
   type CopySummary,
   descends,
-  distinctSiblings,
-  liveSiblings,
   type Millis,
   type ObjectRecord,
   type VersionVector,
-  withoutOutranked
+  visibleSiblings
 } from '@halley/model'
 
 /** What a watcher has seen of an object. */
@@ -21,12 +20,12 @@ export interface SeenVersions {
 /** @param wall the wall clock, which decides whether a version has expired */
 export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
   // The rivals of an object that is gone are not shown.
-  const isGone = liveSiblings(withoutOutranked(record), wall).length === 0
-  const live = isGone ? [] : liveSiblings(record, wall)
+  const isGone = activeSiblings(record, wall).length === 0
+  const live = isGone ? [] : visibleSiblings(record, wall)
   const expiries = live.flatMap(({ expiresAt }) => expiresAt ?? [])
   return {
     context: record.context,
-    versions: distinctSiblings(live).length,
+    versions: live.length,
     ...(expiries.length === 0 ? {} : { expiresAt: Math.min(...expiries) })
   }
 }

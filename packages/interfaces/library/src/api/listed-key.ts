@@ -1,13 +1,5 @@
 // What a listing says about one object. It is apart from keys.ts, which needs a disk, because the test network also runs in browsers.
-import {
-  defined,
-  distinctSiblings,
-  type Key,
-  liveSiblings,
-  type Millis,
-  type ObjectRecord,
-  withoutOutranked
-} from '@halley/model'
+import { activeSiblings, defined, type Key, type Millis, type ObjectRecord } from '@halley/model'
 
 /** An object of which the node has a copy. */
 export interface ListedKey {
@@ -25,7 +17,7 @@ export interface ListedKey {
 
 /** Undefined if the object is deleted or has expired. */
 export function listed(key: Key, record: ObjectRecord, now: Millis): ListedKey | undefined {
-  const versions = distinctSiblings(liveSiblings(withoutOutranked(record), now))
+  const versions = activeSiblings(record, now)
   const latest = versions.at(-1)
   if (latest === undefined) return undefined
   const { state, code, writtenAt } = latest

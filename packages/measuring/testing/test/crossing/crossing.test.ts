@@ -68,9 +68,10 @@ async function onOneNode(variant: Variant, sequences: readonly (readonly Step[])
 }
 
 function commute(steps: readonly Step[], alone: Alone): boolean {
-  // The former owner's deploy succeeds before a transfer, and is refused after it. Those are different results, even if the object ends up the same.
+  // The former owner's deploy succeeds before the object changes hands, and is refused after it. Those are different results, even if the object ends up the same.
   const names = steps.map(({ operation }) => operation.name)
-  if (names.includes('transfer') && (names.includes('deploy') || names.includes('reshape'))) return false
+  const changesHands = names.includes('transfer') || names.includes('give-up')
+  if (changesHands && (names.includes('deploy') || names.includes('reshape'))) return false
   return ordersOf(steps).every((order) => isDeepStrictEqual(alone(order).seen, alone(steps).seen))
 }
 
