@@ -6,74 +6,14 @@ import { once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import type { Warning } from '@halley/aso/lint'
-import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
+import type { PutOptions } from '@halley/local-client'
 import { isBundle, LruMap, sourceOf } from '@halley/model'
-import { codeWarnings } from '@halley/model/spelling'
-import type { ObjectStore } from './api.ts'
+import { type Findings, findingsOf, programIn, type Writes, withWarnings } from './warnings.ts'
 
-export type Findings = readonly Warning[]
-type Lint = (code: string, options: PutOptions) => Findings | Promise<Findings>
-type Writes = Pick<ObjectStore, 'put' | 'deploy'>
-
-/** The most characters that are checked, without and with the source map. */
-const MAX_CHARACTERS = { program: 64 * 1024, all: 512 * 1024 }
-const SOURCE_MAP = /\n\/\/# sourceMappingURL=\S*\n?$/
 /** A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to start, and ends when it is idle. */
 const INLINE_CHARACTERS = 4 * 1024
 const IDLE_MS = 30_000
 const CACHED_SOURCES = 16
-const MAX_WARNINGS = 20
-
-/** It is no fault of the code, which may be Halley's own, so the library does not print it. */
-const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
-
-/** The store's `put` and `deploy`, which add the linter's warnings to those of the coordinator, and print both. */
-export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
-  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>
-    options?.code === undefined ? writing : addWarnings(writing, options.code, options, lint, isOrdered)
-  return {
-    put: (key, options) => checked(store.put(key, options), options),
-    deploy: (key, options) => checked(store.deploy(key, options), options)
-  }
-}
-
-async function addWarnings(
-  writing: Promise<WriteResult>,
-  code: string,
-  options: PutOptions,
-  lint: Lint,
-  isOrdered: boolean
-): Promise<WriteResult> {
-  const written = await writing
-  const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
-  const findings = isTooLarge ? [] : await lint(code, options)
-  // An ordered object has no siblings, and those of an object with a lifetime expire.
-  const keepsSiblings = !isOrdered && options.ttl === undefined
-  const warnings = [...(written.warnings ?? [])]
-  for (const { isAboutSiblings, ...warning } of findings)
-    if (keepsSiblings || !isAboutSiblings) warnings.push(warning)
-  warnAuthor(
-    options,
-    warnings.map(({ message }) => message)
-  )
-  if (isTooLarge) warnings.push({ ...TOO_LARGE })
-  return warnings.length === 0 ? written : { ...written, warnings }
-}
-
-/** The code without its source map. */
-export function programIn(code: string): string {
-  return code.replace(SOURCE_MAP, '')
-}
-
-/** What a node reports about a program. @param placed the linter's warnings, at their places in the author's files */
-export function findingsOf(program: string, placed: readonly Warning[]): Findings {
-  // The text also shows handlers that the syntax hides, such as those of an object that a function returns.
-  const misspelt = codeWarnings(program).filter((message) => !placed.some((one) => one.message === message))
-  const warnings = [...misspelt.map((message) => ({ message })), ...placed]
-  const omitted = warnings.splice(MAX_WARNINGS).length
-  if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
-  return warnings
-}
 
 export class Linter {
   readonly #cache = new LruMap<string, Findings>(CACHED_SOURCES)
