@@ -12,7 +12,6 @@ import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
 import type { Answer, Route } from '../call.ts'
-import { unlessClientLeft } from '../connections/half-closed.ts'
 import { afterDisconnects, isGone } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -88,10 +87,9 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
       const template = route.method === request.method ? templates.get(request.socket) : undefined
       const params = template && pattern.exec(request.url as string)?.slice(1)
       if (template === undefined || params === undefined || !fits(template, request)) continue
-      // A request first lets the event loop notice disconnects, so that it is dropped if its client has gone.
-      const proceed = () => serveOrPass(template, params, response)
-      if (request.method === 'GET') return unlessClientLeft(app.server, request.socket, proceed)
-      return afterDisconnects(proceed)
+      if (request.method === 'GET') return serveOrPass(template, params, response)
+      // A write first lets the event loop notice disconnects, so that it is dropped if its client has gone.
+      return afterDisconnects(() => serveOrPass(template, params, response))
     }
     app.routing(request, response)
   }

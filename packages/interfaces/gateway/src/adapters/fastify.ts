@@ -15,14 +15,13 @@ import { bodyLimitOf, bodyTooLarge } from '../admission/sizes.ts'
 import { Credential } from '../admission/tokens.ts'
 import { type Answer, type Body, type Call, type Route, splitUrl } from '../call.ts'
 import { deliverEarlyAnswers } from '../connections/early-answers.ts'
-import { unlessClientLeft } from '../connections/half-closed.ts'
 import { chargeMemory } from '../connections/request-limits.ts'
 import { opensSocket } from '../connections/upgrades.ts'
 import { isGone, pendingDisconnects } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
-import { isProbe, needOf, type RouteDescription } from '../routes/description.ts'
+import { needOf, type RouteDescription } from '../routes/description.ts'
 import { decodeBodies } from './bodies.ts'
 import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 import { asEventStream, EVENT_STREAM } from './event-stream.ts'
@@ -33,7 +32,7 @@ export function serveHttp(app: FastifyInstance, endpoint: Endpoint, sockets: Soc
   app.setReplySerializer(stringify)
   admitRequests(app, endpoint)
   decodeBodies(app)
-  dropAbandonedRequests(app)
+  dropAbandonedWrites(app)
   serveRoutes(app, endpoint, sockets)
   answerErrors(app, endpoint, sockets)
   finishAnswers(app, endpoint)
@@ -58,13 +57,10 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
   })
 }
 
-/** Drops a request whose client has already disconnected. ../event-loop.ts and ../connections/half-closed.ts say why. */
-function dropAbandonedRequests(app: FastifyInstance): void {
-  app.addHook('preHandler', ({ method, raw, socket, routeOptions }, reply, done) => {
-    if (method === 'GET' || method === 'HEAD') {
-      if (opensSocket(raw) || isProbe(routeOptions.config.about)) return done()
-      return unlessClientLeft(app.server, socket, done)
-    }
+/** Drops a write whose client has already disconnected. ../event-loop.ts says why. */
+function dropAbandonedWrites(app: FastifyInstance): void {
+  app.addHook('preHandler', ({ method, raw: { socket } }, reply, done) => {
+    if (method === 'GET' || method === 'HEAD') return done()
     void pendingDisconnects().then(() => {
       if (!isGone(socket)) return done()
       reply.hijack()

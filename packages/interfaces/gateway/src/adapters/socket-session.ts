@@ -33,7 +33,7 @@ import { pendingDisconnects } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { invalid, parseStrictJson } from '../parsing/read-request.ts'
 import { chooseRequestId } from '../parsing/request-ids.ts'
-import { isProbe, needOf } from '../routes/description.ts'
+import { needOf } from '../routes/description.ts'
 import { decodeParams, type Match } from '../routes/table.ts'
 import type { Endpoint } from './endpoint.ts'
 import { Outbox } from './socket-frames.ts'
@@ -182,7 +182,7 @@ export class Session {
     try {
       this.#checkLimits(match?.route, method, path)
       admit(this.#endpoint, need, this.#credential)
-      if (method !== 'GET' || !isProbe(match?.route.about)) {
+      if (method !== 'GET') {
         await pendingDisconnects()
         if (!this.#outbox.isOpen) pending.cancel()
       }

@@ -201,8 +201,3 @@ export const ERRORS_OF = {
     'ROWS_FULL'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>
-
-/** Whether a GET only asks how the node is, or has no route. It is answered at once, without a look at whether its client has left. */
-export function isProbe(about: RouteDescription | undefined): boolean {
-  return about === undefined || (!about.isForClass && (about.right === 'none' || about.right === 'monitor'))
-}

@@ -22,6 +22,7 @@ import {
 } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { GatewayError, ObjectNotFound } from '../errors/errors.ts'
+import { endOfRound } from '../event-loop.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import {
   hasTag,
@@ -363,6 +364,7 @@ async function get(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const options = resultsAsJson(call, readGet(call))
   const isHead = call.method === 'HEAD'
+  await endOfRound()
   const result = await (isHead ? peek(store, key, options) : store.get(key, options))
   const { context } = result
   if (!result.found) throw new ObjectNotFound(key, { read: result })
