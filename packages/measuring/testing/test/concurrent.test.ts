@@ -11,7 +11,7 @@ interface Answer {
 
 const MERGE = `onMerge(all) { this.marks = [...new Set(all.flatMap(({ state }) => state.marks))].sort() }`
 
-/** The timer `end` deletes the object, `first` sets the timer `second`, and each leaves its name as a mark. */
+/** The timer `end` deletes the object, `first` sets the timer `second`, and each but `idle` leaves its name as a mark. */
 const code = (release: number, ...more: string[]) => `export default {
   marks: [],
   onPut() { comet.setTimer('end', { after: '1h' }) },
@@ -26,7 +26,7 @@ const code = (release: number, ...more: string[]) => `export default {
   onTimer({ name }) {
     if (name === 'end') comet.deleteSelf()
     if (name === 'first') comet.setTimer('second', { after: '10m' })
-    this.marks.push(name)
+    if (name !== 'idle') this.marks.push(name)
   },
   ${more.join(',\n')}
 }`
@@ -184,6 +184,17 @@ test('a put that only gives a new lifetime holds for a concurrent update', async
   assert.deepEqual(await k.answers(), [])
 })
 
+test('a tick that changes nothing does not keep a write from a concurrent renewal', async () => {
+  await using k = await objectWith(code(1))
+  await send(k.left, { set: { idle: { after: '1m' } } })
+  await k.split()
+  await send(k.left, { set: { idle: { after: '30m' } } })
+  await send(k.right, { mark: 'b' })
+  await k.network.advance('2m')
+  await k.heal()
+  assert.deepEqual(await k.answers(), ['1: b'])
+})
+
 describe('a tick that has changed the state', () => {
   for (const isDeployed of [false, true])
     test(`keeps the timer that it has set${isDeployed ? ', also through a deploy' : ''}`, async () => {
@@ -247,6 +258,13 @@ describe('a write during a deploy', () => {
     await k.heal()
     await k.network.advance('10m')
     assert.deepEqual(await k.answers(), ['2: a', '2: b'])
+  })
+
+  test('needs no onMerge after two deploys that have only added fields', async () => {
+    await using k = await crossed(code(2, 'added: 1'))
+    await k.left.deploy('k', { code: code(3, 'added: 1', 'more: 1') })
+    await k.heal()
+    assert.deepEqual(await k.answers(), ['3: b'])
   })
 
   test('does not undo the upgrade of an earlier deploy that it has missed', async () => {

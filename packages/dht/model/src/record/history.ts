@@ -9,12 +9,14 @@
 //
 // Forgetting is safe. A version without a history, such as one of an earlier release, counts as having changed every part and knowing only itself. It
 // then overwrites nothing, and only its descendants overwrite it.
+import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
 import { type Quorum, sameQuorum } from '../quorum.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
 import { Writer } from '../wire/writer.ts'
+import type { Code } from './code.ts'
 import { DOT, DOT_SET, type DotSet, dotSetOf, hasDot, intersects, isSubset, unionOf } from './dot-set.ts'
 import { type Ownership, titleOf } from './ownership.ts'
 import type { Timer } from './timer.ts'
@@ -52,6 +54,8 @@ export interface TimerHistory {
   readonly advanced?: Dot | undefined
   /** What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers, so it needs this copy for its merge. */
   readonly advancedTo?: Omit<Timer, 'name'> | undefined
+  /** The last of those ticks that has also changed the state. */
+  readonly changedState?: Dot | undefined
 }
 
 /** Of more concurrent changes, a history names only some. The others then count as overwritten by the value that was merged from all. */
@@ -76,7 +80,8 @@ const TIMER_HISTORY = flagged({
   name: utf8(TIMER_NAME_BYTES),
   set: CHANGES,
   advanced: optional(DOT),
-  advancedTo: optional(SCHEDULE)
+  advancedTo: optional(SCHEDULE),
+  changedState: optional(DOT)
 })
 
 export const HISTORY = flagged({
@@ -95,7 +100,7 @@ export const HISTORY = flagged({
 interface Version {
   readonly dot: Dot
   readonly born: string
-  readonly code?: { readonly hash: string }
+  readonly code?: Code
   readonly ownership?: Ownership
   readonly state: Uint8Array
   readonly timers?: readonly Timer[]
@@ -199,7 +204,9 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
       (source) => timerNamed(source, name)?.due === timerNamed(version, name)?.due
     )
     const before = timerHistoryOf(own, name)
-    return isCurrent(before.set, set) ? { ...before, set } : { name, set }
+    return isCurrent(before.set, set)
+      ? { ...before, set }
+      : { name, set, ...defined({ changedState: before.changedState }) }
   })
   return {
     ...own,
@@ -275,11 +282,15 @@ function nextState(
   before: History
 ): Pick<History, 'state' | 'upgradedFrom'> {
   if (sets.includes('state') || before.state === UNSTORED) return { state: dot }
-  const isUpgrade = code?.hash !== base.code?.hash
-  if (!areSameBytes(state, base.state))
-    return { state: dot, ...(isUpgrade && { upgradedFrom: before.state }) }
-  const { upgradedFrom } = before
-  return { state: before.state, ...(upgradedFrom && !isUpgrade && { upgradedFrom }) }
+  const isChanged = !areSameBytes(state, base.state)
+  if (code?.hash === base.code?.hash)
+    return isChanged
+      ? { state: dot }
+      : { state: before.state, ...defined({ upgradedFrom: before.upgradedFrom }) }
+  // A concurrent version will run only the new code's onUpgrade. So what that of the former code has done now counts as a change.
+  const earlier = base.code?.handlers.includes('onUpgrade') ? undefined : before.upgradedFrom
+  if (isChanged) return { state: dot, upgradedFrom: earlier ?? before.state }
+  return { state: before.state, ...defined({ upgradedFrom: earlier }) }
 }
 
 function nextTimers(
@@ -291,14 +302,17 @@ function nextTimers(
   const { dot } = version
   return namesToKeep([version, base, before]).map((name) => {
     const timer = timerNamed(version, name)
-    const { set, advanced, advancedTo } = timerHistoryOf(before, name)
-    if (timer !== timerNamed(base, name))
-      return isDerived || isDeploy ? advancedTimer({ name, set }, dot, timer) : { name, set: [dot] }
+    const { advanced, advancedTo, ...rest } = timerHistoryOf(before, name)
+    if (timer !== timerNamed(base, name)) {
+      if (!isDerived && !isDeploy) return { name, set: [dot] }
+      const changesState = isDerived && !areSameBytes(version.state, base.state)
+      return advancedTimer(changesState ? { ...rest, changedState: dot } : rest, dot, timer)
+    }
     // A remnant that a client writes becomes an ordinary version without timers. That must not look as if a tick had ended them.
     const isLost = timer === undefined && advancedTo !== undefined && !isDerived
-    if (advanced === undefined || isLost) return { name, set }
+    if (advanced === undefined || isLost) return rest
     const schedule = timer ?? (advancedTo && { ...advancedTo, name })
-    return advancedTimer({ name, set }, advanced === UNSTORED ? dot : advanced, schedule)
+    return advancedTimer(rest, advanced === UNSTORED ? dot : advanced, schedule)
   })
 }
 

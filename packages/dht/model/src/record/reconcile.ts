@@ -252,10 +252,9 @@ function descendsFrom(host: Sibling, other: Sibling, change: Dot | undefined): b
 
 /** Whether a tick has run that a client of the other side has called off, by moving or clearing its timer. Its change must not be all that is left. */
 function hasStaleTick(own: History, other: History): boolean {
-  return own.timers.some(({ name, advanced }) => {
-    if (advanced === undefined || includesDot(own.code, advanced) || hasDot(other.ancestors, advanced))
-      return false
-    return timerHistoryOf(other, name).set.some((change) => !hasDot(own.known ?? own.ancestors, change))
+  return own.timers.some(({ name, changedState }) => {
+    if (changedState === undefined || hasDot(other.ancestors, changedState)) return false
+    return timerHistoryOf(other, name).set.some((change) => !hasDot(own.ancestors, change))
   })
 }
 
@@ -316,12 +315,13 @@ function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMer
   // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
   const isNewState =
     isMerged || !others.every((one) => continuesState(host, one) || continuesUpgrade(host, one))
-  const timers = history.timers.map(({ name, set }): TimerHistory => {
+  const timers = history.timers.map(({ advanced: _, advancedTo: __, ...setting }): TimerHistory => {
+    const { name } = setting
     const { furthest, timer } = timerAmong(members, name)
     const [first, ...rest] = furthest.flatMap((one) => timerHistoryOf(historyOf(one), name).advanced ?? [])
-    if (first === undefined) return { name, set }
+    if (first === undefined) return setting
     const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED
-    return advancedTimer({ name, set }, advanced, timer)
+    return advancedTimer(setting, advanced, timer)
   })
   return {
     ...history,
