@@ -37,6 +37,8 @@ export interface SandboxOptions {
   readonly workers?: number
   /** Whether `attempt` runs short invocations in the caller's own thread. Worker threads are started when one is needed. Default: false. */
   readonly attempts?: boolean
+  /** With `attempts`: called when no worker thread starts or answers any more, and again when one does, or the sandbox is closed. */
+  readonly onStalled?: (isStalled: boolean) => void
 }
 
 export interface Sandbox {
@@ -84,11 +86,20 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
   const module = meteredInterpreter()
   const withLanes = (pool: Pool): Executor => new Lanes(pool, module, workers)
   if (options.attempts === true) {
-    const executor = withLanes(new Pool(module, Math.max(1, workers)))
+    const { onStalled } = options
+    const supervision = onStalled && { probe: probeRequest(), onStalled }
+    const executor = withLanes(new Pool(module, Math.max(1, workers), supervision))
     return new MeteredSandbox(executor, limits, await Attempts.start(module))
   }
   const executor = workers === 0 ? new OwnThread(await module) : withLanes(await Pool.start(module, workers))
   return new MeteredSandbox(executor, limits)
+}
+
+/** A request that takes a worker a few milliseconds, whatever limits the sandbox has. */
+function probeRequest(): MachineRequest {
+  const code = 'export default { onGet() {} }'
+  const limits = new LimitSets({ wallClockMs: 4_000 }).of(undefined)
+  return requestOf({ code, event: { type: 'get', time: 0, seed: '' } }, new Hashes().of(code), limits, 0)
 }
 
 /** The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox is not mistaken for one of its successor. */

@@ -1,10 +1,11 @@
 // Workers that die: whatever becomes of them, every invocation is answered, and only what was running fails.
 import assert from 'node:assert/strict'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
-import { afterEach, beforeEach, test } from 'node:test'
+import { afterEach, beforeEach, type TestContext, test } from 'node:test'
 import type { Worker, WorkerOptions } from 'node:worker_threads'
+import { until } from '../../test/support/wait.ts'
 import { createSandbox, type Sandbox } from '../src/index.ts'
-import { get } from './support.ts'
+import { code, get } from './support.ts'
 
 const threads = createRequire(import.meta.url)('node:worker_threads') as { Worker: typeof Worker }
 const Genuine = threads.Worker
@@ -104,4 +105,48 @@ test('a sandbox can be closed while a successor starts', async () => {
 test('a sandbox whose worker cannot start is not created', async () => {
   instead.push("throw new Error('no memory')")
   await assert.rejects(createSandbox({ workers: 2 }), /no memory/)
+})
+
+const BLOCKS = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)'
+const READY = "require('node:worker_threads').parentPort.postMessage('ready')"
+
+/** A sandbox that reports its stalls. */
+async function supervised(t: TestContext, workers = 1) {
+  const reports: boolean[] = []
+  const sandbox = await createSandbox({ workers, attempts: true, onStalled: (is) => reports.push(is) })
+  t.after(() => sandbox.close())
+  return { sandbox, reports }
+}
+
+for (const [what, workers, scripts] of [
+  ['hang in their start', 1, [BLOCKS]],
+  ['answer nothing', 2, Array(3).fill(`${READY}; ${BLOCKS}`)]
+] as const)
+  test(`a sandbox whose workers ${what} is stalled, and recovers by itself`, async (t) => {
+    instead.push(...scripts, ...Array(100).fill(BLOCKS))
+    const { sandbox, reports } = await supervised(t, workers)
+    const first = get(sandbox, 'return 1', ENDLESS)
+    await until(() => reports.length > 0)
+    assert.ok(!(await first).ok)
+    assert.equal(await code(sandbox, 'return 1'), 'SANDBOX_FAULT')
+    instead.length = 0
+    await until(() => reports.length > 1)
+    assert.deepEqual(reports, [true, false])
+    assert.ok((await get(sandbox, 'return 1', ENDLESS)).ok)
+  })
+
+test('a job that costs its worker does not stall the sandbox', async (t) => {
+  const { sandbox, reports } = await supervised(t)
+  const limits = { ...ENDLESS.limits, wallClockMs: 50 }
+  assert.equal(await code(sandbox, 'for (;;);', { limits }), 'WALL_CLOCK_EXCEEDED')
+  assert.ok((await get(sandbox, 'return 1', ENDLESS)).ok)
+  assert.deepEqual(reports, [])
+})
+
+test('a stall ends with its sandbox', async (t) => {
+  instead.push("throw new Error('no memory')")
+  const { sandbox, reports } = await supervised(t)
+  assert.equal(await code(sandbox, 'return 1'), 'SANDBOX_FAULT')
+  await sandbox.close()
+  assert.deepEqual(reports, [true, false])
 })

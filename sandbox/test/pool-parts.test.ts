@@ -265,3 +265,23 @@ test('a watch that finds nothing running rests until it is begun again', (contex
   context.mock.timers.tick(40)
   assert.ok(looks > 1)
 })
+
+for (const [worker, own, others, afterMs] of [
+  ['blocked in an idle process', 0, 0, 3_100],
+  ['blocked in a busy process', 0.8, 0.1, 3_100],
+  ['short of CPU', 0.03, 0.03, 40_000],
+  ['in a long job', 0, 1, 40_000]
+] as const)
+  test(`the watch gives a worker that is ${worker} ${afterMs} ms`, (context) => {
+    context.mock.timers.enable({ apis: ['setTimeout'] })
+    const waits: number[] = []
+    let micros = 0
+    const watch = new Watchdog(
+      () => ({ progress: 0, timeoutMs: 40_000 }),
+      (ms) => waits.push(ms),
+      () => ({ own: own * micros, others: others * micros })
+    )
+    watch.begin(40_000)
+    for (; micros < 50e6; micros += 1e5) context.mock.timers.tick(100)
+    assert.deepEqual(waits, [afterMs])
+  })

@@ -14,6 +14,12 @@ import { Slot } from './slot.ts'
 /** A job leaves the worker that has its code's image if that worker has this many more microseconds of work than another. */
 const AFFINITY = 500
 
+/** Has a pool test its workers after each loss (slot.ts), and report when none of them works, and when one does again. */
+export interface Supervision {
+  readonly probe: MachineRequest
+  readonly onStalled: (isStalled: boolean) => void
+}
+
 export class Pool implements Executor {
   readonly #queue = new FairQueue<Job>(SANDBOX_LIMITS.queued, SANDBOX_LIMITS.queuedPerKey)
   readonly #createSlots: () => readonly Slot[]
@@ -21,15 +27,22 @@ export class Pool implements Executor {
   /** Why the first workers could not be started, as the end of a message. Empty if they could. */
   #failure = ''
   #closed = false
+  readonly #supervision: Supervision | undefined
+  #isStalled = false
 
   /**
    * A pool whose workers start with the first job. So a process whose handlers are all short has no worker threads.
    *
    * @param module the interpreter; it must not reject
    */
-  constructor(module: Promise<WebAssembly.Module>, workers: number) {
+  constructor(module: Promise<WebAssembly.Module>, workers: number, supervision?: Supervision) {
+    this.#supervision = supervision
+    const onLost = (): void => {
+      for (const slot of this.#slots) slot.probe()
+    }
+    const probing = supervision && { request: supervision.probe, onLost }
     const requeue = (jobs: readonly Job[]) => this.#requeue(jobs)
-    this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, requeue))
+    this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, requeue, false, probing))
   }
 
   /** A pool whose workers are ready. @throws if a worker fails to start */
@@ -88,7 +101,12 @@ export class Pool implements Executor {
       if (job.workerId === undefined) this.#slotFor(job, idlest).give(job)
       else if (!this.#dispatchPinned(job.workerId, job)) break
     }
-    if (this.#queue.size > 0 && this.#slots.every((slot) => slot.dead))
+    const isStalled = !this.#closed && this.#slots.every((slot) => slot.dead)
+    if (isStalled !== this.#isStalled) {
+      this.#isStalled = isStalled
+      this.#supervision?.onStalled(isStalled)
+    }
+    if (isStalled)
       for (const job of this.#queue.drain())
         job.answer(failed('SANDBOX_FAULT', `no worker could be started${this.#failure}`))
   }

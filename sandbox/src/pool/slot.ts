@@ -1,10 +1,13 @@
 // One slot of the sandbox's pool. It supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it
 // is answered.
+//
+// With `Probing`, a replacement first runs a trivial handler, the probe. If a worker fails that, or does not start, no job can be at fault. The slot is then
+// dead, and tries another worker every RETRY_MS until one passes.
 
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { hasWorkflowMarks } from '@halley/model'
 import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
-import type { MachineReply } from '../machine/outcome.ts'
+import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
 import { Fifo } from './fifo.ts'
 import { type FromWorker, failed, type Job, type WorkerData, type WorkerId } from './job.ts'
@@ -12,7 +15,7 @@ import { JobSender, type SentCode } from './jobs.ts'
 import { ReplyReceiver } from './replies.ts'
 import { ringMemory } from './ring.ts'
 import { type AnswerEnds, sendAnswer } from './row-channel.ts'
-import { Watchdog } from './watchdog.ts'
+import { cpuTimes, Watchdog } from './watchdog.ts'
 
 /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
 type Requeue = (jobs: readonly Job[]) => void
@@ -24,8 +27,19 @@ interface DispatchedJob {
   readonly microseconds: number
 }
 
-/** `starting`: the worker cannot take jobs yet. `dead`: no worker runs here, and none could be started. */
+/** `starting`: the worker cannot take jobs yet. `dead`: no worker runs here, because the last one did not start, or failed the probe. */
 type State = 'starting' | 'running' | 'dead' | 'closed'
+
+export interface Probing {
+  readonly request: MachineRequest
+  /** A worker was lost during a job. */
+  readonly onLost: () => void
+}
+
+const RETRY_MS = 5_000
+
+/** How long a worker that is not blocked may take to start. */
+const START_MS = 120_000
 
 export class Slot {
   readonly ready: Promise<void>
@@ -36,13 +50,11 @@ export class Slot {
   readonly #module: Promise<WebAssembly.Module>
   readonly #requeue: Requeue
   readonly #isForLongRuns: boolean
-  readonly #watch = new Watchdog(
-    () => {
-      this.#receive()
-      return { progress: this.#read, timeoutMs: this.#timeoutMs }
-    },
-    () => this.#stuck()
-  )
+  readonly #probing: Probing | undefined
+  readonly #watch: Watchdog
+  /** Whether the slot has died, and no worker has passed the probe since. */
+  #hasDied = false
+  #retry: NodeJS.Timeout | undefined
   // In the order in which the worker runs them: the first is the one that is running.
   readonly #dispatched = new Fifo<DispatchedJob>()
   /** The progress that the watchdog sees: replies that were read, plus reads of rows that were answered. */
@@ -57,7 +69,18 @@ export class Slot {
   #replies!: ReplyReceiver
 
   /** @param isForLongRuns gives the worker's thread a lower priority */
-  constructor(module: Promise<WebAssembly.Module>, requeue: Requeue, isForLongRuns = false) {
+  constructor(
+    module: Promise<WebAssembly.Module>,
+    requeue: Requeue,
+    isForLongRuns = false,
+    probing?: Probing
+  ) {
+    const sample = () => {
+      this.#receive()
+      return { progress: this.#read, timeoutMs: this.#timeoutMs }
+    }
+    this.#watch = new Watchdog(sample, (afterMs) => this.#stuck(afterMs), probing && cpuTimes)
+    this.#probing = probing
     this.#isForLongRuns = isForLongRuns
     this.#module = module
     this.#requeue = requeue
@@ -67,7 +90,7 @@ export class Slot {
   }
 
   get dead(): boolean {
-    return this.#state === 'dead'
+    return this.#hasDied
   }
 
   get isStarting(): boolean {
@@ -83,6 +106,7 @@ export class Slot {
     const { aheadPerWorker, aheadMicroseconds } = SANDBOX_LIMITS
     return (
       this.#state === 'running' &&
+      !this.#hasDied &&
       this.ahead < aheadMicroseconds &&
       this.#dispatched.length < aheadPerWorker &&
       this.#returned.length === 0
@@ -102,7 +126,17 @@ export class Slot {
     this.#watch.begin(job.request.limits.wallClockMs)
   }
 
+  /** Has the worker run the probe, unless it has other jobs, which test it as well. */
+  probe(): void {
+    if (this.#probing === undefined || !this.isIdle) return
+    const answer = (): void => {
+      this.#hasDied = false
+    }
+    this.give({ request: this.#probing.request, fairness: '', workerId: this.workerId, answer })
+  }
+
   async close(): Promise<void> {
+    clearTimeout(this.#retry)
     this.#state = 'closed'
     this.#watch.end()
     await this.#worker.terminate()
@@ -134,13 +168,17 @@ export class Slot {
     this.#worker = worker
     this.#jobs = new JobSender({ memory: memory.jobs, port: jobPort })
     this.#replies = new ReplyReceiver({ memory: memory.replies, port: replyPort })
-    this.#module.then((module) => worker.postMessage(module), failedToStart)
+    this.#module.then((module) => {
+      worker.postMessage(module)
+      if (this.#probing !== undefined) this.#watch.begin(START_MS)
+    }, failedToStart)
     worker.on('message', (message: FromWorker) => {
-      if (worker !== this.#worker || this.#state === 'closed') return
+      if (worker !== this.#worker || this.#state === 'closed' || this.#state === 'dead') return
       if (message === 'replies') this.#receive()
       else if (message !== 'ready') this.#exchange({ count, port: answerPort }, message)
       else {
         this.#state = 'running'
+        this.#watch.end()
         ready()
         this.#requeue([])
         if (this.#dispatched.length === 0) worker.unref()
@@ -150,7 +188,7 @@ export class Slot {
       if (worker !== this.#worker || this.#state === 'closed' || this.#state === 'dead') return
       if (this.#state === 'running') this.#replace(failed('SANDBOX_FAULT', why))
       else {
-        this.#state = 'dead'
+        this.#die()
         failedToStart(error)
       }
     }
@@ -197,8 +235,9 @@ export class Slot {
     return [...this.#returned.splice(0), ...this.#dispatched.drain().map(({ job }) => job)]
   }
 
-  /** Milliseconds that the running job may take. */
+  /** Milliseconds that the start, or the running job, may take. */
   get #timeoutMs(): number | undefined {
+    if (this.isStarting) return START_MS
     const request = this.#dispatched.first?.job.request
     if (request === undefined) return undefined
     const { limits, frame, code } = request
@@ -209,8 +248,12 @@ export class Slot {
     return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }
 
-  #stuck(): void {
-    const message = `the worker did not answer within ${this.#timeoutMs} ms and was replaced`
+  #stuck(afterMs: number): void {
+    if (this.isStarting) {
+      this.#die()
+      return this.#requeue([])
+    }
+    const message = `the worker did not answer within ${afterMs} ms and was replaced`
     this.#replace(failed('WALL_CLOCK_EXCEEDED', message))
   }
 
@@ -218,13 +261,39 @@ export class Slot {
   #replace(reply: MachineReply): void {
     this.#state = 'starting'
     this.#receive()
+    const running = this.#take()?.job
+    if (running !== undefined && running.request === this.#probing?.request) this.#die()
+    else {
+      this.#endWorker()
+      this.#startSuccessor()
+      running?.answer(reply)
+      this.#probing?.onLost()
+    }
+    this.#requeue(this.#takeAll())
+  }
+
+  #die(): void {
+    this.#state = 'dead'
+    this.#hasDied = true
+    this.#endWorker()
+    if (this.#probing !== undefined) this.#retry = setTimeout(() => this.#startSuccessor(), RETRY_MS).unref()
+  }
+
+  #endWorker(): void {
     this.#watch.end()
     void this.#worker.terminate()
-    this.#start(
-      () => undefined,
-      () => this.#requeue([])
-    )
-    this.#take()?.job.answer(reply)
-    this.#requeue(this.#takeAll())
+  }
+
+  #startSuccessor(): void {
+    try {
+      this.#start(
+        () => this.probe(),
+        () => this.#requeue([])
+      )
+    } catch (error) {
+      // The system has refused another thread. This runs in a timer or a listener, where an error would end the process.
+      if ((error as { code?: string }).code !== 'ERR_WORKER_INIT_FAILED') throw error
+      this.#die()
+    }
   }
 }

@@ -24,6 +24,12 @@ export function threadMicros(): number | undefined {
   return usage && usage.user + usage.system
 }
 
+/** The CPU time of all threads of this process, in microseconds. */
+export function processMicros(): number {
+  const { user, system } = process.cpuUsage()
+  return user + system
+}
+
 /** Milliseconds for which this thread's event loop has not been idle. Unlike CPU time, this includes waiting for a core. */
 export function activeMs(): number {
   // Browsers load this file too, so it can import nothing from Node.
