@@ -30,6 +30,8 @@ export interface Parts {
   readonly rpcDeadline: () => Millis
   /** If the node is down, this also makes membership probe whether it is back. */
   readonly isDown: (node: NodeId) => boolean
+  /** Whether the node's disk hangs, or its sandbox does not answer. Default: no. */
+  readonly isStalled?: ((node: NodeId) => boolean) | undefined
   /** Whether the record's tombstones may be purged (replica/grace.ts). */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis

@@ -76,6 +76,7 @@ export interface ReplicationInit {
   readonly clockAhead?: () => Millis
   /** Whether this node is cut off from all its peers. Default: yes, so that no quorum shrinks. */
   readonly isAlone?: () => boolean
+  readonly isStalled?: Parts['isStalled']
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
   readonly tenures?: Tenures
@@ -175,6 +176,7 @@ export class Replication {
       remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),
       rpcDeadline,
       isDown,
+      isStalled: init.isStalled,
       isPurgeable,
       now,
       wall,

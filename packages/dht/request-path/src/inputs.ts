@@ -17,6 +17,7 @@ import type {
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
 import type { CreationFacts, OutboxInput, Question } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
+import type { Symptom } from './stalls.ts'
 import type { WatchCursor } from './watchers.ts'
 
 /** A client of this node sends a request. The driver chooses `id`. Answered by `client.respond`. */
@@ -101,6 +102,8 @@ export type Input =
   | { readonly type: 'storage.written'; readonly id: number }
   /** Answers `storage.store`: nothing of the write is on the disk. */
   | { readonly type: 'storage.unwritten'; readonly id: number; readonly failure: Failure }
+  /** A stall of the disk or the sandbox (stalls.ts) has begun or ended. What is in flight there is still to be answered. */
+  | { readonly type: 'node.symptom'; readonly symptom: Symptom; readonly isPresent: boolean }
   /** A hint (a copy kept for a home that was down) that was stored before this start. */
   | { readonly type: 'storage.hinted'; readonly home: NodeId; readonly key: Key }
   /** The debts (overdrawn budgets) of objects and owning nodes that were stored before this start. */

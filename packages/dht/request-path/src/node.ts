@@ -66,6 +66,7 @@ import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
 import { isGroupName, NO_DISK, Ordered } from './ordered.ts'
+import type { Parts } from './parts.ts'
 import { Coordinator } from './request/coordinator.ts'
 import { digestOfLimits } from './request/declining.ts'
 import { Intake } from './request/intake.ts'
@@ -75,6 +76,7 @@ import { answerPermission, type PermissionLink } from './request/permission.ts'
 import type { Way } from './request/plan.ts'
 import { Proofs, type Verifier } from './request/proofs.ts'
 import { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
+import { Stalls } from './stalls.ts'
 import { refusedWatch, Watchers } from './watchers.ts'
 
 export interface NodeInit
@@ -116,10 +118,25 @@ function mismatchFailure(reason: string | undefined): Failure | undefined {
   return { code: 'CLUSTER_MISMATCH', message: `this node does not fit into its cluster: ${reason}` }
 }
 
+/** Whether a later one of these homes would run a request that this node declines. */
+function hasSuccessor(
+  { self, isDown, isEarlier }: Pick<Parts, 'self' | 'isDown' | 'isEarlier'>,
+  homes: readonly NodeId[],
+  { request, caller }: { readonly request: Parameters<typeof conditionsOf>[0]; readonly caller: Caller }
+): boolean {
+  // An origin of 0.4.0 gives up at the first decline, and a later one once N nodes have declined.
+  if (isEarlier(caller.id)) return false
+  // A home of 0.4.0 sends a request with conditions back to the first.
+  const wouldRun = (node: NodeId) =>
+    !isDown(node) && !(conditionsOf(request) !== undefined && isEarlier(node))
+  return homes.filter(wouldRun).slice(0, -1).includes(self)
+}
+
 export class Node {
   readonly #replication: Replication
   readonly #objects: Objects
   readonly peers: Peers
+  readonly stalls: Stalls
   /** Undefined if keys are placed in the overlay. */
   readonly membership: Membership | undefined
   /** Tracks which nodes of the overlay are homes, visiting or on probation. Undefined in a ring. */
@@ -167,6 +184,12 @@ export class Node {
       stored: init.versions,
       emit: (effect) => this.#onPeers(effect)
     })
+    this.stalls = new Stalls({
+      self,
+      now: () => this.#now,
+      isDown: (node) => this.isDown(node),
+      send: (to, message) => this.#send(to, message)
+    })
     const tenures = new Tenures({ ...init, wall, now: () => this.#now })
     if (options.placement === 'xor')
       this.standing = new Standing({
@@ -191,6 +214,7 @@ export class Node {
       wall,
       clockAhead,
       isAlone: () => this.peers.isAlone,
+      isStalled: (node) => this.stalls.of(node) !== undefined,
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })
@@ -206,15 +230,8 @@ export class Node {
       classOf: init.classOf,
       classGuard: init.classGuard,
       isSigned: verifier?.isSigned,
-      hasSuccessor: (list, n, { request, caller }) => {
-        // An origin of 0.4.0 gives up at the first decline, and a later one once N nodes have declined.
-        if (parts.isEarlier(caller.id)) return false
-        // A home of 0.4.0 sends a request with conditions back to the first.
-        const wouldRun = (node: NodeId) =>
-          !this.isDown(node) && !(conditionsOf(request) !== undefined && parts.isEarlier(node))
-        const homes = list.slice(0, Math.min(n, options.quorum.n)).filter(wouldRun)
-        return homes.slice(0, -1).includes(self)
-      },
+      hasSuccessor: (list, n, event) =>
+        hasSuccessor(parts, list.slice(0, Math.min(n, options.quorum.n)), event),
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
@@ -226,6 +243,7 @@ export class Node {
       objects: this.#objects,
       replication: this.#replication,
       standings,
+      stalls: this.stalls,
       hints: new KeyHints(),
       proofs: new Proofs(options.quorum, agreedWall, verifier),
       now: () => this.#now,
@@ -494,6 +512,7 @@ export class Node {
         return this.#sources.receive(input.from, input.message, now)
       case 'peer.connected':
         this.peers.connected(input.peer, now, input.version)
+        this.stalls.forget(input.peer)
         this.membership?.connected(input.peer, now)
         this.standing?.declared(input.peer, true)
         this.#ordered.order.met(input.peer)
@@ -502,6 +521,7 @@ export class Node {
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         if (input.isDisconnected) this.peers.disconnected(input.peer, now)
+        this.stalls.forget(input.peer)
         this.membership?.lost(input.peer)
         this.standing?.disconnected(input.peer)
         this.#ordered.order.lost(input.peer)
@@ -575,6 +595,9 @@ export class Node {
         return input.behind === undefined || this.#ordered.isBatchSound(input.turn)
           ? this.#objects.finished(input.turn, input.outcome, now, input.behind)
           : this.#objects.unfinished(input.turn, now)
+      case 'node.symptom':
+        this.stalls.set(input.symptom, input.isPresent)
+        return this.#ordered.order.wake()
       case 'time.resumed':
         this.#coordinator.permissions.resumed()
         this.#coordinator.repeats.resumed(now)
@@ -590,6 +613,7 @@ export class Node {
   }
 
   #receive(from: NodeId, message: Message, now: Millis): void {
+    this.stalls.receive(from, message)
     // `peers` consumes pings. A pong continues, because it may answer an RPC of another core.
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
     // Only a peer that has completed the handshake may change the ring. A new node loses nothing: it is asked for

@@ -42,7 +42,7 @@ import { allowancesOf } from './request/declining.ts'
 export interface OrderedInit
   extends Pick<
     Parts,
-    'isDown' | 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings'
+    'isDown' | 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings' | 'stalls'
   > {
   readonly boot: number
   readonly secret: string
@@ -103,6 +103,7 @@ export class Ordered {
         isMisfit: init.isMisfit,
         hasLeft,
         isDown: init.isDown,
+        stallOf: (node) => init.stalls.of(node),
         hasProved: (node) => standings.hasProved(node),
         machineOf: (node) => standings.machineOf(node)
       },

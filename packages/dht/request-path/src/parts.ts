@@ -5,6 +5,7 @@ import type { Replication, Standings } from '@halley/replication'
 import type { KeyHints } from './request/key-hints.ts'
 import type { Way } from './request/plan.ts'
 import type { Proofs } from './request/proofs.ts'
+import type { Stalls } from './stalls.ts'
 
 export interface Parts {
   readonly self: NodeId
@@ -20,6 +21,7 @@ export interface Parts {
   readonly nextTurn: () => number
   /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
   readonly declines: (storesNothing?: boolean) => Failure | undefined
+  readonly stalls: Stalls
   /** The digest of this node's limits (request/declining.ts). */
   readonly limits: string
   readonly isDown: (node: NodeId) => boolean

@@ -152,3 +152,17 @@ test('after closing, also while it begins, nothing runs', async (t) => {
   const refused = await late.invoke(INVOCATION)
   assert.equal(!refused.ok && refused.error.code, 'CLOSED')
 })
+
+test('a sandbox that cannot be created is stalled until a retry succeeds', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const reports: boolean[] = []
+  const create = async (): Promise<Sandbox> => {
+    if (reports.length === 0) throw new Error('no memory')
+    return { close: async () => {} } as Sandbox
+  }
+  const late = new SandboxOnDemand(create, (isStalled) => reports.push(isStalled))
+  await late.invoke(INVOCATION)
+  t.mock.timers.tick(5_000)
+  await late.close()
+  assert.deepEqual(reports, [true, false])
+})

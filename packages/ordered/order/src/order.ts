@@ -329,6 +329,11 @@ export class Order {
     this.#members?.wake(node)
   }
 
+  /** This node has stalled or recovered. Its groups unquiesce, so that their leaderships move. */
+  wake(): void {
+    this.#members?.wake(this.#init.self)
+  }
+
   /** The connection to a node broke. */
   lost(node: NodeId): void {
     this.#members?.lost(node)

@@ -13,6 +13,9 @@ export interface Site {
   readonly zone?: string | undefined
 }
 
+/** What may keep a node from working although it answers: a disk that hangs, or a sandbox that does not answer. */
+export type StalledPart = 'disk' | 'sandbox'
+
 /** What the node knows about the others. */
 export interface Placement {
   /** The preference list of a group. `found` is called later if that takes a lookup. */
@@ -30,6 +33,8 @@ export interface Placement {
   hasLeft(node: NodeId): boolean
   /** Whether this node takes the other for down. Absent: it suspects none. */
   isDown?(node: NodeId): boolean
+  /** The stalled part of this node or of another. Absent: no node stalls. */
+  stallOf?(node: NodeId): StalledPart | undefined
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
   /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */

@@ -109,7 +109,7 @@ export class Coordinator {
       self,
       wall,
       isOwnActor: (actor) => init.replication.shared.replica.hasWrittenAs(actor),
-      run: (turn, request, caller, after) => this.#run(turn, request, caller, after),
+      run: (turn, request, caller, after) => this.#runUnlessStalled(turn, request, caller, after),
       answer: (turn, response) => {
         if (response.ok || response.failure !== OUT_OF_TURN) this.#note(turn, 'recalled')
         this.respond(turn, response)
@@ -122,19 +122,19 @@ export class Coordinator {
 
   /** A request whose origin is this node. */
   fromClient(client: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local'): void {
-    const { declines, answer, nextTurn, objects, now } = this.#init
+    const { declines, answer, nextTurn, now } = this.#init
     const failure = declines(via === 'direct' || 'ownCopy' in request)
     if (failure !== undefined) return answer(client, { ok: false, failure })
     const turn = nextTurn()
     this.#turns.set(turn, { requester: { client }, request, receivedAt: now(), effect: 'none' })
     if (via === 'local') this.repeats.arrive(turn, request, caller, now())
-    else objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
+    else this.#runRestricted(turn, request, caller)
   }
 
   /** A request from another node. Answered by a `response`. */
   fromPeer(from: NodeId, message: Message & { type: 'request' }): void {
     const { id, request, knows, via } = message
-    const { proofs, declines, nextTurn, objects, took, now } = this.#init
+    const { proofs, declines, nextTurn, took, now } = this.#init
     // Only a checked get has `via`. It first runs on this node's copy, where it may change nothing.
     const mayWrite = !isGetOrCall(request) || via === undefined
     if (mayWrite && this.#isDuplicate(from, id)) return
@@ -153,8 +153,16 @@ export class Coordinator {
         return this.#beginForPeer(turn, request, caller)
       }
       this.#checked.set(turn, { request, caller })
-      objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
+      this.#runRestricted(turn, { ...request, alone: true }, caller)
     })
+  }
+
+  /** Begins the way `direct` or `checked`. A stalled node refuses both, and the request then takes an ordinary way. */
+  #runRestricted(turn: number, request: ClientRequest, caller: Caller): void {
+    const { stalls, objects, now } = this.#init
+    const { failure } = stalls
+    if (failure !== undefined) return this.respond(turn, { ok: false, failure })
+    objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
   }
 
   /** Handlers trust `caller.object`. So on an open network, only a node that could have run that object may name it: one on its preference list. */
@@ -194,6 +202,17 @@ export class Coordinator {
   #beginForPeer(turn: number, request: ClientRequest, caller: Caller): void {
     this.permissions.begun(turn, request)
     this.repeats.arrive(turn, request, caller, this.#init.now())
+  }
+
+  // A stalled node declines gets too, because they would queue behind the object's unfinished events.
+  #runUnlessStalled(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
+    const { stalls, replication, options, now } = this.#init
+    const { failure } = stalls
+    if (failure === undefined || 'alone' in request) return this.#run(turn, request, caller, after)
+    replication.nodesOf(request.key, now(), (list) => {
+      if (stalls.hasSuccessor(list.slice(0, options.quorum.n))) this.respond(turn, { ok: false, failure })
+      else this.#run(turn, request, caller, after)
+    })
   }
 
   // ── locking ──

@@ -185,7 +185,9 @@ type Cores = Awaited<ReturnType<typeof createCores>>
 async function createCores(opened: Opened, classes: () => NodeClasses, closers: Closers) {
   const { options, settings, destinations, audience, identity, counters, health } = opened
   const { storage, versionsFile, addressBook, electorate } = opened
-  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
+  const onStalled = (isPresent: boolean): void =>
+    feed({ type: 'node.symptom', symptom: 'sandbox', isPresent })
+  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings, onStalled), onStalled)
   closers.push(() => sandbox.close())
 
   const poster = await posterOf(destinations)
@@ -253,6 +255,10 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     classes
   })
   closers.push(() => driver.stop())
+  opened.diskWatchdog.onChange = (pace) => {
+    feed({ type: 'node.symptom', symptom: 'disk', isPresent: pace === 'hung' })
+    feed({ type: 'node.symptom', symptom: 'slow-disk', isPresent: pace === 'slow' })
+  }
   return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
 }
 
@@ -417,12 +423,14 @@ async function posterOf(destinations: Destinations): Promise<Poster | undefined>
 
 async function startSandbox(
   { workers }: CreateNodeOptions,
-  { limits, deployedLimits = limits }: NodeOptions
+  { limits, deployedLimits = limits }: NodeOptions,
+  onStalled: (isStalled: boolean) => void
 ): Promise<Sandbox> {
   // Loaded on demand, so that a node that runs no handlers never loads the sandbox.
   const { createSandbox } = await import('@halley/sandbox')
   return createSandbox({
     attempts: true,
+    onStalled,
     limits: sandboxLimits(limits),
     deployedLimits: deployedSandboxLimits(deployedLimits),
     ...defined({ workers })

@@ -21,6 +21,7 @@ import { AddressBook, byNode } from '../driver/disk/address-book.ts'
 import { hasFile, prepareDataFolder } from '../driver/disk/data-folder.ts'
 import { forgetOutages, REQUIRED_NOTES } from '../driver/disk/disk.ts'
 import { dropLocals } from '../driver/disk/disk-copied.ts'
+import { DiskWatchdog } from '../driver/disk/disk-watchdog.ts'
 import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts'
 import { readMembership } from '../driver/disk/membership-file.ts'
 import { dropMembers, orderDisk } from '../driver/disk/order-disk.ts'
@@ -61,7 +62,8 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
       await rm(join(data, 'identity.key'))
     throw error
   })
-  const storage = health.disk.watched(unwatched)
+  const diskWatchdog = new DiskWatchdog(unwatched)
+  const storage = health.disk.watched(diskWatchdog.storage)
   for (const address of options.announce ?? [])
     if (UNDIALABLE.test(address))
       health.log({ ...ANNOUNCE_UNDIALABLE, message: `no peer can dial the announced address ${address}` })
@@ -101,6 +103,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
     health,
     provider,
     storage,
+    diskWatchdog,
     onUnwritten,
     storedRing,
     versionsFile,

@@ -14,12 +14,13 @@
 //   forming   a group that was just created or recovered, and serves no requests yet
 //   strict    a node whose resource limits (allowances) are lower in some respect than those of most nodes of the list
 //   misfit    a node whose settings differ from those of most nodes, so that its N cannot be trusted
+//   stalled   a node whose disk hangs, or whose sandbox does not answer. It keeps its vote, but leads only if no other can
 //   lost      a member whose state is gone, as its node reports with `vacant`
 import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
-import type { GroupParts } from '../shared-parts.ts'
+import type { GroupParts, StalledPart } from '../shared-parts.ts'
 import type { PeerAllowances } from './allowances.ts'
 import { type Assignment, mayHaveOutsider } from './assignment.ts'
 import { isSlow } from './round-trips.ts'
@@ -96,6 +97,25 @@ export class Reconfiguration {
       if (this.#init.now() - at > this.#init.options.electionMs) this.#stopping.delete(node)
     this.#lookUp()
     this.#review()
+    this.#yieldIfStalled()
+  }
+
+  /** Gives up the leadership if this node is stalled, and another can take over. */
+  #yieldIfStalled(): void {
+    const { leader, member: own } = this.#init
+    const stall = this.#stallOf(own)
+    if (stall === undefined || !leader.isFresh) return
+    if (stall === 'sandbox') {
+      if (!leader.isHandingOver) this.#transferLeadership()
+      return
+    }
+    // A handover would wait for the disk. So would this member's vote, and the others need a majority without it.
+    const canVote = (member: MemberId): boolean => this.#answers(member) && this.#stallOf(member) !== 'disk'
+    if (isMajority(leader.members, canVote)) leader.resign(this.#others.filter(canVote))
+  }
+
+  #stallOf(member: MemberId): StalledPart | undefined {
+    return this.#init.placement.stallOf?.(nodeOf(member))
   }
 
   /** Something has happened in the group. A change that is in progress does not wait for the next heartbeat. */
@@ -439,7 +459,7 @@ export class Reconfiguration {
   }
 
   #transferLeadership(candidates = this.#others): void {
-    const successor = candidates.find((member) => this.stateOf(member) === 'current')
+    const successor = candidates.find((member) => this.#isFit(member))
     if (successor !== undefined) this.#init.leader.handOver(successor)
   }
 
@@ -457,7 +477,11 @@ export class Reconfiguration {
   }
 
   #mayLead(member: MemberId): boolean {
-    return this.stateOf(member) === 'current' && !this.#isFull(member)
+    return this.#isFit(member) && !this.#isFull(member)
+  }
+
+  #isFit(member: MemberId): boolean {
+    return this.stateOf(member) === 'current' && this.#stallOf(member) === undefined
   }
 
   #isSlow(node: NodeId): boolean {

@@ -593,11 +593,12 @@ export class Leader {
       const { outgoing: _, ...incoming } = members
       return void this.append([], incoming)
     }
-    if (!isVoter(members, this.#init.member)) this.#leave(members)
+    // This member has removed itself (section 4.2.2).
+    if (!isVoter(members, this.#init.member)) this.resign(members.voters)
   }
 
-  /** This member has removed itself (section 4.2.2). */
-  #leave({ voters }: Members): void {
+  /** Steps down at once, and tells the one of these voters that has the longest log to start an election. */
+  resign(voters: readonly MemberId[]): void {
     const [successor] = voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)
     if (successor !== undefined) this.#init.send(successor, { type: 'campaign', term: this.term })
     this.#init.stepDown()

@@ -3,15 +3,21 @@
 //
 //   none ──invoke──▶ starting ──▶ ready ──idle for SANDBOX_IDLE_MS──▶ none
 //
-// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the next handler tries again. A chain (a
-// suspended handler) is lost with its sandbox.
+// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the sandbox counts as stalled until a later attempt succeeds.
+// A chain (a suspended handler) is lost with its sandbox.
 import type { Batch, CallResult, Failed, Invocation, Outcome, Sandbox } from '@halley/sandbox'
 
 /** A sandbox is closed after it has been idle for between one and two times this many milliseconds. */
 export const SANDBOX_IDLE_MS = 300_000
 
+/** A stalled node may get no further handlers, so it repeats a failed creation by itself after this time. */
+const RETRY_MS = 5_000
+
 export class SandboxOnDemand implements Sandbox {
   readonly #create: () => Promise<Sandbox>
+  readonly #onStalled: (isStalled: boolean) => void
+  /** Present from a failed creation until one succeeds. */
+  #retry: NodeJS.Timeout | undefined
   #sandbox: Sandbox | undefined
   #starting: Promise<Sandbox> | undefined
   /** Invocations and resumptions in progress. */
@@ -22,8 +28,9 @@ export class SandboxOnDemand implements Sandbox {
   #closed = false
 
   /** @param create is called when a sandbox is needed and there is none */
-  constructor(create: () => Promise<Sandbox>) {
+  constructor(create: () => Promise<Sandbox>, onStalled = (_isStalled: boolean): void => {}) {
     this.#create = create
+    this.#onStalled = onStalled
   }
 
   /** Creates the sandbox ahead of the first handler. If that fails, the handler tries again and reports it. */
@@ -96,12 +103,17 @@ export class SandboxOnDemand implements Sandbox {
     try {
       return await this.#starting
     } catch (error) {
+      clearTimeout(this.#retry)
+      this.#retry = setTimeout(() => this.warmUp(), RETRY_MS).unref()
+      this.#onStalled(true)
       return failed('SANDBOX_FAULT', `the sandbox could not begin: ${String(error)}`)
     }
   }
 
   async #createSandbox(): Promise<Sandbox> {
     this.#sandbox = await this.#create()
+    if (this.#retry !== undefined) this.#onStalled(false)
+    this.#retry = undefined
     this.#idleTimer = setInterval(() => this.#closeIfIdle(), SANDBOX_IDLE_MS).unref()
     return this.#sandbox
   }

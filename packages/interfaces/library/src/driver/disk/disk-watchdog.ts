@@ -1,0 +1,117 @@
+// Detects a disk that hangs or is slow, by how long it leaves writes waiting without completing any. It fails no write.
+//
+//   well ◄──► slow ──no write completes for DISK_HANGS_MS──► hung ──a commit takes less than that──► slow or well
+//
+// The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or its lack of CPU, is not taken for a fault of the disk.
+import { steadyMs } from '@halley/clock'
+import type { Millis } from '@halley/model'
+import { DISK_HANGS_MS } from '@halley/request-path'
+import type { Storage } from '@halley/storage'
+
+export type DiskPace = 'well' | 'slow' | 'hung'
+
+const POLL_MS = 50
+
+/** What a poll counts however late it is, so that a busy node notices a hung disk too, though later. */
+const LATE_POLL_MS = 10
+
+/** A compaction makes writes wait for its last step, and competes with them for the disk. Time counts this much less meanwhile. */
+const COMPACTION_DIVISOR = 10
+
+/** A disk is slow once this many commits have each taken SLOW_COMMIT_MS. One that takes less than half of that resets the count. */
+const SLOW_COMMITS = 10
+const SLOW_COMMIT_MS = 200
+
+/** A disk that is not well gets a write this often, because it may get no others that would show its recovery. */
+const PROBE_MS = 1_000
+const PROBE = { space: 'meta', key: new TextEncoder().encode('tried'), value: new Uint8Array(1) } as const
+
+export class DiskWatchdog {
+  /** The storage, with its writes watched. */
+  readonly storage: Storage
+  onChange: ((pace: DiskPace) => void) | undefined
+  #pace: DiskPace = 'well'
+  readonly #now: () => Millis
+  #inFlight = 0
+  #compactions = 0
+  /** The time that has counted since a write last completed. */
+  #waitedMs = 0
+  #slowCommits = 0
+  #isCompleting = false
+  #isClosed = false
+  #poll: NodeJS.Timeout | undefined
+  #probe: NodeJS.Timeout | undefined
+
+  constructor(storage: Storage, now = steadyMs) {
+    this.#now = now
+    this.storage = {
+      ...storage,
+      write: (changes) =>
+        changes.length === 0 ? storage.write(changes) : this.#watch(storage.write(changes)),
+      compact: () => {
+        this.#compactions++
+        return storage.compact().finally(() => this.#compactions--)
+      },
+      close: () => {
+        this.#isClosed = true
+        clearTimeout(this.#poll)
+        clearTimeout(this.#probe)
+        return storage.close()
+      }
+    }
+  }
+
+  #watch(writing: Promise<void>): Promise<void> {
+    this.#inFlight++
+    writing.then(this.#completed, this.#refused)
+    if (this.#poll === undefined) this.#schedulePoll()
+    return writing
+  }
+
+  #schedulePoll(): void {
+    const dueAt = this.#now() + POLL_MS
+    this.#poll = setTimeout(() => this.#polled(Math.max(0, this.#now() - dueAt)), POLL_MS).unref()
+  }
+
+  #polled(lateMs: Millis): void {
+    this.#poll = undefined
+    if (this.#inFlight === 0) return
+    this.#schedulePoll()
+    const countedMs = lateMs < POLL_MS ? POLL_MS : LATE_POLL_MS
+    this.#waitedMs += this.#compactions > 0 ? countedMs / COMPACTION_DIVISOR : countedMs
+    if (this.#waitedMs >= DISK_HANGS_MS) this.#setPace('hung')
+  }
+
+  // The writes of one commit complete together, and count once.
+  readonly #completed = (): void => {
+    this.#inFlight--
+    if (this.#isCompleting) return
+    this.#isCompleting = true
+    queueMicrotask(this.#committed)
+  }
+
+  // A full queue refuses writes while the disk still hangs, so only the refusal of the last write shows that the disk has answered.
+  readonly #refused = (): void => {
+    this.#inFlight--
+    if (this.#inFlight === 0) this.#committed()
+  }
+
+  readonly #committed = (): void => {
+    const tookMs = this.#waitedMs
+    this.#isCompleting = false
+    this.#waitedMs = 0
+    if (tookMs >= SLOW_COMMIT_MS) this.#slowCommits++
+    else if (tookMs < SLOW_COMMIT_MS / 2) this.#slowCommits = 0
+    if (tookMs < DISK_HANGS_MS) this.#setPace(this.#slowCommits < SLOW_COMMITS ? 'well' : 'slow')
+    clearTimeout(this.#probe)
+    if (this.#pace === 'well' || this.#isClosed) return
+    // `#watch` handles the probe's failure.
+    this.#probe = setTimeout(() => void this.storage.write([PROBE]), PROBE_MS).unref()
+  }
+
+  #setPace(pace: DiskPace): void {
+    if (pace === this.#pace) return
+    this.#pace = pace
+    this.onChange?.(pace)
+  }
+}
