@@ -13,6 +13,7 @@ import { Proxies } from './proxies.ts'
 const HOST = '127.0.0.2'
 
 const WRONG_CLOCK = new URL('./wrong-clock.ts', import.meta.url)
+const SLOW_DISK = new URL('./slow-disk.ts', import.meta.url)
 
 /** How long a node may take to answer on a busy machine. */
 const ANSWER_MS = 30_000
@@ -38,6 +39,8 @@ export interface ClusterSettings {
   readonly flags?: readonly string[]
   /** Whether `setClock` works. Nodes then take longer to start. */
   readonly hasClocks?: boolean
+  /** The same for `setDiskDelay`. */
+  readonly hasSlowDisks?: boolean
 }
 
 export class Cluster {
@@ -50,18 +53,20 @@ export class Cluster {
   readonly backups: Backup[] = []
   readonly #placement: string
   readonly #flags: readonly string[]
-  readonly #hasClocks: boolean
+  /** The modules that each node loads first. */
+  readonly #preloads: URL[] = []
   readonly #members = new Map<string, Member>()
   readonly #addresses = new Map<string, readonly string[]>()
 
   private constructor(
-    { names, placement, seed, flags = [], hasClocks = false }: ClusterSettings,
+    { names, placement, seed, flags = [], hasClocks = false, hasSlowDisks = false }: ClusterSettings,
     processes: Processes
   ) {
     this.names = names
     this.#placement = placement
     this.#flags = flags
-    this.#hasClocks = hasClocks
+    if (hasClocks) this.#preloads.push(WRONG_CLOCK)
+    if (hasSlowDisks) this.#preloads.push(SLOW_DISK)
     this.processes = processes
     this.proxies = new Proxies(seed)
   }
@@ -178,9 +183,20 @@ export class Cluster {
 
   /** Sets the wall clock of a node that is up, until it is restarted. */
   setClock(name: string, aheadMs: number): void {
-    assert.ok(this.#hasClocks, 'the cluster was started without clocks')
+    assert.ok(this.#preloads.includes(WRONG_CLOCK), 'the cluster was started without clocks')
     writeFileSync(this.#clockFile(name), String(aheadMs))
     this.#member(name).up?.process.kill('SIGUSR2')
+  }
+
+  /** Sets how long each write takes at a node that is up, until it is restarted. That includes the writes in flight. */
+  setDiskDelay(name: string, ms: number): void {
+    assert.ok(this.#preloads.includes(SLOW_DISK), 'the cluster was started without slow disks')
+    writeFileSync(this.#diskFile(name), String(ms))
+    this.#member(name).up?.process.kill('SIGURG')
+  }
+
+  #diskFile(name: string): string {
+    return `${this.processes.folderOf(name)}.disk`
   }
 
   #clockFile(name: string): string {
@@ -249,9 +265,10 @@ export class Cluster {
       ...this.#flags,
       ...more
     ]
-    const withClock = ['env', `NODE_OPTIONS=--import=${WRONG_CLOCK}`, `CLOCK_FILE=${this.#clockFile(name)}`]
+    const imports = this.#preloads.map((url) => `--import=${url}`).join(' ')
+    const files = [`CLOCK_FILE=${this.#clockFile(name)}`, `DISK_FILE=${this.#diskFile(name)}`]
     const starting = this.processes.start(name, others, flags, {
-      within: this.#hasClocks ? withClock : [],
+      within: imports === '' ? [] : ['env', `NODE_OPTIONS=${imports}`, ...files],
       listen: `/ip4/${HOST}/tcp/${member.port}`,
       onError: (text) => this.#said(name, text),
       onSpawn: (pid) => this.proxies.lead(name, { pid, host: HOST, port: member.port })

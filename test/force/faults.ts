@@ -367,7 +367,7 @@ const olderCopy: Fault = {
   }
 }
 
-const FAULTS: readonly Fault[] = [
+export const FAULTS: readonly Fault[] = [
   kill,
   blackout,
   pause,

@@ -5,11 +5,12 @@
 import { parseArgs } from 'node:util'
 import { createPrng } from '@halley/model'
 import { Cluster } from './cluster.ts'
-import { drawFaults } from './faults.ts'
+import { drawFaults, FAULTS } from './faults.ts'
 import { operate, type Row, tableOf } from './operate.ts'
 import { runOrdered } from './ordered/run.ts'
 import { detailsOf, summaryOf } from './report.ts'
 import { playRound, type Round } from './round.ts'
+import { slowDiskFaults } from './slow-disk-faults.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -50,7 +51,7 @@ const names = ['n0', 'n1', 'n2', 'n3', 'n4']
 process.exitCode = (await run()) > 0 ? 1 : 0
 
 async function runOrderedObjects(): Promise<number> {
-  const cluster = await Cluster.start({ names, placement, seed, hasClocks: true })
+  const cluster = await Cluster.start({ names, placement, seed, hasClocks: true, hasSlowDisks: true })
   try {
     return (await runOrdered(cluster, { seed, forMs: minutes * 60_000, faults, say })).length
   } finally {
@@ -70,7 +71,7 @@ async function runOperation(): Promise<number> {
 }
 
 async function runRounds(): Promise<number> {
-  const cluster = await Cluster.start({ names, placement, seed })
+  const cluster = await Cluster.start({ names, placement, seed, hasSlowDisks: true })
   const until = performance.now() + minutes * 60_000
   const rounds: Round[] = []
   printResult = () => summaryOf(rounds).forEach(say)
@@ -80,7 +81,7 @@ async function runRounds(): Promise<number> {
       say(`round ${name}`)
       const round = await playRound(cluster, {
         seed: name,
-        faults: drawFaults(createPrng(name), faults),
+        faults: drawFaults(createPrng(name), faults, [...FAULTS, ...slowDiskFaults('objects')]),
         forMs: Number.POSITIVE_INFINITY,
         keys: 6,
         clients: 6,

@@ -6,6 +6,7 @@ import type { Violation } from '../check.ts'
 import type { Cluster } from '../cluster.ts'
 import { drawFaults, type Fault, ORDERED_FAULTS, replacementOf } from '../faults.ts'
 import { type Episode, faultsOf, seconds, strike } from '../round.ts'
+import { slowDiskFaults } from '../slow-disk-faults.ts'
 import { checkOrder } from './check.ts'
 import { Clients, USES, type Wait } from './clients.ts'
 
@@ -79,7 +80,7 @@ function* schedule({ names }: Cluster, { forMs, faults }: OrderedSettings, prng:
   const until = performance.now() + forMs
   let deck: Fault[] = []
   while (performance.now() < until) {
-    if (deck.length === 0) deck = drawFaults(prng, faults, ORDERED_FAULTS)
+    if (deck.length === 0) deck = drawFaults(prng, faults, [...ORDERED_FAULTS, ...slowDiskFaults('ordered')])
     const fault = deck.pop()
     if (fault === undefined) break
     const min = fault.min < 1_000 ? fault.min : prng.pick(LASTS_MS)

@@ -175,7 +175,17 @@ export interface Simulation {
     node: NodeId
   ): Pick<
     Host,
-    'isUp' | 'role' | 'address' | 'notHandedOver' | 'life' | 'left' | 'options' | 'steady' | 'startedAt'
+    | 'isUp'
+    | 'role'
+    | 'address'
+    | 'notHandedOver'
+    | 'life'
+    | 'left'
+    | 'options'
+    | 'steady'
+    | 'startedAt'
+    | 'disk'
+    | 'hangs'
   >
   /** The node's cores, to be read only. Undefined while it is down, or if `buildNode` has put something else in their place. */
   cores(node: NodeId): Node | undefined

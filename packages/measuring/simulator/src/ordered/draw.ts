@@ -47,7 +47,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
     faults
   }
-  const drawn = vary(prng, basic, ['odd keys'])
+  const drawn = vary(prng, basic, ['odd keys', 'hangs'])
   let plan = hasSignups ? withSignups(drawn) : vary(prng, drawn, ['older peers'])
   const alwaysWritable = prng.chance(0.15) ? plan.keys[1]?.key : undefined
   if (hasLeague) plan = { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }

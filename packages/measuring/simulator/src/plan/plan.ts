@@ -150,6 +150,8 @@ export type FaultStep =
   | (Lasting & { readonly do: 'slow-links'; readonly node: NodeId; readonly factor: number })
   /** Every store takes longer. */
   | (Lasting & { readonly do: 'slow-disk'; readonly node: NodeId; readonly addMs: Millis })
+  /** No store completes, or no handler returns, until the fault is over. Then all of them do. */
+  | (Lasting & { readonly do: 'hang'; readonly node: NodeId; readonly part: 'disk' | 'sandbox' })
   /** Every store fails. */
   | (Lasting & { readonly do: 'full-disk'; readonly node: NodeId })
   /** Every store fails until the node restarts, which it does after `forMs`. */

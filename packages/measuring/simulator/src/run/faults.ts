@@ -58,6 +58,7 @@ export class Faults {
       // A broken disk works again after a restart of its node.
       if (host.disk.isBroken) this.#world.crash(host.id)
       host.disk.heal()
+      for (const hang of Object.values(host.hangs)) hang.end()
       host.wake()
       this.#world.start(host.id)
     }
@@ -125,6 +126,9 @@ export class Faults {
       case 'slow-links':
         this.#world.links.slow(step.node, step.factor)
         return this.#later(step.forMs, () => this.#world.links.slow(step.node, 1))
+      case 'hang':
+        this.#at(step.node)?.hangs[step.part].begin()
+        return this.#later(step.forMs, () => this.#at(step.node)?.hangs[step.part].end())
       case 'corrupt':
         return this.#at(step.node)?.disk.corrupt(step.key)
       case 'wipe':

@@ -5,7 +5,7 @@
 // 3. Stores become durable one by one or in batches, as in a group commit. A crash leaves the whole batch or nothing of it. A disk that
 //    tears batches may also leave the first stores of one.
 //
-// Faults make the disk slow, full or broken, and damage copies.
+// Faults make the disk slow, hung, full or broken, and damage copies.
 import type { Cancel, Key, Membership, Millis, NodeId, Prng } from '@halley/model'
 import {
   type Effect,
@@ -17,6 +17,7 @@ import {
 } from '@halley/request-path'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
+import { Hang } from './hang.ts'
 import { draw, type Latency, steady } from './latency.ts'
 import { SimulatedOrderDisk } from './order-disk.ts'
 import type { Trace } from './trace.ts'
@@ -67,6 +68,7 @@ export class Disk {
   readonly #agenda: Agenda
   readonly #trace: Trace
   readonly #prng: Prng
+  readonly hang: Hang
   index = new KeyIndex()
   timers = new TimerIndex()
   order = new SimulatedOrderDisk()
@@ -101,6 +103,7 @@ export class Disk {
     this.#node = node
     this.#options = options
     this.#agenda = agenda
+    this.hang = new Hang(agenda)
     this.#trace = trace
     this.#prng = prng
   }
@@ -242,7 +245,7 @@ export class Disk {
   #sync(stores: readonly Pending[]): void {
     const { storing, storeFails } = this.#options
     const fails = this.#prng.chance(storeFails)
-    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.addMs, () => {
+    const complete = (): void => {
       this.#syncs.delete(stores)
       const durable = !fails && !this.isFull && !this.isBroken
       // A kernel reports a failed sync once, and does not say which of its stores reached the disk.
@@ -253,7 +256,8 @@ export class Disk {
       }
       for (const { done } of stores) done(durable)
       if (this.#waiting.length > 0 && this.#syncs.size === 0) this.#sync(this.#waiting.splice(0))
-    })
+    }
+    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.addMs, () => this.hang.pass(complete))
     this.#syncs.set(stores, cancel)
   }
 

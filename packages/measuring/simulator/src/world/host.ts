@@ -29,6 +29,7 @@ import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
 import { compareIndexEntries } from './disk-indexes.ts'
+import { Hang } from './hang.ts'
 import type { Load, Trace } from './trace.ts'
 import { VERIFIER } from './users.ts'
 
@@ -84,6 +85,7 @@ export class Host {
   readonly id: NodeId
   readonly address: string
   readonly disk: Disk
+  readonly hangs: { readonly disk: Hang; readonly sandbox: Hang }
   /** Undefined while the machine is down. */
   node: NodeLike | undefined
   /** The options of the running node, and of its next start. */
@@ -115,6 +117,10 @@ export class Host {
     this.disk = init.disk
     this.options = init.options
     this.#init = init
+    this.hangs = { disk: init.disk.hang, sandbox: new Hang(init.agenda) }
+    for (const part of ['disk', 'sandbox'] as const)
+      this.hangs[part].onStalled = (isPresent) =>
+        this.take({ type: 'node.symptom', symptom: part, isPresent })
   }
 
   get isUp(): boolean {
@@ -251,6 +257,7 @@ export class Host {
     this.#calls = []
     this.#stalledUntil = 0
     this.#wakesAt = Number.POSITIVE_INFINITY
+    for (const hang of Object.values(this.hangs)) hang.dropWaiting()
     trace.add(id, { type: 'crashed', lostStores: this.disk.crash() })
     if (!forGood) return
     this.gone = true

@@ -101,8 +101,10 @@ export class Sandbox {
     const yielded: Parameters<Handle>[2] = (outcome, behind) => {
       agenda.after(draw(handling, prng), () => {
         if (life !== host.life || !host.isUp) return
-        trace.add(id, invoked(turn, invocation, outcome))
-        host.take({ type: 'sandbox.finished', turn, outcome, ...(behind && { behind }) })
+        host.hangs.sandbox.pass(() => {
+          trace.add(id, invoked(turn, invocation, outcome))
+          host.take({ type: 'sandbox.finished', turn, outcome, ...(behind && { behind }) })
+        })
       })
     }
     handle(id, asked, yielded, later)

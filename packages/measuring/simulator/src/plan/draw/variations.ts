@@ -6,6 +6,7 @@ import { DIARY, FIXED_DIARY } from '../../world/programs.ts'
 import {
   type ClientPlan,
   type ClientStep,
+  type FaultStep,
   hasOlderPeers,
   hasSmallQuotas,
   isCalm,
@@ -31,7 +32,8 @@ const VARIATIONS = {
   'older peers': { share: 0.3, add: withOlderPeers },
   'shared code': { share: 0.5, add: withSharedCode },
   bystanders: { share: 0.2, add: withBystanders },
-  diaries: { share: 0.6, add: withDiaries }
+  diaries: { share: 0.6, add: withDiaries },
+  hangs: { share: 0.15, add: withHangs }
 }
 
 type Variation = keyof typeof VARIATIONS
@@ -273,4 +275,14 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
 /** Messages name long code by its hash. Simulated programs are too short for that, so this lowers the threshold to 0. */
 function withSharedCode(_: Prng, plan: Plan): Plan {
   return { ...plan, world: { ...plan.world, disk: { ...plan.world.disk, sharedCode: 0 } } }
+}
+
+/** A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node steps aside. */
+function withHangs(prng: Prng, plan: Plan): Plan {
+  const faults = plan.faults.map((step): FaultStep => {
+    if (step.do !== 'slow-disk') return step
+    const part = prng.pick(['disk', 'disk', 'sandbox'] as const)
+    return { atMs: step.atMs, do: 'hang', node: step.node, part, forMs: 3_000 + prng.below(9_000) }
+  })
+  return { ...plan, faults }
 }
