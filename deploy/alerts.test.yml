@@ -68,6 +68,11 @@ tests:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyDiskRefuses"}', value: 1 }] }
   - interval: 30s
     input_series:
+      - { series: 'halley_stalled', values: '1x60' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyStalled"}', value: 1 }] }
+  - interval: 30s
+    input_series:
       - { series: 'halley_disk_free_bytes', values: '5e8x60' }
     promql_expr_test:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyDiskNearlyFull"}', value: 1 }] }

@@ -66,6 +66,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refuses writes, because a disk is full or broken. "halley health" says whose.'
 
+      - alert: HalleyStalled
+        expr: halley_stalled > 0
+        for: 1m
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} hangs, or its sandbox does not answer. "halley health" says which.'
+
       - alert: HalleyDiskNearlyFull
         expr: halley_disk_free_bytes < 1e9 or predict_linear(halley_disk_free_bytes[6h], 24 * 3600) < 0
         for: 10m

@@ -75,10 +75,10 @@ export class Stalls {
     return notice !== undefined && this.#init.now() - notice.at < EXPIRY_MS ? notice.symptom : undefined
   }
 
-  /** The nodes whose worst symptom this is. */
-  nodesWith(symptom: Symptom): NodeId[] {
-    const peers = [...this.#received.values()].map(({ node }) => node)
-    return [this.#init.self, ...peers].filter((node) => this.#symptomOf(node) === symptom)
+  /** This node and the wanted peers, by their worst symptoms. */
+  bySymptom(isWanted: (peer: NodeId) => boolean): Partial<Record<Symptom, NodeId[]>> {
+    const peers = [...this.#received.values()].map(({ node }) => node).filter(isWanted)
+    return Object.groupBy([this.#init.self, ...peers], (node) => this.#symptomOf(node) ?? 'none')
   }
 
   /** Whether a later one of a key's homes can coordinate in this node's place. An origin asks no node twice, so earlier ones do not count. */

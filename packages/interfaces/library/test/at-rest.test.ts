@@ -81,6 +81,7 @@ function checked(t: TestContext, watch?: (wake: () => void) => void) {
     node: {
       addCountsTo: checks,
       isDown: (id: string) => down.has(id),
+      stalls: { bySymptom: () => ({}) },
       clockAhead: () => 0,
       storageUsed: () => 0
     },

@@ -18,6 +18,7 @@ test('a visitor dials idle homes for a count only while it reports missing copie
       standing: { isVisitor: () => true },
       addCountsTo() {},
       isDown: () => false,
+      stalls: { bySymptom: () => ({}) },
       clockAhead: () => 0,
       storageUsed: () => 0
     },

@@ -63,6 +63,15 @@ const STATE: MetricTable<Status> = {
     help: 'seconds by which the clock of this machine is ahead of those of most nodes, negative if it is behind; 0 if the difference is less than a minute',
     read: ({ clockAheadMs }) => (clockAheadMs ?? 0) / 1_000
   },
+  halley_stalled: {
+    help: '1 while the disk of this node hangs, or its sandbox does not answer; otherwise 0',
+    read: ({ id, problems = [] }) =>
+      Number(
+        problems.some(
+          ({ kind, nodes }) => ['disk-hangs', 'sandbox-silent'].includes(kind) && nodes.includes(id)
+        )
+      )
+  },
   halley_objects_over_budget: {
     help: 'objects whose handlers are refused at present, because the object used up its budget',
     read: ({ budgets }) => budgets.objectsOverBudget

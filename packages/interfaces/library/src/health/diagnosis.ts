@@ -8,6 +8,7 @@ import type { Snapshot } from './snapshot.ts'
 export type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
 
 export const MAKE_ROOM = 'Make room on the nodes that refuse writes, or check their disks'
+export const REPAIR_DISK = 'Check the disk that hangs, or its network volume: the node then returns by itself'
 
 /** How many nodes that store are up, this one included. */
 export function countUp({ peers, isVisitor }: QuorumView): number {
@@ -77,6 +78,9 @@ function areReplaced(snapshot: Snapshot): boolean {
 /** What to do about missing nodes or copies. Undefined if none are missing. */
 export function remedyOf(snapshot: Snapshot): string | undefined {
   const { quorum, copies } = snapshot
+  const hung = snapshot.symptoms?.disk ?? []
+  // A node whose disk hangs also seems down whenever a write to it times out.
+  if (hung.length > 0 && downOf(snapshot).every((node) => hung.includes(node))) return REPAIR_DISK
   const down = downOf(snapshot).length
   const up = countUp(snapshot)
   if (down > 0) {

@@ -359,8 +359,11 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const counters = {}
     node.addCountsTo(counters)
     monitored.counters.addTo(counters)
+    const view = this.#quorumView(monitored)
     return {
-      ...this.#quorumView(monitored),
+      ...view,
+      self: network.self,
+      symptoms: node.stalls.bySymptom((peer) => view.peers.some(({ id }) => id === peer)),
       isRing: node.membership !== undefined,
       isLeaving: node.membership?.leaving !== undefined,
       isStrict,

@@ -7,6 +7,7 @@ import { copiesText } from './copies.ts'
 import { downOf, quorumShortage, remedyOf } from './diagnosis.ts'
 import { effectsOf, type Finding } from './findings.ts'
 import type { Snapshot } from './snapshot.ts'
+import { hungDisks, silentSandboxes, slowDisks } from './stall-problems.ts'
 
 /** A node that is back within this time is not reported as down. */
 export const DOWN_MS = 2_000
@@ -68,6 +69,24 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
       }
     },
     ends: (lasted) => ({ event: 'disk-writes', message: `the disk takes writes again, after ${lasted}` })
+  },
+
+  hungDisks: {
+    find: hungDisks,
+    ends: (lasted) => ({ event: 'disk-answers', message: `no disk hangs any more, after ${lasted}` })
+  },
+
+  slowDisks: {
+    find: slowDisks,
+    ends: (lasted) => ({ event: 'disk-fast', message: `no disk is slow any more, after ${lasted}` })
+  },
+
+  silentSandboxes: {
+    find: silentSandboxes,
+    ends: (lasted) => ({
+      event: 'sandbox-answers',
+      message: `no sandbox is silent any more, after ${lasted}`
+    })
   },
 
   storage: {

@@ -1,6 +1,6 @@
 // What the health checks know of a node at one moment. health.ts takes a snapshot, and the other files here read it.
 import type { Millis, Quorum } from '@halley/model'
-import type { MissingHomes } from '@halley/request-path'
+import type { MissingHomes, Symptom } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import type { DiskRefusal } from './disk-health.ts'
 
@@ -17,6 +17,10 @@ export interface Snapshot {
   /** Whether only the homes of a key count towards its quorums. */
   readonly isStrict?: boolean | undefined
   readonly disk: DiskRefusal | undefined
+  /** This node's id. */
+  readonly self?: string
+  /** The nodes whose disk hangs or is slow, or whose sandbox does not answer: this one, and those of `peers`. */
+  readonly symptoms?: Partial<Record<Symptom, readonly string[]>>
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   /** The wall clock. Default: the machine's. */
