@@ -49,10 +49,12 @@ for (const part of ['disk', 'sandbox'] as const) {
     )
     simulation.machine(sick).hangs[part].begin()
     keepWriting(healthy, 10)
+    const leaderships = simulation.cores(sick)?.counts.leaderships
     for (const node of [...simulation.nodes, ...simulation.nodes]) {
       assert.ok(!serversOf(addToAll(node, 'during')).includes(sick))
       assert.ok(!serversOf(KEYS.map((key) => simulation.get(node, { key }))).includes(sick))
     }
+    assert.equal(simulation.cores(sick)?.counts.leaderships, leaderships, 'no group is handed back early')
     simulation.machine(sick).hangs[part].end()
     simulation.advance(15_000)
     assert.deepEqual(serversOf(addToAll(healthy, 'after')), usual)
