@@ -5,6 +5,7 @@ import { afterEach, beforeEach, type TestContext, test } from 'node:test'
 import type { Worker, WorkerOptions } from 'node:worker_threads'
 import { until } from '../../test/support/wait.ts'
 import { createSandbox, type Sandbox } from '../src/index.ts'
+import { ReplyReceiver } from '../src/pool/replies.ts'
 import { code, get } from './support.ts'
 
 const threads = createRequire(import.meta.url)('node:worker_threads') as { Worker: typeof Worker }
@@ -12,6 +13,8 @@ const Genuine = threads.Worker
 const started: Worker[] = []
 /** Scripts that the next workers run instead of their own. */
 const instead: string[] = []
+/** In place of a script: the system refuses the thread. */
+const REFUSED = 'refused'
 
 // The workers that sandboxes start go by here.
 beforeEach(() => {
@@ -20,6 +23,7 @@ beforeEach(() => {
   threads.Worker = class extends Genuine {
     constructor(script: string | URL, options: WorkerOptions) {
       const other = instead.shift()
+      if (other === REFUSED) throw Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' })
       super(other ?? script, other === undefined ? options : { ...options, eval: true })
       started.push(this)
     }
@@ -149,4 +153,30 @@ test('a stall ends with its sandbox', async (t) => {
   assert.equal(await code(sandbox, 'return 1'), 'SANDBOX_FAULT')
   await sandbox.close()
   assert.deepEqual(reports, [true, false])
+})
+
+test('a refused first thread fails the invocation, and stalls the sandbox', async (t) => {
+  instead.push(REFUSED)
+  const { sandbox, reports } = await supervised(t)
+  const outcome = await get(sandbox, 'return 1')
+  assert.equal(!outcome.ok && outcome.error.message, 'no worker could be started: EAGAIN')
+  assert.deepEqual(reports, [true])
+})
+
+test('a refused thread for a long run fails only that run', async (t) => {
+  const { sandbox } = await supervised(t)
+  assert.ok((await get(sandbox, 'return 1', ENDLESS)).ok)
+  instead.push(REFUSED)
+  assert.equal(await code(sandbox, 'for (;;);', { ...ENDLESS, isDeployed: true }), 'SANDBOX_FAULT')
+  assert.ok((await get(sandbox, 'return 1', ENDLESS)).ok)
+})
+
+test('a worker that is slow to start keeps the process alive', async (t) => {
+  instead.push(BLOCKS)
+  const unref = t.mock.method(Genuine.prototype, 'unref')
+  const polls = t.mock.method(ReplyReceiver.prototype, 'rearm')
+  const { sandbox } = await supervised(t)
+  void get(sandbox, 'return 1')
+  await until(() => polls.mock.callCount() > 0)
+  assert.ok(unref.mock.calls.every((call) => call.this !== started.at(-1)))
 })

@@ -64,7 +64,8 @@ export class Slot {
   /** The part of the backlog that it has returned so far. */
   readonly #returned: Job[] = []
   #state: State = 'starting'
-  #worker!: Worker
+  /** Undefined if the system has refused every thread so far. */
+  #worker: Worker | undefined
   #jobs!: JobSender
   #replies!: ReplyReceiver
 
@@ -114,13 +115,13 @@ export class Slot {
   }
 
   knows(hash: string): boolean {
-    return this.#jobs.knows(hash)
+    return this.#worker !== undefined && this.#jobs.knows(hash)
   }
 
   give(job: Job): void {
     const code = this.#jobs.send(job.request, this.#round)
     const microseconds = code.microseconds * (1 + (job.request.following?.length ?? 0))
-    if (this.#dispatched.length === 0) this.#worker.ref()
+    if (this.#dispatched.length === 0) this.#worker?.ref()
     this.#dispatched.push({ job, code, microseconds })
     this.ahead += microseconds
     this.#watch.begin(job.request.limits.wallClockMs)
@@ -139,11 +140,24 @@ export class Slot {
     clearTimeout(this.#retry)
     this.#state = 'closed'
     this.#watch.end()
-    await this.#worker.terminate()
+    await this.#worker?.terminate()
     this.#requeue(this.#takeAll())
   }
 
   #start(ready: () => void, failedToStart: (error: unknown) => void): void {
+    try {
+      this.#createWorker(ready, failedToStart)
+    } catch (error) {
+      // The system has refused a thread. The pool learns that later, like any other failed start, because it may be in the middle of a dispatch.
+      queueMicrotask(() => {
+        if (this.#state === 'closed') return
+        this.#die()
+        failedToStart(error)
+      })
+    }
+  }
+
+  #createWorker(ready: () => void, failedToStart: (error: unknown) => void): void {
     const memory = { jobs: ringMemory(), replies: ringMemory() }
     const { port1: jobPort, port2: jobPortThere } = new MessageChannel()
     const { port1: replyPort, port2: replyPortThere } = new MessageChannel()
@@ -214,7 +228,8 @@ export class Slot {
     const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
     if (hasReturnedAll) this.#round++
     this.#requeue(hasReturnedAll ? this.#takeAll() : [])
-    if (this.#dispatched.length === 0) this.#worker.unref()
+    // The watchdog also polls during the start, when queued jobs may be all that keeps the process alive.
+    if (this.isIdle) this.#worker?.unref()
   }
 
   #exchange(ends: AnswerEnds, exchange: RowExchange): void {
@@ -281,19 +296,13 @@ export class Slot {
 
   #endWorker(): void {
     this.#watch.end()
-    void this.#worker.terminate()
+    void this.#worker?.terminate()
   }
 
   #startSuccessor(): void {
-    try {
-      this.#start(
-        () => this.probe(),
-        () => this.#requeue([])
-      )
-    } catch (error) {
-      // The system has refused another thread. This runs in a timer or a listener, where an error would end the process.
-      if ((error as { code?: string }).code !== 'ERR_WORKER_INIT_FAILED') throw error
-      this.#die()
-    }
+    this.#start(
+      () => this.probe(),
+      () => this.#requeue([])
+    )
   }
 }
