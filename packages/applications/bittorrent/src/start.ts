@@ -8,7 +8,7 @@
 //   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves too
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { every, steadyMs, wallMs } from '@halley/clock'
+import { every, guarded, steadyMs, wallMs } from '@halley/clock'
 import { defined, FORMS } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
@@ -78,19 +78,13 @@ export interface Bittorrent {
 
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED; HalleyError CODE_INVALID */
 export async function startBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
-  const {
-    mainline: listen = [],
-    bootstrap = [],
-    trackerObject,
-    rates = {},
-    folder,
-    onNotice = () => {}
-  } = options
+  const { mainline: listen = [], bootstrap = [], trackerObject, rates = {}, folder } = options
+  const onNotice = guarded(options.onNotice ?? (() => {}))
   const { trackerProxies: proxies = [], trackerProximity = false } = options
   const trackers = [options.tracker ?? []].flat()
   const given = trackerObject === undefined ? undefined : await checkTrackerCode(trackerObject, wallMs)
   const code = await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8')
-  const counts = new BittorrentCounts(options.onFault, steadyMs, onNotice)
+  const counts = new BittorrentCounts(options.onFault && guarded(options.onFault), steadyMs, onNotice)
   const { now, stop: stopClock } = networkClock(node)
   const ledger = new Ledger(node, now, counts)
   const table = new SwarmTable(ledger)

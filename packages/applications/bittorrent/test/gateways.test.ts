@@ -371,9 +371,11 @@ test('a gateway that cannot publish to the feed says why, and loses no entry', a
     get: (target, name) => (name === 'ordered' ? ordered : Reflect.get(target, name))
   })
   const notices: string[] = []
+  // A listener that throws must not interrupt the stop. Its error is printed.
+  t.mock.method(console, 'error', (_: string, error: Error) => notices.push(error.message))
   const first = await startBittorrent(cutOff, {
     tracker: '127.0.0.1:0',
-    onNotice: (line) => notices.push(line)
+    onNotice: (line) => assert.fail(line)
   })
   try {
     await first.admin.addKey({ key: 'ida' })

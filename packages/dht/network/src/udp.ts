@@ -6,7 +6,7 @@ import { createSocket, type SocketOptions } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { isIP } from 'node:net'
-import { every } from '@halley/clock'
+import { every, guarded } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { machineAddresses } from './machine.ts'
 
@@ -60,12 +60,13 @@ export async function listenUdp(
   received: UdpReceiver,
   options: UdpOptions
 ): Promise<UdpListener> {
+  const guardedOptions = { ...options, onFault: guarded(options.onFault) }
   const at = { ip: isIP(ip) === 0 ? (await lookup(ip, 4)).address : ip, port }
   // This socket is exclusive, so it fails if another process has the port.
-  let listener = await openSocket(at, received, options)
+  let listener = await openSocket(at, received, guardedOptions)
   if (listener.local.ip === '0.0.0.0' || listener.local.ip === '::') {
     await listener.close()
-    listener = await openAtEachAddress(listener.local, received, options)
+    listener = await openAtEachAddress(listener.local, received, guardedOptions)
   }
   if (options.signal?.aborted) await listener.close()
   else options.signal?.addEventListener('abort', listener.close)
@@ -157,11 +158,12 @@ async function openSocket(
   return {
     local: { ip: address, port },
     send: (packet, { ip, port }, onSent) => {
+      const sent = onSent && guarded(onSent)
       try {
-        socket.send(packet, port, family === 6 && !ip.includes(':') ? `::ffff:${ip}` : ip, onSent)
+        socket.send(packet, port, family === 6 && !ip.includes(':') ? `::ffff:${ip}` : ip, sent)
       } catch (error) {
         // Node throws for port 0, which others can name, and for a socket that was closed while the answer was prepared.
-        onSent?.(error as Error)
+        sent?.(error as Error)
       }
     },
     close: () => (closed ??= new Promise((resolve) => socket.close(resolve)))

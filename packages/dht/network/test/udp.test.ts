@@ -146,3 +146,15 @@ test('a node reports a taken port once, and answers there when it has got it', m
   await ports.add({ host: '0.0.0.0', port })
   await (await take(other.local)).close()
 })
+
+test('an error in onFault or onSent is printed', async (t) => {
+  const printed = new Set<string>()
+  t.mock.method(console, 'error', (_: string, error: Error) => printed.add(error.message))
+  const listener = await listenUdp({ ip: '127.0.0.1', port: 0 }, () => assert.fail('receiver'), {
+    onFault: () => assert.fail('onFault')
+  })
+  t.after(listener.close)
+  listener.send(Buffer.from('x'), listener.local, () => assert.fail('onSent'))
+  await until(() => printed.size === 2)
+  assert.deepEqual(printed, new Set(['onFault', 'onSent']))
+})

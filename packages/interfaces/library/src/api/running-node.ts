@@ -2,7 +2,7 @@
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
 
 import { type Activity, objectOf, queriesOf, type Releases, workflowOf } from '@halley/classes'
-import { wallMs } from '@halley/clock'
+import { guarded, wallMs } from '@halley/clock'
 import type { Client, Counters, ExportPage, Logs, OwnedEntries, SignIn } from '@halley/local-client'
 import {
   checked,
@@ -50,6 +50,11 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums {
     startedAt: health.clock.steady()
   })
   const linter = new Linter()
+  const classApi: typeof classes.api = {
+    ...classes.api,
+    // The listener runs in the loop that serves all rooms of its group.
+    join: (name, id, options, listener) => classes.api.join(name, id, options, guarded(listener))
+  }
   let stopping: Promise<void> | undefined
 
   return {
@@ -58,13 +63,13 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums {
     ordered: { ...parts.ordered, ...linter.around(parts.ordered, { isOrdered: true }) },
     owned: parts.owned,
     topics: parts.topics,
-    classes: classes.api,
+    classes: classApi,
     activity: parts.activity,
     releases: parts.releases,
     room: classes.rooms.room,
-    object: (name, id, options) => objectOf(classes.api, name, id, options),
-    queries: (name, options) => queriesOf(classes.api, name, options),
-    workflow: (name, id, options) => workflowOf(classes.api, name, id, options),
+    object: (name, id, options) => objectOf(classApi, name, id, options),
+    queries: (name, options) => queriesOf(classApi, name, options),
+    workflow: (name, id, options) => workflowOf(classApi, name, id, options),
     async identify(jwt) {
       const { user, claims } = (await (parts.provider ?? NO_PROVIDER).verify(jwt)).login
       return claims === undefined ? { user } : { user, claims: decodeValue(claims) }

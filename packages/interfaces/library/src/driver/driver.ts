@@ -6,7 +6,7 @@
 // one iteration of the event loop.
 
 import type { ClassActivity, NodeClasses } from '@halley/classes'
-import { steadyMs, wallMs } from '@halley/clock'
+import { guarded, steadyMs, wallMs } from '@halley/clock'
 import { type RequestName, STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
 import {
   bareKey,
@@ -439,7 +439,7 @@ export class Driver {
         return void writeOrder(storage, effect).then(this.#gather)
       case 'client.waits':
         // The program's function must not run, or throw, in the middle of the node's step.
-        return queueMicrotask(() => this.#clients.get(effect.id)?.onWaiting?.())
+        return queueMicrotask(guarded(() => this.#clients.get(effect.id)?.onWaiting?.()))
       case 'client.changed':
         return this.#watchers.get(effect.id)?.(effect.seen)
       case 'placement.find':

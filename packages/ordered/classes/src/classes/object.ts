@@ -51,7 +51,7 @@ export function objectOf<T = AnyClass>(
     }
     const onWaiting = (): void => {
       void release()
-      options.onWaiting?.()
+      return options.onWaiting?.()
     }
     const send = async (terms?: CallOptions): Promise<Value> => {
       sent.resolve()
