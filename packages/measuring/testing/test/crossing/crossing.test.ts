@@ -99,9 +99,12 @@ function faultAfterwards(variant: Variant, { steps, seen }: Played, alone: Alone
   const conflicts = effective === steps ? conflictsOf(variant, steps, alone) : []
   const expectedAt = (moment: Moment): Observation => {
     const serial = alone(effective).seen.get(moment)!
-    const { state } = seen.get(moment)!
+    const { state, copies } = seen.get(moment)!
     const isConflict = conflicts.some((states) => isDeepStrictEqual(states, state))
-    return exists(serial) && isConflict ? { ...serial, state } : serial
+    if (!exists(serial) || !isConflict) return serial
+    // An instance chooses its quorum in its state. So from its next write on, it has the quorum of the state that it has kept.
+    const followsState = variant.isClass && state[0]!.endsWith(` ${copies[0]}`)
+    return { ...serial, state, ...(followsState && { copies }) }
   }
   for (const moment of moments) {
     const difference = differenceOf(seen.get(moment)!, expectedAt(moment))
