@@ -15,11 +15,8 @@ test('a lack of descriptors refuses clients and then peers, and ends no process'
     limitMs: 180_000
   })
   t.after(() => host.stop('SIGKILL'))
-  // The gateway samples the memory every ten seconds. By then, the timers that read the interfaces have fired too.
-  await host.complains('uv_resident_set_memory')
-  host.child.stdin?.end('continue')
   await host.succeeds()
   assert.match(host.err, /file descriptors are running short/)
   assert.match(host.err, /a faulty listener/)
-  assert.doesNotMatch(host.err, /uv_interface_addresses/)
+  assert.doesNotMatch(host.err, /uv_interface_addresses|uv_resident_set_memory/)
 })

@@ -1,7 +1,6 @@
 // A program that hosts a node and its gateway, and runs out of file descriptors. It listens on all addresses and uses mDNS, so it needs a
 // network namespace. Its first argument is the data folder.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -53,15 +52,27 @@ const code = 'export default { onGet() { console.log("asked"); return 7 } }'
 assert.deepEqual(addresses(), before)
 await node.put('colour', { value: 'blue' })
 await assert.rejects(node.put('seven', { code }), { code: 'SANDBOX_FAULT' })
-// The test answers when the slowest timer has fired.
-await once(process.stdin, 'data')
-process.stdin.destroy()
+// The gateway samples the memory every ten seconds. By then, the timers that read the interfaces have fired too.
+await new Promise<void>((resolve) => {
+  const { rss } = process.memoryUsage
+  process.memoryUsage.rss = () => {
+    resolve()
+    return rss()
+  }
+})
+const remedyOf = (kind: string) => node.status().problems?.find((one) => one.kind === kind)?.remedy ?? ''
+assert.match(remedyOf('sandbox-silent'), /ulimit/)
 
 release(10)
 assert.deepEqual(await served(), { client: false, peer: false, webSocketPeer: false })
 release(100)
 assert.deepEqual(await served(), { client: false, peer: true, webSocketPeer: true })
+assert.match(remedyOf('descriptors-short'), /ulimit/)
 release(files.length)
+assert.equal(remedyOf('descriptors-short'), '')
+const metrics = await (await fetch('http://127.0.0.1:7070/metrics')).text()
+assert.match(metrics, /^halley_http_connections_refused_total 0$/m)
+assert.match(metrics, /^halley_http_connections_dropped_total 2$/m)
 assert.deepEqual(await served(), { client: true, peer: true, webSocketPeer: true })
 
 assert.equal((await node.get('colour')).value, 'blue')

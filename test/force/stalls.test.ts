@@ -35,6 +35,7 @@ test('a node whose disk hangs steps aside, says why, and returns by itself', {
   const own = await until(() => problemOf(sick, 'disk-hangs'))
   const seen = await until(() => problemOf(healthy, 'disk-hangs', '/v1/health'))
   assert.deepEqual([seen.nodes, seen.effects], [own.nodes, ['stop-unsafe']])
+  assert.equal(await problemOf(healthy, 'node-down', '/v1/health'), undefined)
   await until(async () => /disk of this node hangs/.test(await read(sick, '/readyz')))
   assert.match(await read(sick, '/metrics'), /^halley_stalled\S* 1$/m)
   t.diagnostic(String(await heal()))

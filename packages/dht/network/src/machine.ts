@@ -55,7 +55,24 @@ export function hasDescriptorsFor(party: 'client' | 'peer'): boolean {
     closeSync(lowestFree)
     return lowestFree <= cached.limit - reserve
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    return code !== 'EMFILE' && code !== 'ENFILE'
+    return !isExhaustion(error)
   }
+}
+
+/** Whether the next connection of a client would be closed. */
+export function lacksDescriptors(): boolean {
+  try {
+    // The connection would take a descriptor itself.
+    const standIn = openSync(devNull, 'r')
+    const hasEnough = hasDescriptorsFor('client')
+    closeSync(standIn)
+    return !hasEnough
+  } catch (error) {
+    return isExhaustion(error)
+  }
+}
+
+function isExhaustion(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'EMFILE' || code === 'ENFILE'
 }

@@ -81,7 +81,7 @@ function checked(t: TestContext, watch?: (wake: () => void) => void) {
     node: {
       addCountsTo: checks,
       isDown: (id: string) => down.has(id),
-      stalls: { bySymptom: () => ({}) },
+      stalls: { bySymptom: () => ({}), of: () => undefined },
       clockAhead: () => 0,
       storageUsed: () => 0
     },

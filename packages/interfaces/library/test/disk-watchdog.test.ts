@@ -67,7 +67,7 @@ test('neither idleness, a pause, a lack of CPU, a moving queue nor a compaction 
   pass(600_000, 600_000)
   pass(30_000, 300)
   for (let left = 5; left > 0; left--) {
-    pass(2_000)
+    pass(1_500)
     await complete(1)
   }
   pass(10_000)
@@ -90,6 +90,22 @@ test('a disk is slow after ten slow commits, until a probe is fast', async (t) =
     await complete()
   }
   assert.deepEqual(reports, ['slow'])
+  pass(1_000)
+  await complete()
+  assert.deepEqual(reports, ['slow', 'well'])
+})
+
+test('a disk that takes 3.5 s for a commit is slow after three', async (t) => {
+  const { reports, pass, complete, write } = start(t)
+  for (let left = 3; left > 0; left--) {
+    assert.deepEqual(reports, [])
+    void write()
+    void write()
+    pass(3_500)
+    // The second write completes just after the first, which does not make it fast.
+    await complete(1)
+    await complete()
+  }
   pass(1_000)
   await complete()
   assert.deepEqual(reports, ['slow', 'well'])

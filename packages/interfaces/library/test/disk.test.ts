@@ -165,6 +165,20 @@ describe('disk: the index', () => {
     assert.ok(pieces.length >= 3)
     assert.equal(counters.all().corruptIndexEntries, 1)
   })
+
+  it('prints a failed scan of a later piece, and tries it again', async (t) => {
+    const storage = createMemoryStorage()
+    for (let at = 0; at < 1_001; at++) await put(storage, `key ${at}`)
+    const printed = t.mock.method(console, 'error', () => {})
+    t.mock.timers.enable({ apis: ['setTimeout', 'setImmediate'] })
+    const feed = t.mock.fn()
+    feedIndex(storage, new Counters(), feed)
+    t.mock.method(storage, 'scan', () => assert.fail('unreadable'), { times: 1 })
+    t.mock.timers.tick(1)
+    assert.match(String(printed.mock.calls[0]?.arguments), /unreadable/)
+    t.mock.timers.tick(30_000)
+    assert.equal(feed.mock.callCount(), 2)
+  })
 })
 
 it('disk: remembers that the node was there', async () => {

@@ -5,6 +5,7 @@ import { type Coordinate, distance, keyBytes } from '@halley/model'
 import type { NodeCount } from '@halley/request-path'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { until } from '../../../../test/support/wait.ts'
+import { diskSources } from '../src/driver/disk/sources.ts'
 import { createCluster } from './memory-cluster.ts'
 
 const GREETING = `export default {
@@ -223,4 +224,15 @@ test('an object that asks for coordinates before there are any gets undefined', 
     'export default { onGet (caller) { return [caller.coordinates ?? 0, comet.coordinates() ?? 0] } }'
   await cluster.member(0).client.put('k', { code })
   assert.deepEqual((await cluster.member(0).client.get('k')).value, [0, 0])
+})
+
+test('a failed check of the sources at the start is printed, and the node serves', async (t) => {
+  await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 } })
+  const printed = t.mock.method(console, 'error', () => {})
+  const sources = Object.getPrototypeOf(diskSources(cluster.member(0).storage))
+  t.mock.method(sources, 'checkAll', () => Promise.reject(new Error('unreadable')))
+  cluster.kill(0)
+  cluster.restart(0)
+  await cluster.member(0).client.put('k', { value: 1 })
+  assert.match(String(printed.mock.calls[0]?.arguments), /unreadable/)
 })

@@ -166,3 +166,32 @@ test('a sandbox that cannot be created is stalled until a retry succeeds', async
   await late.close()
   assert.deepEqual(reports, [true, false])
 })
+
+test('a stalled sandbox is not closed as idle until it has recovered', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const close = t.mock.fn(async () => {})
+  let report: ((isStalled: boolean) => void) | undefined
+  const late = new SandboxOnDemand(async (onStalled) => {
+    report = onStalled
+    return { close, attempt: () => FAILS } as unknown as Sandbox
+  })
+  await late.invoke(INVOCATION)
+  for (const isStalled of [true, false]) {
+    report?.(isStalled)
+    t.mock.timers.tick(2 * SANDBOX_IDLE_MS)
+    assert.equal(close.mock.callCount() === 0, isStalled)
+  }
+})
+
+test('no retry outlives the closing, whether the creation fails before or after it', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  for (const failsFirst of [true, false]) {
+    const late = new SandboxOnDemand(() => Promise.reject(new Error('no memory')))
+    const retry = t.mock.method(late, 'warmUp')
+    const invoked = late.invoke(INVOCATION)
+    if (failsFirst) await invoked
+    await Promise.all([late.close(), invoked])
+    t.mock.timers.tick(5_000)
+    assert.equal(retry.mock.callCount(), 0)
+  }
+})

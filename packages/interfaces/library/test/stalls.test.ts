@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import threads from 'node:worker_threads'
 import { until } from '../../../../test/support/wait.ts'
 import { remedyOf } from '../src/health/diagnosis.ts'
+import { EventMonitor, type UntimedEvent } from '../src/health/event-monitor.ts'
 import { effectsOf } from '../src/health/findings.ts'
 import { lastingFindings } from '../src/health/lasting-problems.ts'
 import type { Snapshot } from '../src/health/snapshot.ts'
@@ -25,7 +26,7 @@ const THREE_NODES: Snapshot = {
 for (const [symptoms, effects] of [
   [{ disk: ['a'] }, ['unready', 'stop-unsafe']],
   [{ disk: ['b'] }, ['stop-unsafe']],
-  [{ disk: ['b', 'c'] }, ['failing', 'stop-unsafe']],
+  [{ disk: ['b', 'c'] }, ['failing', 'unready', 'stop-unsafe']],
   [{ disk: ['a', 'b', 'c'] }, ['failing', 'stop-unsafe']],
   [{ sandbox: ['a', 'b'] }, ['unready']]
 ] as const)
@@ -35,6 +36,65 @@ for (const [symptoms, effects] of [
 
 test('the advice for a disk that hangs is not to wait', () => {
   assert.match(remedyOf({ ...THREE_NODES, symptoms: { disk: ['b'] } }) ?? '', /disk that hangs/)
+})
+
+test('the advice for a slow disk is neither to wait nor to start its node', () => {
+  const copies = { objects: 1, short: [1], unknown: 0 }
+  const slow = { ...THREE_NODES, copies, symptoms: { 'slow-disk': ['b'] } }
+  const adviceWithout = (down: string) =>
+    remedyOf({ ...slow, peers: slow.peers.map((peer) => ({ ...peer, up: peer.id !== down })) }) ?? ''
+  assert.match(remedyOf(slow) ?? '', /slow disk/)
+  assert.match(adviceWithout('b'), /slow disk/)
+  assert.match(adviceWithout('c'), /^Start/)
+})
+
+test('the claim of a peer is a warning, and prevents a stop only if no node is spare', () => {
+  const judge = (...ids: string[]) => {
+    const peers = ids.map((id) => ({ id, up: true, connected: true }))
+    const snapshot = { ...THREE_NODES, isRing: false, peers, symptoms: { disk: ['b'], sandbox: ['c'] } }
+    return lastingFindings(snapshot, { has: () => true }).map((found) => [found.level, ...effectsOf(found)])
+  }
+  assert.deepEqual(judge('b', 'c'), [['warn', 'stop-unsafe'], ['warn']])
+  assert.deepEqual(judge('b', 'c', 'd'), [['warn'], ['warn']])
+})
+
+/** The log of checks that are a minute apart. */
+function logOf(...changes: Partial<Snapshot>[]): UntimedEvent[] {
+  const log: UntimedEvent[] = []
+  const monitor = new EventMonitor((event) => log.push(event))
+  for (const [minute, change] of changes.entries())
+    monitor.check({ ...THREE_NODES, ...change }, minute * 60_000)
+  return log
+}
+
+test('each further disk that hangs is logged once', () => {
+  const log = logOf(...[['c'], ['a', 'c'], ['c'], ['a', 'c']].map((disk) => ({ symptoms: { disk } })))
+  assert.deepEqual(
+    log.map(({ message }) => message),
+    ['the disk of c hangs', 'the disk of this node, c hangs']
+  )
+})
+
+test('a slow disk that begins to hang is not logged as fast again', () => {
+  const hung = { symptoms: { disk: ['b'] } }
+  assert.equal(logOf({ symptoms: { 'slow-disk': ['b'] } }, hung, hung).at(-1)?.event, 'disk-hangs')
+})
+
+test('the log blames hung disks for failed requests and leaderless groups', () => {
+  const hung = { symptoms: { disk: ['b', 'c'] }, leaderless: 1, counters: { writeQuorumsUnmet: 1 } }
+  const blamed = logOf(hung, hung).filter(({ remedy }) => remedy?.includes('disk that hangs'))
+  assert.deepEqual(
+    blamed.map(({ event }) => event),
+    ['disk-hangs', 'requests-fail', 'groups-leaderless']
+  )
+})
+
+test('a count that nodes did not answer ends no shortage of copies', () => {
+  const short = { copies: { objects: 1, short: [1], unknown: 0 } }
+  const silent = { copies: { objects: 1, short: [], unknown: 1 } }
+  const whole = { copies: { objects: 1, short: [], unknown: 0 } }
+  assert.equal(logOf(short, short, silent, silent).at(-1)?.event, 'copies-missing')
+  assert.equal(logOf(short, short, silent, whole, whole).at(-1)?.event, 'copies-complete')
 })
 
 test('a lone node whose workers do not start says so, stays ready, and recovers by itself', async (t) => {

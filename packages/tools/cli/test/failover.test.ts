@@ -118,3 +118,9 @@ test('an export continues at the next node when its node is paused, and a list o
   assert.equal((await halley('keys')).code, 0)
   assert.ok(!second.seen.some((request) => request.includes('/v1/keys')))
 })
+
+test('a node that closes the connection may be short of descriptors', async (t) => {
+  const { first, through } = await setUp(t)
+  loseAnswers(first, '/')
+  assert.match((await through(first.url)('health')).err, /short of file descriptors/)
+})

@@ -264,10 +264,8 @@ export class Connections {
     this.#follow(tcp, connection)
     if (needsToken) this.#strangers.add(connection)
     else if (this.#hasFreeSlot()) this.takeSlotIfFree(connection)
-    if (!hasDescriptorsFor('client')) {
-      counts.refused++
+    if (!hasDescriptorsFor('client'))
       return this.drop(connection, 'file descriptors are running short; raise their limit (ulimit -n)')
-    }
     if (this.#lobby.size <= GATEWAY_LIMITS.lobby) return
     const [oldest] = this.#lobby.largest()
     counts.refused++

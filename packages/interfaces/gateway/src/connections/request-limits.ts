@@ -44,7 +44,7 @@ export const CONNECTION_METRICS: MetricTable<Pick<ConnectionOptions, 'counts' | 
     read: ({ counts }) => counts.refused
   },
   halley_http_connections_dropped_total: {
-    help: 'HTTP connections that were closed because they showed no token in time, or held more than their share of connections or memory',
+    help: 'HTTP connections that were closed because file descriptors ran short, or because they showed no token in time, or held more than their share of connections or memory',
     read: ({ drops }) => drops.count
   },
   halley_http_connection_errors_total: {

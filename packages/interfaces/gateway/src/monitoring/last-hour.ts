@@ -16,7 +16,7 @@ export const COLUMNS = {
   runs: 'handler runs per second',
   handlerShare: 'share of a core that they took, 0 to 1',
   cpuShare: 'share of a core that the whole process took; above 1 if it used several',
-  memoryBytes: 'memory of the process',
+  memoryBytes: 'memory of the process; `null` if no file descriptor was free to read it',
   databaseBytes: 'size of the database; `null` if it is in memory'
 } as const
 
@@ -85,7 +85,7 @@ export class LastHour {
       runs: rounded((now.runs - before.runs) / seconds),
       handlerShare: rounded((now.handlerSeconds - before.handlerSeconds) / seconds),
       cpuShare: rounded((now.cpuSeconds - before.cpuSeconds) / seconds),
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       databaseBytes: status.disk?.databaseBytes ?? null
     })
     if (this.#samples.length > SAMPLES) this.#samples.shift()
@@ -120,6 +120,17 @@ export class LastHour {
       handlerSeconds: shareMicros / 1_000_000,
       cpuSeconds: (user + system) / 1_000_000
     }
+  }
+}
+
+function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss()
+  } catch (error) {
+    // Linux reads it from a file. The node reports the shortage among its problems.
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EMFILE' || code === 'ENFILE') return null
+    throw error
   }
 }
 

@@ -7,7 +7,7 @@ import type { RouteDescription } from './description.ts'
 import { jsonRoute, probeRoute } from './json-route.ts'
 
 const ALIVE: RouteDescription = {
-  does: 'Answers as long as the process runs. Restart it if there is no answer.',
+  does: 'Answers as long as the process runs and has file descriptors for the connection. If there is no answer, restart it, unless its log asks for more descriptors.',
   right: 'none',
   answer: { status: '`ok`', id: 'of the node' }
 }

@@ -189,7 +189,8 @@ export class Driver {
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
     diskForm(this.#init.storage).mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.fields
-    void diskSources(this.#init.storage).checkAll()
+    const sources = diskSources(this.#init.storage)
+    guarded(() => sources.checkAll())()
     this.#inputs.prepend([...first, ...startupInputs(this.#init.storage, this.#init.counters)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))

@@ -9,6 +9,8 @@ export type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
 
 export const MAKE_ROOM = 'Make room on the nodes that refuse writes, or check their disks'
 export const REPAIR_DISK = 'Check the disk that hangs, or its network volume: the node then returns by itself'
+export const RELIEVE_DISK = 'Look for other load on the slow disk, or move the data folder to a faster one'
+export const RAISE_DESCRIPTORS = 'Raise the limit of file descriptors (ulimit -n), or close connections'
 
 /** How many nodes that store are up, this one included. */
 export function countUp({ peers, isVisitor }: QuorumView): number {
@@ -75,15 +77,22 @@ function areReplaced(snapshot: Snapshot): boolean {
   return countUp(snapshot) >= quorum.n && whyRequestsFail(snapshot, 0) === undefined
 }
 
+/** What to do if disks hang or are slow, and no other node is down. A node with a slow disk seems down whenever a write to it times out. */
+export function adviceOnDisks(snapshot: Snapshot): string | undefined {
+  const slow = snapshot.symptoms?.['slow-disk'] ?? []
+  if (downOf(snapshot).some((node) => !slow.includes(node))) return undefined
+  if (snapshot.symptoms?.disk !== undefined) return REPAIR_DISK
+  return slow.length > 0 ? RELIEVE_DISK : undefined
+}
+
 /** What to do about missing nodes or copies. Undefined if none are missing. */
 export function remedyOf(snapshot: Snapshot): string | undefined {
   const { quorum, copies } = snapshot
-  const hung = snapshot.symptoms?.disk ?? []
-  // A node whose disk hangs also seems down whenever a write to it times out.
-  if (hung.length > 0 && downOf(snapshot).every((node) => hung.includes(node))) return REPAIR_DISK
+  const onDisks = adviceOnDisks(snapshot)
   const down = downOf(snapshot).length
   const up = countUp(snapshot)
   if (down > 0) {
+    if (onDisks !== undefined) return onDisks
     const them = down === 1 ? 'the missing node' : 'the missing nodes'
     if (areReplaced(snapshot)) return `Start ${them} again, or do nothing: the other nodes have all copies`
     return adviceOnDown(snapshot, them)
@@ -91,6 +100,7 @@ export function remedyOf(snapshot: Snapshot): string | undefined {
   if (up < quorum.n)
     return `Start more nodes: each object should be on ${quorum.n}, and ${up} ${up === 1 ? 'is' : 'are'} up`
   if (snapshot.disk !== undefined || copies?.refusing !== undefined) return MAKE_ROOM
+  if (onDisks !== undefined) return onDisks
   if (copies === undefined || copies.short.length === 0) return undefined
   return 'Wait: the nodes are making new copies by themselves'
 }

@@ -1,11 +1,11 @@
 // Writes the node's event log: which nodes are down or back, whether the disk accepts writes, whether requests reach their quorums, which
 // nodes join and leave, and when copies are repaired. It takes snapshots of the node, and logs what has changed. A
-// lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
+// lasting condition is logged when it begins and when it is over, and in between only if it spreads to another node (condition.ts).
 
 import { COUNTERS, type CounterName, TROUBLE } from '@halley/local-client'
 import { defined, type Millis, showDuration } from '@halley/model'
 import { DebouncedCondition } from './condition.ts'
-import { adviceOnDown, countUp, nodesAre, quorumShortage } from './diagnosis.ts'
+import { adviceOnDisks, adviceOnDown, countUp, nodesAre, quorumShortage } from './diagnosis.ts'
 import type { Finding } from './findings.ts'
 import { DOWN_MS, LASTING_PROBLEMS, type LastingProblem, type LoggedFinding } from './lasting-problems.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -70,7 +70,7 @@ const REPAIR: LoggedFinding = {
   remedy: 'Wait'
 }
 
-interface Tracking extends Omit<LastingProblem, 'find'> {
+interface Tracking extends Omit<LastingProblem, 'find' | 'isInDoubt'> {
   /** The condition is a counter that grows. It does not grow at each check, so its warning stays for CLEAR_MS. */
   readonly isCounted?: boolean
 }
@@ -88,6 +88,8 @@ export class EventMonitor {
   /** The counters at the last check, and their values when each condition began. Undefined before the first check. */
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
+  /** For each condition that is logged per node, the nodes that the log has named since it began. */
+  readonly #named = new Map<string, readonly string[]>()
 
   constructor(log: (event: UntimedEvent) => void) {
     this.#log = log
@@ -120,8 +122,12 @@ export class EventMonitor {
 
   check(snapshot: Snapshot, now: Millis): void {
     this.#checkPeers(snapshot, now)
-    for (const [name, problem] of Object.entries(LASTING_PROBLEMS))
-      this.#track(name, problem.find(snapshot), now, problem)
+    for (const [name, problem] of Object.entries(LASTING_PROBLEMS)) {
+      const found = problem.find(snapshot)
+      const mayLast = this.#conditions.get(name)?.isReported && problem.isInDoubt?.(snapshot)
+      if (found === undefined && mayLast) this.#warnings.delete(name)
+      else this.#track(name, found, now, problem)
+    }
     this.#checkRequests(snapshot, now)
     this.#checkRepair(snapshot, now)
     for (const name of OTHER_FAULT_COUNTERS)
@@ -193,6 +199,7 @@ export class EventMonitor {
       level: 'error',
       nodes: [],
       ...(lacksNodes ? TOO_FEW_NODES : TOO_SLOW),
+      ...defined({ remedy: adviceOnDisks(snapshot) }),
       details: { failed },
       repeats: ['quorums-lost', 'quorums-unmet', 'groups-lost']
     }
@@ -247,7 +254,7 @@ export class EventMonitor {
 
   /** Logs when a condition begins, which is when it has held for `afterMs`, and when it is over. Meanwhile its message is among the warnings. */
   #track(name: string, found: LoggedFinding | undefined, now: Millis, tracking: Tracking): void {
-    const { afterMs = 0, ends, isCounted } = tracking
+    const { afterMs = 0, ends, isCounted, isPerNode } = tracking
     const holds = found !== undefined
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
@@ -262,9 +269,21 @@ export class EventMonitor {
     const { kind, level = 'warn', message, cause, details } = found
     // The numbers in the message may have changed.
     if (level !== 'info') this.#warnings.set(name, found)
-    if (change !== 'begins') return
-    this.#countersAtBegin.set(name, this.#counters ?? {})
+    if (change === 'begins') {
+      this.#countersAtBegin.set(name, this.#counters ?? {})
+      this.#named.delete(name)
+    }
+    const hasSpread = isPerNode && this.#noteNodes(name, found)
+    if (change !== 'begins' && !hasSpread) return
     const remedy = level === 'info' ? undefined : found.remedy
     this.#log({ level, event: kind, message, ...defined({ cause, remedy, details }) })
+  }
+
+  /** Returns whether the log has yet to name one of the finding's nodes. */
+  #noteNodes(name: string, { nodes = [] }: LoggedFinding): boolean {
+    const named = new Set(this.#named.get(name))
+    const added = nodes.filter((node) => !named.has(node))
+    this.#named.set(name, [...named, ...added].slice(-PEERS))
+    return added.length > 0
   }
 }

@@ -55,6 +55,8 @@ interface MonitoredNode {
   readonly network: ObservedNetwork
   /** Whether any node beyond this machine may join. */
   readonly isOpen: () => boolean
+  /** Absent in the test network. */
+  readonly lacksDescriptors?: () => boolean
   readonly counters: Counters
   readonly quorum: Quorum
   readonly isStrict: boolean
@@ -342,12 +344,15 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const { all, connected } = this.#homes
     const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
     const listed = members ?? all
-    const isCurrent = ({ id, up }: SeenPeer): boolean => node.isDown(id) === (up === false)
+    // The core suspects a peer whose disk hangs whenever a write times out, and trusts it at the next ping. The reports must not flap with that.
+    const isDown = (id: string): boolean =>
+      node.isDown(id) && !(connected.has(id) && node.stalls.of(id) === 'disk')
+    const isCurrent = ({ id, up }: SeenPeer): boolean => isDown(id) === (up === false)
     if (this.#seen?.of !== listed || !this.#seen.peers.every(isCurrent)) {
       const peers = listed.map(({ id }) => ({
         id,
         connected: connected.has(id),
-        up: node.isDown(id) ? false : connected.has(id) || undefined
+        up: isDown(id) ? false : connected.has(id) || undefined
       }))
       this.#seen = { of: listed, peers }
     }
@@ -364,6 +369,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ...view,
       self: network.self,
       symptoms: node.stalls.bySymptom((peer) => view.peers.some(({ id }) => id === peer)),
+      lacksDescriptors: monitored.lacksDescriptors?.(),
       isRing: node.membership !== undefined,
       isLeaving: node.membership?.leaving !== undefined,
       isStrict,

@@ -4,7 +4,7 @@ import { wallMs } from '@halley/clock'
 import { type Millis, showDuration } from '@halley/model'
 import { describeWait } from '@halley/request-path'
 import { copiesText } from './copies.ts'
-import { downOf, quorumShortage, remedyOf } from './diagnosis.ts'
+import { adviceOnDisks, downOf, quorumShortage, RAISE_DESCRIPTORS, remedyOf } from './diagnosis.ts'
 import { effectsOf, type Finding } from './findings.ts'
 import type { Snapshot } from './snapshot.ts'
 import { hungDisks, silentSandboxes, slowDisks } from './stall-problems.ts'
@@ -27,6 +27,10 @@ export interface LastingProblem {
   /** The log and the warnings report it once it has lasted this long. Its effects count at once. Default: 0. */
   readonly afterMs?: Millis
   readonly find: (snapshot: Snapshot) => LoggedFinding | undefined
+  /** Whether the snapshot cannot show that the problem is over, although `find` finds nothing. */
+  readonly isInDoubt?: (snapshot: Snapshot) => boolean
+  /** The log reports it again when it spreads to another node. */
+  readonly isPerNode?: boolean
   /** The line in the log when it is over. @param lasted such as `40 s` */
   readonly ends: (lasted: string) => Pick<LoggedFinding, 'message' | 'details'> & { readonly event: string }
 }
@@ -72,20 +76,37 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
   },
 
   hungDisks: {
+    isPerNode: true,
     find: hungDisks,
     ends: (lasted) => ({ event: 'disk-answers', message: `no disk hangs any more, after ${lasted}` })
   },
 
   slowDisks: {
+    isPerNode: true,
     find: slowDisks,
+    // A node reports only its worst symptom.
+    isInDoubt: ({ symptoms }) => symptoms?.disk !== undefined,
     ends: (lasted) => ({ event: 'disk-fast', message: `no disk is slow any more, after ${lasted}` })
   },
 
   silentSandboxes: {
+    isPerNode: true,
     find: silentSandboxes,
     ends: (lasted) => ({
       event: 'sandbox-answers',
       message: `no sandbox is silent any more, after ${lasted}`
+    })
+  },
+
+  descriptors: {
+    find({ lacksDescriptors }) {
+      if (!lacksDescriptors) return undefined
+      const message = 'file descriptors are running short, so new connections are closed'
+      return { kind: 'descriptors-short', message, remedy: RAISE_DESCRIPTORS, unready: message }
+    },
+    ends: (lasted) => ({
+      event: 'descriptors-free',
+      message: `enough file descriptors are free again, after ${lasted}`
     })
   },
 
@@ -156,6 +177,7 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         nodes: downOf(snapshot),
         message: 'this node hears no leader in some groups of ordered objects',
         remedy:
+          adviceOnDisks(snapshot) ??
           '"halley health" names the members that are down. Start them: the groups then continue by themselves',
         details: { groups }
       }
@@ -194,6 +216,8 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
   },
 
   copies: {
+    // A count takes a home that does not answer for complete.
+    isInDoubt: ({ copies }) => copies !== undefined && copies.unknown > 0,
     afterMs: STARTUP_MS,
     find(snapshot) {
       const { copies } = snapshot

@@ -21,6 +21,8 @@ export interface Snapshot {
   readonly self?: string
   /** The nodes whose disk hangs or is slow, or whose sandbox does not answer: this one, and those of `peers`. */
   readonly symptoms?: Partial<Record<Symptom, readonly string[]>>
+  /** Whether new connections of clients are closed, because file descriptors run short. */
+  readonly lacksDescriptors?: boolean | undefined
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   /** The wall clock. Default: the machine's. */

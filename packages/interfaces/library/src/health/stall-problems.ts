@@ -1,6 +1,14 @@
 // The problems of nodes that answer, but cannot do their work or are slow at it (dht/request-path/src/stalls.ts). Their peers report them too.
+// Any storing peer can claim a stall, so its claim weighs no more than its absence would.
 import { someOf } from '@halley/model'
-import { countUp, REPAIR_DISK } from './diagnosis.ts'
+import {
+  countUp,
+  type QuorumView,
+  quorumShortageWithoutOne,
+  RAISE_DESCRIPTORS,
+  RELIEVE_DISK,
+  REPAIR_DISK
+} from './diagnosis.ts'
 import type { Finding } from './findings.ts'
 import type { Snapshot } from './snapshot.ts'
 
@@ -8,16 +16,21 @@ export function hungDisks(snapshot: Snapshot): Finding | undefined {
   const nodes = snapshot.symptoms?.disk ?? []
   if (nodes.length === 0) return undefined
   const message = `the disk of ${namesOf(snapshot, nodes)} hangs`
-  const lacksQuorum = countWithout(snapshot, nodes) < snapshot.quorum.w
+  const others = without(snapshot, nodes)
+  const failsWrites = countUp(others) < snapshot.quorum.w
+  const isAffected = failsWrites || includesSelf(snapshot, nodes)
+  // In a ring, no other node takes over the copies of a member.
+  const isNeeded = snapshot.isRing || quorumShortageWithoutOne(others) !== undefined
   return {
     kind: 'disk-hangs',
-    level: 'error',
+    level: isAffected ? 'error' : 'warn',
     nodes,
     message,
     remedy: REPAIR_DISK,
-    beforeStop: message,
-    failing: lacksQuorum ? message : undefined,
-    unready: isBetterAvoided(snapshot, nodes) ? message : undefined
+    beforeStop: isAffected || isNeeded ? message : undefined,
+    failing: failsWrites ? message : undefined,
+    // A lone node, or a cluster whose disks all hang, keeps serving as well as it can.
+    unready: isAffected && countUp(others) > 0 ? message : undefined
   }
 }
 
@@ -25,15 +38,19 @@ export function silentSandboxes(snapshot: Snapshot): Finding | undefined {
   const nodes = snapshot.symptoms?.sandbox ?? []
   if (nodes.length === 0) return undefined
   const message = `the sandbox of ${namesOf(snapshot, nodes)} does not answer`
+  const isOwn = includesSelf(snapshot, nodes)
+  const isEverywhere = countUp(without(snapshot, nodes)) === 0
   return {
     kind: 'sandbox-silent',
-    level: 'error',
+    level: isOwn || isEverywhere ? 'error' : 'warn',
     nodes,
     message,
     remedy:
-      'Check that the node has the memory and the threads for its workers. If it does not recover by itself, restart it',
-    failing: countWithout(snapshot, nodes) === 0 ? message : undefined,
-    unready: isBetterAvoided(snapshot, nodes) ? message : undefined
+      isOwn && snapshot.lacksDescriptors
+        ? RAISE_DESCRIPTORS
+        : 'Check that the node has the file descriptors, the memory and the threads for its workers. If it does not recover by itself, restart it',
+    failing: isEverywhere ? message : undefined,
+    unready: isOwn && !isEverywhere ? message : undefined
   }
 }
 
@@ -44,7 +61,7 @@ export function slowDisks(snapshot: Snapshot): Finding | undefined {
     kind: 'disk-slow',
     nodes,
     message: `the disk of ${namesOf(snapshot, nodes)} is slow, which delays writes`,
-    remedy: 'Look for other load on that disk, or move the data folder to a faster one'
+    remedy: RELIEVE_DISK
   }
 }
 
@@ -52,13 +69,12 @@ function namesOf({ self }: Snapshot, nodes: readonly string[]): string {
   return someOf(nodes.map((node) => (node === self ? 'this node' : node)))
 }
 
-/** How many other storing nodes than these are up. */
-function countWithout({ self = '', peers, quorum, isVisitor }: Snapshot, nodes: readonly string[]): number {
-  const others = peers.filter(({ id }) => !nodes.includes(id))
-  return countUp({ peers: others, quorum, isVisitor: isVisitor || nodes.includes(self) })
+function includesSelf({ self }: Snapshot, nodes: readonly string[]): boolean {
+  return nodes.some((node) => node === self)
 }
 
-/** If no node is better off, a load balancer would take them all out of rotation, and so end the reads that still work. */
-function isBetterAvoided(snapshot: Snapshot, nodes: readonly string[]): boolean {
-  return nodes.some((node) => node === snapshot.self) && countWithout(snapshot, nodes) > 0
+/** The cluster as it would be if these nodes stored nothing. */
+function without(snapshot: Snapshot, nodes: readonly string[]): QuorumView {
+  const peers = snapshot.peers.filter(({ id }) => !nodes.includes(id))
+  return { peers, quorum: snapshot.quorum, isVisitor: snapshot.isVisitor || includesSelf(snapshot, nodes) }
 }

@@ -29,6 +29,7 @@ import {
   showDuration
 } from '@halley/model'
 import { createLibp2pNetwork, type Libp2pNetworkOptions, type Network } from '@halley/network'
+import { lacksDescriptors } from '@halley/network/machine'
 import { type Input, Node, type NodeOptions, Proofs } from '@halley/request-path'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
@@ -138,7 +139,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     stores,
     addressBook
   }
-  closers.push(health.begin({ ...monitored, watch }))
+  closers.push(health.begin({ ...monitored, watch, lacksDescriptors }))
   let isLeaving = false
   const running = runningNode({
     ...opened,
@@ -187,7 +188,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   const { storage, versionsFile, addressBook, electorate } = opened
   const onStalled = (isPresent: boolean): void =>
     feed({ type: 'node.symptom', symptom: 'sandbox', isPresent })
-  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings, onStalled), onStalled)
+  const sandbox = new SandboxOnDemand((report) => startSandbox(options, settings, report), onStalled)
   closers.push(() => sandbox.close())
 
   const poster = await posterOf(destinations)

@@ -390,8 +390,8 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
   const { code, message } = error as NodeJS.ErrnoException
   let why = message
   if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
-  if (code === 'ECONNRESET' && node.startsWith('http:'))
-    why = `${message}; a node with TLS has an https address`
+  if (code === 'ECONNRESET') why += '; the node may be short of file descriptors (see its log)'
+  if (code === 'ECONNRESET' && node.startsWith('http:')) why += '; a node with TLS has an https address'
   if (code === ABORTED) why = 'it has stopped answering'
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))

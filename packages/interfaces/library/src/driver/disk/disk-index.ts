@@ -1,6 +1,7 @@
 // Reads the storage's index of copies (dht/model/src/stored/index-entry.ts). It has each copy's digest, ordered by the key's hash. The node
 // reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
 
+import { guarded } from '@halley/clock'
 import { type Counters, EVERY_N } from '@halley/local-client'
 import {
   type IndexEntry,
@@ -24,6 +25,9 @@ const BATCH = 1_000
 /** Entries that are read for one page, at most. */
 const MAX_SCANNED = 4_096
 
+/** Anti-entropy needs the whole index, so a batch that could not be read is tried again after this time. */
+const RETRY_MS = 30_000
+
 /** Feeds the cores the whole index, a batch at a time. Corrupt entries are counted and skipped. */
 export function feedIndex(
   storage: Storage,
@@ -31,6 +35,7 @@ export function feedIndex(
   feed: (input: Input) => void,
   after?: Uint8Array
 ): void {
+  const feedFrom = guarded((key: Uint8Array) => feedIndex(storage, counters, feed, key))
   const found: Entry[] = []
   const onCorrupt = (): void => counters.add('corruptIndexEntries')
   try {
@@ -38,6 +43,8 @@ export function feedIndex(
   } catch (error) {
     // The node was stopped while it read its index.
     if (error instanceof StorageError && error.code === 'CLOSED') return
+    // A failure of the first batch fails the node's start.
+    if (after !== undefined) setTimeout(feedFrom, RETRY_MS, after).unref()
     throw error
   }
   const last = found.length < BATCH
@@ -47,7 +54,7 @@ export function feedIndex(
     .filter((entry) => entry !== undefined)
   for (const { n } of entries) noteN(storage, n)
   feed({ type: 'storage.indexed', entries, last })
-  if (!last) setImmediate(() => feedIndex(storage, counters, feed, (found.at(-1) as Entry).key))
+  if (!last) setImmediate(() => feedFrom((found.at(-1) as Entry).key))
 }
 
 /** Answers `storage.list`. Corrupt entries are skipped. */

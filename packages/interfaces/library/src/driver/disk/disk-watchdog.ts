@@ -18,9 +18,13 @@ const LATE_POLL_MS = 10
 /** A compaction makes writes wait for its last step, and competes with them for the disk. Time counts this much less meanwhile. */
 const COMPACTION_DIVISOR = 10
 
-/** A disk is slow once this many commits have each taken SLOW_COMMIT_MS. One that takes less than half of that resets the count. */
+/**
+ * A disk is slow once this many commits have each taken SLOW_COMMIT_MS, or fewer have taken SLOW_TOTAL_MS together. One that takes less than half of
+ * SLOW_COMMIT_MS resets both counts.
+ */
 const SLOW_COMMITS = 10
 const SLOW_COMMIT_MS = 200
+const SLOW_TOTAL_MS = 10_000
 
 /** A disk that is not well gets a write this often, because it may get no others that would show its recovery. */
 const PROBE_MS = 1_000
@@ -37,6 +41,10 @@ export class DiskWatchdog {
   /** The time that has counted since a write last completed. */
   #waitedMs = 0
   #slowCommits = 0
+  #slowMs = 0
+  #begun = 0
+  /** How many writes had begun by the end of the last slow commit. They have waited for it, so only a later one can show that the disk is fast. */
+  #delayed = 0
   #isCompleting = false
   #isClosed = false
   #poll: NodeJS.Timeout | undefined
@@ -62,6 +70,7 @@ export class DiskWatchdog {
   }
 
   #watch(writing: Promise<void>): Promise<void> {
+    this.#begun++
     this.#inFlight++
     writing.then(this.#completed, this.#refused)
     if (this.#poll === undefined) this.#schedulePoll()
@@ -98,11 +107,20 @@ export class DiskWatchdog {
 
   readonly #committed = (): void => {
     const tookMs = this.#waitedMs
+    const ended = this.#begun - this.#inFlight
     this.#isCompleting = false
     this.#waitedMs = 0
-    if (tookMs >= SLOW_COMMIT_MS) this.#slowCommits++
-    else if (tookMs < SLOW_COMMIT_MS / 2) this.#slowCommits = 0
-    if (tookMs < DISK_HANGS_MS) this.#setPace(this.#slowCommits < SLOW_COMMITS ? 'well' : 'slow')
+    if (tookMs >= SLOW_COMMIT_MS) {
+      this.#slowCommits++
+      this.#delayed = this.#begun
+      // A single hang does not make a disk slow.
+      this.#slowMs += Math.min(tookMs, DISK_HANGS_MS)
+    } else if (tookMs < SLOW_COMMIT_MS / 2 && ended > this.#delayed) {
+      this.#slowCommits = 0
+      this.#slowMs = 0
+    }
+    const isSlow = this.#slowCommits >= SLOW_COMMITS || this.#slowMs >= SLOW_TOTAL_MS
+    if (tookMs < DISK_HANGS_MS) this.#setPace(isSlow ? 'slow' : 'well')
     clearTimeout(this.#probe)
     if (this.#pace === 'well' || this.#isClosed) return
     // `#watch` handles the probe's failure.

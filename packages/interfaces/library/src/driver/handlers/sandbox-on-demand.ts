@@ -13,10 +13,12 @@ export const SANDBOX_IDLE_MS = 300_000
 /** A stalled node may get no further handlers, so it repeats a failed creation by itself after this time. */
 const RETRY_MS = 5_000
 
+type OnStalled = (isStalled: boolean) => void
+
 export class SandboxOnDemand implements Sandbox {
-  readonly #create: () => Promise<Sandbox>
-  readonly #onStalled: (isStalled: boolean) => void
-  /** Present from a failed creation until one succeeds. */
+  readonly #create: (onStalled: OnStalled) => Promise<Sandbox>
+  readonly #onStalled: OnStalled
+  #isStalled = false
   #retry: NodeJS.Timeout | undefined
   #sandbox: Sandbox | undefined
   #starting: Promise<Sandbox> | undefined
@@ -28,9 +30,12 @@ export class SandboxOnDemand implements Sandbox {
   #closed = false
 
   /** @param create is called when a sandbox is needed and there is none */
-  constructor(create: () => Promise<Sandbox>, onStalled = (_isStalled: boolean): void => {}) {
+  constructor(create: (onStalled: OnStalled) => Promise<Sandbox>, onStalled?: OnStalled) {
     this.#create = create
-    this.#onStalled = onStalled
+    this.#onStalled = (isStalled) => {
+      this.#isStalled = isStalled
+      onStalled?.(isStalled)
+    }
   }
 
   /** Creates the sandbox ahead of the first handler. If that fails, the handler tries again and reports it. */
@@ -85,6 +90,7 @@ export class SandboxOnDemand implements Sandbox {
 
   async close(): Promise<void> {
     this.#closed = true
+    clearTimeout(this.#retry)
     await this.#starting?.catch(() => undefined)
     await this.#end()
   }
@@ -104,22 +110,22 @@ export class SandboxOnDemand implements Sandbox {
       return await this.#starting
     } catch (error) {
       clearTimeout(this.#retry)
-      this.#retry = setTimeout(() => this.warmUp(), RETRY_MS).unref()
+      if (!this.#closed) this.#retry = setTimeout(() => this.warmUp(), RETRY_MS).unref()
       this.#onStalled(true)
       return failed('SANDBOX_FAULT', `the sandbox could not begin: ${String(error)}`)
     }
   }
 
   async #createSandbox(): Promise<Sandbox> {
-    this.#sandbox = await this.#create()
-    if (this.#retry !== undefined) this.#onStalled(false)
-    this.#retry = undefined
+    this.#sandbox = await this.#create(this.#onStalled)
+    if (this.#isStalled) this.#onStalled(false)
     this.#idleTimer = setInterval(() => this.#closeIfIdle(), SANDBOX_IDLE_MS).unref()
     return this.#sandbox
   }
 
   #closeIfIdle(): void {
-    if (!this.#wasUsed && this.#inFlight === 0) void this.#end()
+    // A stalled sandbox is idle because the node has stepped aside. It stays open, because only it can tell when its workers run again.
+    if (!this.#wasUsed && this.#inFlight === 0 && !this.#isStalled) void this.#end()
     this.#wasUsed = false
   }
 
