@@ -41,5 +41,12 @@ export const DIFFERENCES: readonly Difference[] = [
     test,
     reason: 'It expects code that a deploy has replaced to keep answering gets.'
   })),
+  ...[
+    { file: 'packages/interfaces/library/test/at-rest.test.ts', test: 'the health checks' },
+    { file: 'packages/interfaces/library/test/visitor-counts.test.ts' }
+  ].map((tests) => ({
+    ...tests,
+    reason: 'It gives a private module a mock of the cores, which lacks their new part `stalls`.'
+  })),
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]

@@ -81,8 +81,9 @@ function change(diary: Diary, now: Millis, seed: string) {
   // To give a part the value that it may have already is no change.
   if (latest.includes(value)) return {}
   const state = withNote(diary, part, value, seed)
-  if (part === 'lifetime') return { state: { ...state, replication: { lifetime: value * LIFETIME_STEP_MS } } }
-  if (part === 'quorum') return { state: { ...state, replication: { r: value } } }
+  const choosing = (replication: Value) => ({ state: { ...state, replication } })
+  if (part === 'lifetime') return choosing({ lifetime: value * LIFETIME_STEP_MS })
+  if (part === 'quorum') return choosing({ r: value })
   if (value === UNSET) return { state, timers: [{ type: 'clear', name: part }] as const }
   return { state, timers: [{ type: 'set', name: part, at: value, on: 'primary' }] as const }
 }
