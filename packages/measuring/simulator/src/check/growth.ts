@@ -12,8 +12,9 @@
 import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
-import type { Checker, Stored, Story, Violation } from './story.ts'
+import type { Checker, Stored, Violation } from './story.ts'
 import {
+  derivedVersions,
   EVER_MS,
   forgetsWithin,
   holds,
@@ -21,14 +22,13 @@ import {
   knowsAll,
   mayResurrect,
   nameOf,
-  supersedes,
-  writtenVersions
+  supersedes
 } from './versions.ts'
 
 export const growth: Checker = function* (story, plan) {
   const absences = new Absences(story, plan)
   const disks = new Map<string, ObjectRecord>()
-  const derived = derivedVersions(story)
+  const derived = derivedVersions(story.only('sent', 'stored'))
   for (const event of story.only('damaged', 'stored')) {
     if (event.type === 'damaged' || event.forgotten === true) disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
@@ -39,19 +39,6 @@ export const growth: Checker = function* (story, plan) {
     if (plan.world.node.isOpenNetwork === true && isRivalOf(before, record)) continue
     yield* shrunk(before, event as Stored, plan, derived)
   }
-}
-
-/**
- * The names of the versions that nodes have derived. The disks alone do not tell: a replica of 0.3.0 stores a version without its lineage, and
- * at the others it may yield before it is stored.
- */
-function derivedVersions(story: Story): Set<string> {
-  const derived = new Set<string>()
-  for (const { key, version } of writtenVersions(story.only('sent', 'stored'))) {
-    const { dot, lineage } = version
-    if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot)) derived.add(nameOf(key, dot))
-  }
-  return derived
 }
 
 function* shrunk(

@@ -18,7 +18,7 @@ import { LEDGER, type Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf } from './tags.ts'
-import { maxClockSkew, mayResurrect, nameOf } from './versions.ts'
+import { derivedVersions, maxClockSkew, mayResurrect, nameOf } from './versions.ts'
 
 export const once: Checker = (story, plan) => [...ledgerRuns(story, plan), ...blindDeletes(story)]
 
@@ -75,7 +75,8 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
   /** The vector of the record in which a call first took effect. */
   const firstRuns = new Map<string, VersionVector>()
   const violations = new Map<string, Violation>()
-  const seen = new Set<string>()
+  // A stored merge that needs no onMerge repeats a state, with the name of its last call, but runs nothing.
+  const seen = derivedVersions(story.only('sent', 'stored'))
   /** The record in which a node first showed a version that a call had made, by `node call`. */
   const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
   const checkRecord = (node: NodeId, record: ObjectRecord, at: Millis): void => {

@@ -160,3 +160,16 @@ export function* writtenVersions(events: readonly TraceEvent[]) {
     for (const version of record?.siblings ?? []) yield { node: event.node, key, version }
   }
 }
+
+/**
+ * The names of the versions that nodes have derived. The disks alone do not tell: a replica of 0.3.0 stores a version without its lineage, and
+ * at the others it may yield before it is stored.
+ */
+export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
+  const derived = new Set<string>()
+  for (const { key, version } of writtenVersions(events)) {
+    const { dot, lineage } = version
+    if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot)) derived.add(nameOf(key, dot))
+  }
+  return derived
+}
