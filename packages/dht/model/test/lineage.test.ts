@@ -12,6 +12,7 @@ import {
   type ObjectRecord,
   type Sibling
 } from '../src/record/record.ts'
+import { withVotes } from '../src/record/seniority.ts'
 import { liveSiblings, ownQuorum } from '../src/record/siblings.ts'
 import { covers, type Dot } from '../src/record/version.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
@@ -102,6 +103,18 @@ describe('a stored merge', () => {
   })
 
   it('replaces the idle ticks of its versions', () => assert.equal(met(merged, IDLE), 'd1=xz!timer'))
+})
+
+it('two merges of rivals, each in favour of another, do not cancel each other out', () => {
+  const rival = after(EMPTY_RECORD, 'c', 'z!timer#1')
+  const votedBy = (voter: string, held: ObjectRecord) =>
+    withVotes(merge(FIRST, rival), held, { voter, n: 3, now: 0 })
+  const forFirst = after(votedBy('d', FIRST), 'd', 'xz!timer', 'unchanged')
+  const seen = votedBy('e', rival)
+  assert.equal(met(forFirst, after(seen, 'e', 'xz!timer#1', 'unchanged')), 'd1=xz!timer e1=xz!timer')
+  // The first merge may also arrive while the second one runs.
+  const edit = editOf(seen, 'xz!timer#1', 'unchanged')
+  assert.equal(applyEdits(merge(seen, forFirst), actor('e'), [edit], 0, seen).siblings.length, 2)
 })
 
 it('a write and a tick are concurrent if one has arrived since the other read the object', () => {

@@ -175,6 +175,23 @@ export function yieldTo<V extends Version>(
     .map((version) => withoutWrites(version, (write) => isGone(write, writes)))
 }
 
+/**
+ * The concurrent versions of two sides that would cancel each other out, and so have to stay. While the votes on two rivals (seniority.ts) are still
+ * coming in, two nodes may each merge them in favour of another. Each merge then seems to have superseded the write that the other continues.
+ *
+ * @param left what is left of both sides after they have yielded
+ */
+export function cancelledOut<V extends Version>(
+  ours: readonly V[],
+  theirs: readonly V[],
+  left: readonly V[]
+): V[] {
+  const hasVanished = (version: V): boolean =>
+    derivationOf(version)?.isChanged === true && !left.some(({ born }) => born === version.born)
+  if (!ours.some(hasVanished) || !theirs.some(hasVanished)) return []
+  return [...ours, ...theirs].filter(hasVanished)
+}
+
 /** Drops the derived versions that continue no write any more, or makes them remnants. */
 export function withoutOrphans<V extends Version>(versions: V[]): V[] {
   if (!versions.some(isRemnant)) return versions

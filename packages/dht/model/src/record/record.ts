@@ -13,6 +13,7 @@ import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { type Basis, HISTORY, type History, nextHistory } from './history.ts'
 import {
+  cancelledOut,
   LINEAGE,
   type Lineage,
   lineageOfDerived,
@@ -142,9 +143,15 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
     if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))
       survivors.set(dotKey(sibling.dot), sibling)
   }
-  const siblings = withoutOrphans([...survivors.values()]).sort(bySiblingDot)
+  const siblings = withoutOrphans([...survivors.values()])
+  siblings.push(...cancelledOut(unknownTo(b, a.siblings), unknownTo(a, b.siblings), siblings))
+  siblings.sort(bySiblingDot)
   const times = join(a.times ?? {}, b.times ?? {})
   return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, SIZE_PRUNING)
+}
+
+function unknownTo({ context }: ObjectRecord, versions: readonly Sibling[]): Sibling[] {
+  return versions.filter(({ dot }) => !covers(context, dot))
 }
 
 /** Keeps a merged vector small enough to be stored and sent. */
@@ -224,11 +231,12 @@ export function applyEdits(
     edited = [...edited, withLineage(withHistory({ ...content, dot }, edit), edit, parents, seen)]
   }
   // The edits are concurrent with all that the record has learnt since they were made.
-  const made = edited.filter(({ dot }) => !covers(record.context, dot))
+  const made = unknownTo(record, edited)
   const siblings = withoutOrphans([
     ...yieldTo(kept, { context: seen.context, siblings: edited }),
     ...yieldTo(made, record)
   ])
+  siblings.push(...cancelledOut(unknownTo(seen, kept), made, siblings))
   return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
 }
 
