@@ -89,6 +89,31 @@ it('replicas purge and place a record by the settings that count', () => {
   assert.deepEqual([endOfLife(both), ownQuorum(both)], [9, quorum])
 })
 
+it('a merged lifetime yields only to a later change by the side that it came from', () => {
+  const short = write(FIRST, 1, { expiresAt: 20 })
+  const long = write(FIRST, 2, { expiresAt: 30 })
+  const merged = write(merge(short, long), 3, {})
+  const endWith = (other: ObjectRecord) => endOfLife(merge(merged, write(other, 4, { expiresAt: 10 })))
+  assert.deepEqual([endWith(short), endWith(long)], [30, 10])
+})
+
+it('a second change of the quorum beats the first', () => {
+  const first = write(FIRST, 1, { quorum: { n: 4, r: 2, w: 2 } })
+  const second = write(first, 2, { quorum: { n: 5, r: 3, w: 3 } })
+  assert.equal(ownQuorum(merge(second, write(first, 3, state('letter'))))?.n, 5)
+})
+
+it('an upgrade yields to the upgraded write of the other side, also after a renewal', () => {
+  const code = sibling('a1=x!get').code!
+  const deployed = write(write(FIRST, 2, { code, ...state('X') }), 2, { timers: [timer(2)] })
+  assert.deepEqual(met(deployed, write(LETTER, 1, { code, ...state('LETTER') })), ['LETTER 2'])
+})
+
+it('a put of signed code stays apart from a concurrent write to the unsigned code', () => {
+  const signed = write(FIRST, 2, { code: { ...FIRST.siblings[0]!.code!, signature: 'signed' } })
+  assert.deepEqual(met(signed, LETTER), ['letter 1', 'x 1'])
+})
+
 it('two equal changes do not yield to a version that continues only one of them', () => {
   const twin = write(FIRST, 2, state('letter'))
   const both = write(merge(LETTER, twin), 3, {})
