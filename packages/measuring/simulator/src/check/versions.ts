@@ -152,7 +152,7 @@ export function authorsIn(events: readonly TraceEvent[]): Map<string, NodeId> {
 }
 
 /** Each version that a node stores, or sends in a write. */
-export function* writtenVersions(events: readonly TraceEvent[]) {
+function* writtenVersions(events: readonly TraceEvent[]) {
   for (const event of events) {
     const message = event.type === 'sent' ? (event.original ?? event.message) : undefined
     const written = message?.type === 'write' ? message : undefined
