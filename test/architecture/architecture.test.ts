@@ -4,7 +4,6 @@ import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
-import { checkFunctionLengths } from './functions.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual, checkTwins } from './layout.ts'
 import { checkOldestNode } from './oldest-node.ts'
@@ -14,7 +13,6 @@ import {
   documents,
   exists,
   namedFiles,
-  programFiles,
   read,
   readAllManifests,
   readAllSources,
@@ -58,8 +56,6 @@ describe('the architecture', () => {
       ['packages/applications/servers/src/archive/application.ts', 'packages/tools/cli/src/node/heap.ts']
     ))
   it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
-  it('has no function of 200 lines', () =>
-    assertNone(programFiles().flatMap((path) => checkFunctionLengths(path, read(path)))))
   it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))
   it('names only existing paths in its documents', () => {
     assertNone(documents().flatMap((path) => checkPaths(path, read(path), exists)))

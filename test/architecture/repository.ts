@@ -32,7 +32,7 @@ export function readAllSources(): Source[] {
 }
 
 /** All sources but tests, including guest code and the other files in JavaScript. */
-export function programFiles(): string[] {
+function programFiles(): string[] {
   const paths = PACKAGES.flatMap(({ folder }) => find(`${folder}/**/*.{ts,tsx,js}`))
   return paths.filter((path) => !/\/(?:test|dist)\/|\.(?:test|d)\.ts$/.test(path))
 }

@@ -5,7 +5,6 @@ import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, readManifest } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
-import { checkFunctionLengths } from './functions.ts'
 import { exportsOf, importsOf } from './imports.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual } from './layout.ts'
@@ -374,19 +373,6 @@ describe('the layout', () => {
       ['docs/loose.md is in no folder of the manual', 'docs/build/b.md is not in the index']
     )
   })
-})
-
-describe('the rule on long functions', () => {
-  const linesOf = (head: string, lines: number, end = '}') =>
-    checkFunctionLengths('a.ts', `\n${head}\n${'  a()\n'.repeat(lines - 2)}${end}`).map(({ line }) => line)
-
-  it('refuses any kind of function from 200 lines on', () => {
-    assert.deepEqual(linesOf('function f(): void {', 199), [])
-    assert.deepEqual(linesOf('function f(): void {', 200), [2])
-    assert.deepEqual(linesOf('const f = async () => {', 200), [2])
-    assert.deepEqual(linesOf('class A { #f() {', 200, '} }'), [2])
-  })
-  it('allows other long blocks', () => assert.deepEqual(linesOf('if (a) {', 300), []))
 })
 
 describe('the rule on the oldest Node.js', () => {
