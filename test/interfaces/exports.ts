@@ -8,6 +8,9 @@ import {
   TypeFormatFlags
 } from 'typescript/sync'
 
+/** By default, the compiler replaces the end of a long type with `...`. */
+const WHOLE = TypeFormatFlags.NoTruncation
+
 /** An export, or a member of one. */
 export interface Described {
   readonly name: string
@@ -31,13 +34,17 @@ export interface Export extends Described {
   /** The entry point, such as `halley-dht/client`. */
   readonly module: string
   readonly isType: boolean
+  /** The parameters of a generic type, such as `<Functions>`. Otherwise it is empty. */
+  readonly typeParameters: string
   readonly members: readonly Member[]
 }
 
 export function describeExport(checker: Checker, module: string, name: string, target: Sign): Export {
   const isType = (target.flags & SymbolFlags.Type) !== 0
   const type = isType ? checker.getDeclaredTypeOfSymbol(target) : checker.getTypeOfSymbol(target)
-  const described = describe(checker, name, target, type)
+  const reference = isType && type !== undefined ? checker.typeToString(type, undefined, WHOLE) : ''
+  const typeParameters = reference.startsWith(`${name}<`) ? reference.slice(name.length) : ''
+  const described = { ...describe(checker, name, target, type), typeParameters }
   const membersOf = (of: Type | undefined, prefix = ''): Member[] =>
     (of?.isObjectType() || of?.isIntersectionType() ? checker.getPropertiesOfType(of) : [])
       .filter(isPublic)
@@ -66,9 +73,8 @@ function describe(checker: Checker, name: string, symbol: Sign, type: Type | und
   const [declared] = symbol.declarations
   const isAlias = (symbol.flags & SymbolFlags.TypeAlias) !== 0
   const isOptional = (symbol.flags & SymbolFlags.Optional) !== 0
-  const text =
-    type &&
-    checker.typeToString(type, undefined, isAlias ? TypeFormatFlags.InTypeAlias : TypeFormatFlags.None)
+  const format = isAlias ? WHOLE | TypeFormatFlags.InTypeAlias : WHOLE
+  const text = type && checker.typeToString(type, undefined, format)
   return {
     name,
     declaration: `${declared?.path}:${declared?.index}`,
@@ -81,7 +87,7 @@ function describe(checker: Checker, name: string, symbol: Sign, type: Type | und
 
 function signaturesOf(checker: Checker, name: string, type: Type | undefined, kind: SignatureKind): string[] {
   return (type === undefined ? [] : checker.getSignaturesOfType(type, kind)).map(
-    (signature) => name + checker.signatureToString(signature).replace(/^new /, '')
+    (signature) => name + checker.signatureToString(signature, undefined, WHOLE).replace(/^new /, '')
   )
 }
 

@@ -70,7 +70,15 @@ describe('interfaces', () => {
 })
 
 describe('reference pages', () => {
-  for (const { path, text } of makePages(promised(now), surveyed))
+  const pages = makePages(promised(now), surveyed)
+
+  it('cut no type short', () => {
+    // Three dots are no omission in a rest parameter, `...args`, or in a command's usage, `[keys...]`.
+    const omissions = pages.flatMap(({ text }) => text.match(/(?<!\w)\.\.\.(?![\w[]).*/g) ?? [])
+    assert.deepEqual(omissions, [])
+  })
+
+  for (const { path, text } of pages)
     it(`${basename(path)} is as the code has it`, () => {
       const isCurrent = existsSync(path) && readFileSync(path, 'utf8') === text
       assert.ok(isCurrent, `${path} is out of date: \`npm run interfaces\` regenerates it`)

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Described, Export, Member } from '../exports.ts'
+import { layOut } from './declaration-layout.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 
 /** What each entry point has, in the order of the index. A type that several export is described under the first. */
@@ -109,7 +110,7 @@ function identityOf({ declaration, name, type, isOptional, text }: Member): stri
 }
 
 function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string, Export>): string[] {
-  const { name, isType, signatures, members, type } = one
+  const { name, signatures, members } = one
   const methods = members.filter(isMethod)
   const own = methods.filter(({ declaration }) => anchors.get(declaration)?.of === one)
   const inherited = methods.filter((method) => !own.includes(method))
@@ -121,10 +122,9 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
   const properties = members.filter(
     (member) => !isMethod(member) && !linked.some(([, shared]) => shared.includes(member))
   )
-  const definition = isType ? `type ${name} = ${type}` : `const ${name}: ${type}`
   return [
     heading('##', one, rankOf(one) === 0 ? `${name}()` : name, anchors),
-    code(signatures.length + members.length > 0 ? signatures : [definition]),
+    code(signatures.length + members.length > 0 ? signatures : [definitionOf(one)]),
     prose(one).join('\n\n'),
     properties.length === 0
       ? ''
@@ -132,7 +132,7 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
           ['property', 'type', 'meaning'],
           properties.map((property) => [
             nameOf(property),
-            `\`${property.type.replaceAll('`', "'")}\``,
+            `\`${simplified(property.type).replaceAll('`', "'")}\``,
             prose(property).join(' ')
           ])
         ),
@@ -146,6 +146,12 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
       ...prose(method)
     ])
   ]
+}
+
+function definitionOf({ name, isType, type, typeParameters }: Export): string {
+  if (!isType) return `const ${name}: ${type}`
+  // The compiler prints an interface without public members as its own name.
+  return type === name + typeParameters ? `interface ${type}` : `type ${name}${typeParameters} = ${type}`
 }
 
 function nameOf({ name, isOptional }: Member): string {
@@ -162,14 +168,25 @@ function linkTo({ name, declaration }: Described, anchors: Anchors): string {
 }
 
 function code(lines: readonly string[]): string {
-  return lines.length === 0 ? '' : `\`\`\`typescript\n${lines.join('\n')}\n\`\`\``
+  return lines.length === 0
+    ? ''
+    : `\`\`\`typescript\n${lines.map(simplified).flatMap(layOut).join('\n')}\n\`\`\``
+}
+
+/** Drops a default type argument, and shows the type of a constant sentence as `string`, instead of repeating the sentence. */
+function simplified(type: string): string {
+  return type
+    .replaceAll('Uint8Array<ArrayBufferLike>', 'Uint8Array')
+    .replace(/"(?:[^"\\]|\\.)*"/g, (literal) => (literal.split(' ').length > 2 ? 'string' : literal))
 }
 
 /** The paragraphs of a doc comment. */
 function prose({ text, tags }: Described): string[] {
   const notes = tags.flatMap(({ name, text = '' }) => {
     if (name === 'param') return sentence(text.replace(/^_?(\w+)\s+/, '`$1`: '))
-    return ['returns', 'throws', 'deprecated'].includes(name) ? sentence(`${name} ${text}`) : []
+    return ['returns', 'throws', 'deprecated'].includes(name)
+      ? sentence(`${name} ${text.replace(', …', ' and others')}`)
+      : []
   })
   return [text, ...new Set(notes)].filter((part) => part !== '')
 }
