@@ -89,7 +89,7 @@ test('with more than twenty connections, only a silent one is pinged often, and 
   sendHeartbeats(host as never, { ...tuned({}), heartbeatMs: 1_000 })
   const open = () => {
     const [below, times] = [new EventTarget(), [] as number[]]
-    const connection = Object.assign(new EventTarget(), { timeline: { open: 0 } })
+    const connection = Object.assign(new EventTarget(), { timeline: { open: 0 }, log() {} })
     const hear = () => below.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(1) }))
     // Pings without a pause would otherwise block the event loop.
     const ping = async () => hear() && assert.ok(times.push(performance.now()) < 100)
@@ -120,6 +120,7 @@ test('a connection whose multiplexer has no pings is checked with a stream', asy
   const connection = await near.dial(far.getMultiaddrs())
   assert.ok(byTimeline.delete(connection.timeline))
   for (let count = 0; count < 10; count++) await ping(connection, 60_000)
+  await Promise.all(Array.from({ length: 5 }, () => ping(connection, 60_000)))
   await far.unhandle(PING_PROTOCOL)
   await ping(connection, 60_000)
   await far.stop()

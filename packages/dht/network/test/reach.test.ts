@@ -3,18 +3,15 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { after, describe, it } from 'node:test'
 import type { PeerId } from '@libp2p/interface'
-import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
 import { until } from '../../../../test/support/wait.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import type { Network } from '../src/port.ts'
-import { DIAL_BACK_PROTOCOL, MOVED_PROTOCOL, RELAY_PROTOCOL } from '../src/protocol.ts'
+import { DIAL_BACK_PROTOCOL, RELAY_PROTOCOL } from '../src/protocol.ts'
 import { addressesToTry } from '../src/reach/direct-upgrades.ts'
 import { JsonChannel } from '../src/reach/json-channel.ts'
-import { Moves } from '../src/reach/moves.ts'
 import { OwnNetworks } from '../src/reach/own-networks.ts'
 import { type DialBackResult, Reachability, verdictOf } from '../src/reach/reachability.ts'
 import { BandwidthLimit, Relay } from '../src/reach/relay.ts'
@@ -204,37 +201,6 @@ describe('a node behind a relay', () => {
       const parsed = addresses.map((address) => multiaddr(address))
       assert.deepEqual(addressesToTry(parsed, own).map(String), expected)
     })
-})
-
-describe('a machine that moves', () => {
-  it('gives up connections whose peers are silent then, and tells the peers when it is back', async (t) => {
-    const [laptop, silent, other] = await Promise.all([plainHost(), plainHost(), plainHost()])
-    t.after(() => Promise.all([laptop, silent, other].map((host) => host.stop())))
-    await Promise.all([laptop, silent, other].map((host) => host.start()))
-    await silent.unhandle(PING_PROTOCOL)
-    await silent.handle(PING_PROTOCOL, () => {})
-    const { promise: isTold, resolve: told } = Promise.withResolvers<void>()
-    await silent.handle(MOVED_PROTOCOL, () => told())
-    const [dead, alive] = await Promise.all([
-      laptop.dial(silent.getMultiaddrs()),
-      laptop.dial(other.getMultiaddrs())
-    ])
-    const givenUp: string[] = []
-    const moves = new Moves(
-      laptop,
-      () => {},
-      (peer) => givenUp.push(peer),
-      () => []
-    )
-    t.after(() => moves.stop())
-    moves.check(
-      new OwnNetworks({ ...networkInterfaces(), lan: [{ ...lan, family: 'IPv4', internal: false }] })
-    )
-    await until(() => dead.status !== 'open', 'the end of the dead connection')
-    assert.deepEqual([givenUp, alive.status], [[silent.peerId.toString()], 'open'])
-    moves.onAdmitted(await laptop.dial(silent.getMultiaddrs()))
-    await isTold
-  })
 })
 
 describe('the verdict', () => {

@@ -50,7 +50,7 @@ export function encrypter(components: Components): ConnectionEncrypter {
   const secure =
     (end: keyof typeof ENDS) =>
     async (given: MessageStream, options?: SecureConnectionOptions): Promise<SecuredConnection> => {
-      const raw = given instanceof Proposing ? given.raw : given
+      const raw = given instanceof Proposing ? given.below : given
       const { messages, sends, receives } = ENDS[end]
       let keys: ReturnType<typeof channelCrypto.getHKDF> | undefined
       const handshaker = noiseWith((chainingKey, material) => {

@@ -1,4 +1,5 @@
-// Pings each connection regularly, to measure its round trip and to notice a peer that has vanished silently.
+// Decides whether a connection is alive: it is dead if nothing at all arrives while a ping waits for its answer (`checkAlive`). Each connection is
+// checked regularly, which also measures its round trip. peers/silence.ts and reach/moves.ts ask for further checks.
 //
 // libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates of the peer store. And it pings all
 // connections at once, which stalls a node with twenty peers for a tenth of a second. These pings are single frames of the stream
@@ -32,8 +33,9 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
     connections++
     const closed = new AbortController()
     connection.addEventListener('close', () => closed.abort(), { once: true })
-    const giveUp = (error: unknown): void => hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
-    beat(connection, tuning, isCrowded, closed.signal).catch(giveUp)
+    beat(connection, tuning, isCrowded, closed.signal).catch((error: unknown) =>
+      connection.log('no more heartbeats - %e', error)
+    )
     // A connection with bulk data gets an early ping, because yamux widens its flow-control windows only once it knows the round trip. Other connections do
     // not, since each widening costs a message.
     let bytes = 0
@@ -41,9 +43,32 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
       bytes += data.byteLength
       if (bytes < BULK_BYTES) return
       stopCounting()
-      ping(connection, tuning.heartbeatMs + tuning.dialTimeoutMs).catch(giveUp)
+      void checkAlive(connection, tuning.heartbeatMs + tuning.dialTimeoutMs)
     })
   })
+}
+
+interface CheckEvents {
+  /** Called when anything arrives during the check. */
+  readonly onBytes?: () => void
+  /** Called just before this check closes the connection. */
+  readonly onDead?: () => void
+}
+
+/** Pings the peer, and closes the connection if it is silent for `timeoutMs` before the answer comes. Resolves to whether it is alive. */
+export async function checkAlive(
+  connection: Connection,
+  timeoutMs: number,
+  { onBytes, onDead }: CheckEvents = {}
+): Promise<boolean> {
+  try {
+    await ping(connection, timeoutMs, onBytes)
+    return true
+  } catch (error) {
+    if (connection.status === 'open') onDead?.()
+    hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
+    return false
+  }
 }
 
 /**
@@ -84,17 +109,19 @@ async function openStream(connection: Connection, signal: AbortSignal): Promise<
     const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
     await stream.close({ signal })
   } catch (error) {
-    if (!isUnsupportedProtocol(error)) throw error
+    // libp2p counts the streams of a protocol only after the peer has answered.
+    const isOneTooMany = (error as Error).name === 'TooManyOutboundProtocolStreamsError'
+    if (!isOneTooMany && !isUnsupportedProtocol(error)) throw error
   }
 }
 
-/** Rejects when a ping fails, or the connection has closed. Hanging up then does nothing. */
+/** Resolves when the connection is found dead, and rejects when `signal` aborts. */
 async function beat(
   connection: Connection,
   { heartbeatMs, dialTimeoutMs }: NetworkTuning,
   isCrowded: () => boolean,
   signal: AbortSignal
-): Promise<never> {
+): Promise<void> {
   let heardAt = steadyMs()
   let pingedAt = heardAt - heartbeatMs * Math.random()
   const jitter = SILENT_FOR.jitter * Math.random()
@@ -107,7 +134,8 @@ async function beat(
     const now = steadyMs()
     if (now < dueAt) await pause(dueAt - now, undefined, { signal, ref: false })
     else {
-      await ping(connection, dialTimeoutMs)
+      const isAlive = await checkAlive(connection, dialTimeoutMs)
+      if (!isAlive) return
       pingedAt = steadyMs()
       connection.rtt = Math.round(pingedAt - now)
     }

@@ -5,7 +5,7 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 
 /** Passes on writes, pauses and its end to the stream below. It yields only what `onData` is given. */
 export class Layer extends AbstractMessageStream {
-  protected readonly below: MessageStream
+  readonly below: MessageStream
 
   constructor(below: MessageStream) {
     const { log, direction, inactivityTimeout, maxReadBufferLength } = below

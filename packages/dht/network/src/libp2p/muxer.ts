@@ -8,6 +8,7 @@
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { Layer } from './layer.ts'
 
 const HELD_BACK_BYTES = 32 * 1024
 /** Updates are held back for this many streams of a connection. There is a limit because the end of a stream is not noticed here. */
@@ -24,6 +25,7 @@ const GO_AWAY = 3
 interface Multiplexed {
   /** Yamux has pings, which libp2p's type of a multiplexer lacks. */
   readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
+  /** The transport below the encryption. On a slow line, its bytes arrive seconds before an encrypted message is complete. */
   readonly below: MessageStream
 }
 
@@ -47,7 +49,8 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
     createStreamMuxer(connection) {
       connection.send = withFewerUpdates(withJoinedFrames(connection))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
-      byTimeline.set(connection.timeline, { muxer: created, below: connection })
+      const below = connection instanceof Layer ? connection.below : connection
+      byTimeline.set(connection.timeline, { muxer: created, below })
       return created
     }
   })

@@ -49,8 +49,6 @@ function optimistic(muxer: StreamMuxer): StreamMuxer {
 
 /** What libp2p is given of a dialled transport while it selects the encryption. It gets its echo at once. */
 export class Proposing extends Layer {
-  readonly raw = this.below
-
   constructor(raw: MessageStream, protocol: string) {
     super(raw)
     expectEcho(raw, protocol)

@@ -1,14 +1,16 @@
-// Closes the connections to a peer that frames are sent to, if nothing arrives from it, even after a ping.
+// Has the connections to a peer checked if frames are sent to it, and nothing comes back.
 //
 // TCP doubles its pause after each retransmission. So a connection that has survived a partition of 15 s stays silent for up to 10 s more,
 // while a new one would work at once. The regular pings (libp2p/heartbeats.ts) are too rare to prevent that.
 import type { Connection, Libp2p } from '@libp2p/interface'
-import { hangUp } from '../faults.ts'
-import { ping } from '../libp2p/heartbeats.ts'
+import { checkAlive } from '../libp2p/heartbeats.ts'
 import type { NodeId } from '../port.ts'
 
 /** Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled counts only once, so the peer is not blamed. */
-const TICKS = { ping: 2, hangUp: 9, perTimeout: 10 }
+const TICKS = { checkBegins: 2, checkEnds: 9, perTimeout: 10 }
+
+/** The time that is left to a connection whose ping is overdue, once the peer has answered on a new one. */
+const REPLACED_MS = 100
 
 // Negative values in `#ticks` are marks, which last until the next tick. Deleting the entry for each frame would make the map rehash all the time.
 /** Nothing is awaited from the peer. */
@@ -58,13 +60,12 @@ export class Silence {
   }
 
   #tick(): void {
+    const checkMs = (this.#timeoutMs * (TICKS.checkEnds - TICKS.checkBegins)) / TICKS.perTimeout
     for (const [peer, before] of this.#ticks) {
       const ticks = before + 1
-      if (before < 0 || ticks === TICKS.hangUp) this.#ticks.delete(peer)
+      if (before < 0 || ticks === TICKS.checkEnds) this.#ticks.delete(peer)
       else this.#ticks.set(peer, ticks)
-      if (ticks === TICKS.ping) this.#ping(peer, this.#connectionsTo(peer))
-      if (ticks === TICKS.hangUp)
-        for (const connection of this.#connectionsTo(peer)) hangUp(connection, SILENT)
+      if (ticks === TICKS.checkBegins) this.#check(peer, this.#connectionsTo(peer), checkMs)
     }
     if (this.#ticks.size === 0) this.stop()
   }
@@ -73,25 +74,22 @@ export class Silence {
   #opened(connection: Connection): void {
     const peer = connection.remotePeer.toString()
     const older = this.#connectionsTo(peer).filter((other) => other !== connection)
-    if ((this.#ticks.get(peer) ?? 0) > TICKS.ping) for (const other of older) hangUp(other, SILENT)
+    const isOverdue = (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins
     // If the peer has closed one, its machine answers with a reset.
-    else this.#ping(peer, older)
+    this.#check(peer, older, isOverdue ? REPLACED_MS : this.#timeoutMs)
     this.heard(peer)
   }
 
-  #ping(peer: NodeId, connections: readonly Connection[]): void {
+  #check(peer: NodeId, connections: readonly Connection[], timeoutMs: number): void {
     const heard = (): void => this.heard(peer)
     for (const connection of connections)
-      ping(connection, this.#timeoutMs, heard).then(
-        heard,
-        // The connection has closed, or a later tick closes it.
-        () => {}
-      )
+      void checkAlive(connection, timeoutMs, { onBytes: heard }).then((isAlive) => isAlive && heard())
   }
 
+  /** A connection that is closing takes no pings, and may still have bytes to deliver. */
   #connectionsTo(peer: NodeId): Connection[] {
-    return this.#host.getConnections().filter(({ remotePeer }) => remotePeer.toString() === peer)
+    return this.#host
+      .getConnections()
+      .filter(({ remotePeer, status }) => status !== 'closing' && remotePeer.toString() === peer)
   }
 }
-
-const SILENT = 'no answer to frames or to a ping'

@@ -1,6 +1,8 @@
 // A snapshot of this machine's IP addresses and their subnets. NAT traversal uses it to tell local peers from remote ones, and to notice
 // when the machine has moved to another network.
-import { BlockList } from 'node:net'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { BlockList, isIPv6 } from 'node:net'
 import { LruMap } from '@halley/model'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { readInterfaces } from '../machine.ts'
@@ -8,13 +10,16 @@ import type { Endpoint } from './messages.ts'
 
 /** The size of the cache `#towards`: a node's usual limit on connections. */
 const CACHED = 1_024
+/** A socket needs some port to connect to. This is that of the discard service. */
+const ANY_PORT = 9
 
 export class OwnNetworks {
   /** The subnet of each address of this machine. */
   readonly #networks = new Map<string, BlockList>()
   /** The results of `towards`. Every peer is checked again and again, and each check of a subnet parses the address. */
   readonly #towards = new LruMap<string, { readonly own: string | undefined }>(CACHED)
-  #fingerprint = ''
+  /** The hardware address of the interface that has each address. */
+  readonly #macs = new Map<string, string>()
 
   constructor(interfaces = readInterfaces()) {
     for (const { address, cidr, family, mac } of Object.values(interfaces).flatMap((one) => one ?? [])) {
@@ -22,7 +27,7 @@ export class OwnNetworks {
       const bits = Number(cidr?.split('/')[1])
       if (Number.isInteger(bits)) neighbours.addSubnet(address, bits, family === 'IPv6' ? 'ipv6' : 'ipv4')
       this.#networks.set(address, neighbours)
-      this.#fingerprint += ` ${address} ${mac}`
+      this.#macs.set(address, mac)
     }
   }
 
@@ -51,9 +56,26 @@ export class OwnNetworks {
     return found.own
   }
 
+  /** Names the address and the interface from which this machine now sends to `ip`. Undefined if the system knows no route, or does not tell. */
+  async routeTo(ip: string): Promise<string | undefined> {
+    if (isLoopbackIp(ip)) return 'loopback'
+    const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4')
+    try {
+      // Connecting a UDP socket chooses its route, and sends nothing.
+      socket.connect(ANY_PORT, ip)
+      await once(socket, 'connect')
+      const { address } = socket.address()
+      return `${address} ${this.#macs.get(address)}`
+    } catch {
+      return undefined
+    } finally {
+      socket.close()
+    }
+  }
+
   /** Changes when the machine moves to another network, even if it has the same address there. */
   toString(): string {
-    return this.#fingerprint
+    return [...this.#macs].join(' ')
   }
 }
 

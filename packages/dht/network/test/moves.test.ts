@@ -1,0 +1,85 @@
+// Which connections a machine gives up when its interfaces change. `npm run nat` has real moves.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { until } from '../../../../test/support/wait.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
+import { tuned } from '../src/options.ts'
+import { MOVED_PROTOCOL } from '../src/protocol.ts'
+import { Moves } from '../src/reach/moves.ts'
+import { OwnNetworks } from '../src/reach/own-networks.ts'
+import { startHost } from './world.ts'
+
+/** A laptop whose peer answers no ping, just after its interfaces have changed. */
+async function afterChange(t: TestContext, route: 'kept' | 'changed') {
+  const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
+  const laptop = await startHost(t, { tuning })
+  const peer = await startHost(t, { tuning })
+  const connection = await laptop.dial(peer.getMultiaddrs())
+  const accepted = await until(() => peer.getConnections()[0], 'the connection')
+  const farEnd = byTimeline.get(accepted.timeline)!.below
+  farEnd.pause()
+  const givenUp: string[] = []
+  const moves = new Moves(
+    laptop,
+    () => {},
+    (id) => givenUp.push(id),
+    () => []
+  )
+  // Its polls would undo the change.
+  moves.stop()
+  moves.onAdmitted(connection)
+  const networks = new OwnNetworks({})
+  if (route === 'changed') t.mock.method(networks, 'routeTo', async () => 'another')
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  moves.check(networks)
+  const pass = async (ms: number): Promise<void> => {
+    await setImmediate()
+    t.mock.timers.tick(ms)
+    await setImmediate()
+  }
+  return { laptop, peer, connection, farEnd, moves, givenUp, pass }
+}
+
+test('a silent connection whose route has changed is given up soon, and the peer is told later', async (t) => {
+  const { laptop, peer, connection, moves, givenUp, pass } = await afterChange(t, 'changed')
+  await pass(2_500)
+  assert.deepEqual([connection.status, givenUp], ['aborted', [peer.peerId.toString()]])
+  t.mock.timers.reset()
+  const told = t.mock.fn()
+  await peer.handle(MOVED_PROTOCOL, () => told())
+  moves.onAdmitted(await laptop.dial(peer.getMultiaddrs()))
+  await until(() => told.mock.callCount() === 1, 'the notice')
+})
+
+test('a connection lives while bytes arrive, even those of an incomplete message', {
+  timeout: 60_000
+}, async (t) => {
+  const { connection, farEnd, pass } = await afterChange(t, 'changed')
+  for (let count = 0; count < 5; count++) {
+    await pass(900)
+    assert.equal(connection.status, 'open')
+    farEnd.send(Uint8Array.of(0xff))
+    await once(byTimeline.get(connection.timeline)!.below, 'message')
+  }
+  await pass(2_500)
+  assert.equal(connection.status, 'aborted')
+})
+
+test('a connection that keeps its route may be silent for as long as a busy one', async (t) => {
+  const { connection, pass } = await afterChange(t, 'kept')
+  await pass(14_000)
+  assert.equal(connection.status, 'open')
+  await pass(1_000)
+  assert.equal(connection.status, 'aborted')
+})
+
+test('a connection that has ended during its check says nothing about the next one', async (t) => {
+  const { laptop, peer, connection, givenUp, pass } = await afterChange(t, 'changed')
+  await pass(0)
+  connection.abort(new Error('reset'))
+  await laptop.dial(peer.getMultiaddrs())
+  await pass(2_500)
+  assert.deepEqual(givenUp, [])
+})
