@@ -254,6 +254,32 @@ it('a fallback that is cut off hands over what it acknowledged alone, but not it
   assert.deepEqual([copies(simulation, deleted), copies(simulation, alone)], [0, 2])
 })
 
+it('a former stand-in on an open network drops only its superseded copies while a home is away', () => {
+  const simulation = createSimulation({
+    nodes: 6,
+    options: { placement: 'ring', partitions: 1, graceMs: GRACE_MS, isOpenNetwork: true },
+    story: false
+  })
+  simulation.advance(20_000)
+  const [first = '', , away = '', next = '', standIn = ''] = simulation.lookup('n0', 'deleted')
+  const keys = ['deleted', 'kept']
+  const held = () => keys.filter((key) => simulation.keys(standIn).includes(key))
+  for (const node of [away, next]) simulation.crash(node)
+  simulation.advance(1_000)
+  for (const key of keys) put(simulation, first, key)
+  simulation.advance(1_000)
+  for (const node of [away, next]) simulation.restart(node)
+  simulation.advance(60_000, () => keys.every((key) => simulation.keys(away).includes(key)))
+  simulation.advance(100)
+  simulation.crash(away)
+  assert.ok(simulation.answer(simulation.delete(first, { key: 'deleted' })).ok)
+  simulation.advance(GRACE_MS / 2)
+  assert.deepEqual(held(), keys)
+  // Once the home is back, the tombstones are purged, and a get would find the stand-in's copy.
+  simulation.advance(GRACE_MS)
+  assert.deepEqual(held(), ['kept'])
+})
+
 function copies(simulation: Simulation, key: string): number {
   return versions(simulation, key).filter((count) => count > 0).length
 }

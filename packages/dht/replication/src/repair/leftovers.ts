@@ -221,7 +221,7 @@ export class Leftovers {
     return !isVisitor() && (handoff.hints.keeps(key) || leases.holds(key))
   }
 
-  // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it.
+  // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it, or it is obsolete.
   #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
     const { self, replica, vouching, standings, isPurgeable, isVisitor } = this.#init
     const { key, n } = candidate
@@ -231,6 +231,7 @@ export class Leftovers {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
+          if (confirmation === 'obsolete') return this.#confirmHomes(candidate, homes, record)
           if (confirmation === 'no' || down > 0) return this.#done()
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()

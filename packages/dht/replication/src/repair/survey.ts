@@ -35,6 +35,8 @@ export interface Survey {
   readonly isKnown: boolean
   /** A home knows that a version of the copy was superseded. */
   readonly isSuperseded: boolean
+  /** Homes that know that all its versions were superseded. */
+  readonly superseding: number
   readonly witnesses: number
   /** Homes that did not answer. */
   readonly silent: number
@@ -67,6 +69,7 @@ export function surveyHomes(
   let pending = homes.length
   let isKnown = false
   let isSuperseded = false
+  let superseding = 0
   const witnesses: NodeId[] = []
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(clientTimeOf))
@@ -75,7 +78,7 @@ export function surveyHomes(
   const reached = homes.filter((home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt))
   const end = (): void => {
     const wasDelivered = witnesses.some((home) => reached.includes(home))
-    done({ isKnown, isSuperseded, witnesses: wasDelivered ? witnesses.length : 0, silent })
+    done({ isKnown, isSuperseded, superseding, witnesses: wasDelivered ? witnesses.length : 0, silent })
   }
   if (pending === 0) end()
   for (const home of homes)
@@ -84,6 +87,7 @@ export function surveyHomes(
       else if (knowsVersionOf(known.context, record)) {
         isKnown = true
         isSuperseded ||= record.siblings.flatMap(namesOf).some((dot) => wasSuperseded(known, dot))
+        if (record.siblings.every(({ dot }) => wasSuperseded(known, dot))) superseding++
       } else if (known.since < Math.max(writtenAt, awaySince())) witnesses.push(home)
       if (--pending === 0) end()
     })

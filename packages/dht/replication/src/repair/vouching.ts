@@ -26,6 +26,8 @@
 //                                      already purged a tombstone. We cannot tell which, so it is sent nothing and asked again later. This
 //                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
 //                                      deletion that is being purged.
+//   two have superseded all of it,     The homes do not show their copies, so this node cannot merge them. It drops its copy instead,
+//   on an open network                 without waiting for the other homes.
 //
 // A copy does not count as old if it became a leftover within the grace time, as when a long partition heals, or if this node may have
 // acknowledged it alone (W = 1). For other records this rule has the same price as in long-absence.ts: the last surviving copy of an object
@@ -53,6 +55,9 @@ export interface VouchingInit extends SurveyInit {
 /** A home's answer. `ahead`: it vouches, and the copy is outdated: the home knows of later writes, or the object is gone and its deletion purged. */
 export type Confirmation = 'no' | 'yes' | 'ahead'
 
+/** The result of asking all homes. `obsolete`: no home needs the copy, not even one that is down. */
+type Verdict = Confirmation | 'obsolete'
+
 /** `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late, and knows these writes. */
 type Answer = Confirmation | 'refused' | VersionVector
 
@@ -76,9 +81,9 @@ export class Vouching {
    *
    * @param down how many more homes there are, which are down
    */
-  askAll(homes: readonly NodeId[], down: number, copy: HeldCopy, done: (all: Confirmation) => void): void {
+  askAll(homes: readonly NodeId[], down: number, copy: HeldCopy, done: (all: Verdict) => void): void {
     const { key, record } = copy
-    const { isOld, isPurgeable } = this.#init
+    const { isOld, isPurgeable, options } = this.#init
     const askEach = (sendTo: SendTo): void => {
       const answers: Answer[] = []
       if (homes.length === 0) return done('yes')
@@ -95,9 +100,10 @@ export class Vouching {
         })
     }
     if (!isOld(record) || isPurgeable(record)) return askEach('all')
-    surveyHomes(this.#init, { ...copy, homes }, ({ isKnown, witnesses, silent }) => {
+    surveyHomes(this.#init, { ...copy, homes }, ({ isKnown, superseding, witnesses, silent }) => {
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
-      if (isKnown) askEach('knowing')
+      if (options.isOpenNetwork && superseding >= WITNESSES) done('obsolete')
+      else if (isKnown) askEach('knowing')
       else if (!mayBeDeleted) askEach('all')
       else done(silent === 0 && witnesses >= WITNESSES ? 'ahead' : 'no')
     })

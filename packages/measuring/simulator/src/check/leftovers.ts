@@ -1,12 +1,13 @@
 // Checks, in a simulated run, that a node drops a leftover copy only if all homes know every write in it. A key's homes are its N replicas,
 // and a leftover is a copy at any other node.
 //
-// There are three exceptions, all about the grace time, for which tombstones are kept:
+// There are four exceptions, all about the grace time, for which tombstones are kept:
 //
 // - The object was deleted or has expired, and the grace time has passed.
 // - The copy is older than the grace time, no home knows any of its versions, and each of them has been superseded.
 // - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up
 //   ever since it was written.
+// - On an open network, the copy is older than the grace time, and two homes have superseded all its versions.
 //
 // On an open network, a home beyond the default N may also lack the copy, if another home has its writes and later ones. Such a home refuses the copy
 // just as it would if the object had lowered its N (dht/replication/src/repair/vouching.ts).
@@ -46,6 +47,10 @@ export const leftovers: Checker = function* (story, plan) {
   }
   const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
     holdsAll(home, key, record) && !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
+  const hasSupersededAll = (home: NodeId, key: Key, { siblings }: ObjectRecord): boolean => {
+    const record = disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`)
+    return record !== undefined && siblings.every(({ dot }) => supersedes(record, dot))
+  }
   for (const event of only('located', 'stored')) {
     if (event.type === 'located') lists.of(`${event.node} ${event.key}`).push(event)
     if (event.type !== 'stored') continue
@@ -72,6 +77,8 @@ export const leftovers: Checker = function* (story, plan) {
     const needed = isOpenNetwork === true && isOutdated ? homes.slice(0, quorum.n) : homes
     const missing = needed.filter((home) => !holdsAll(home, key, before))
     if (missing.length === 0) continue
+    const superseding = homes.filter((home) => hasSupersededAll(home, key, before))
+    if (isOpenNetwork && superseding.length >= WITNESSES && isOldAndSuperseded(key, before, at)) continue
     const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, before, at)
     if (mayGo && !isKnownToAny(homes, key, before)) continue
     const message = `${node} drops its copy of ${key}, though these homes lack a part of it: ${missing.join(' ')}`
