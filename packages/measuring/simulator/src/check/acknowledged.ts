@@ -7,11 +7,12 @@
 // - a delete without a context that had not finished when the put began. An attempt that its retry has overtaken counts only if its
 //   coordinator could not find the retry's receipt (once.ts).
 //
-// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes.
+// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes. A node that has just
+// started may do so with any clock, in the requests that it coordinates before a peer has told it the time.
 //
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. It is also excused if
 // some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object.
-import type { Dot, VersionVector } from '@halley/model'
+import type { Dot, Millis, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { everHeld, lostHolders } from './holders.ts'
@@ -40,6 +41,18 @@ export const acknowledged: Checker = (story, plan) => {
     const message = `${tag}, acknowledged by call ${operation.call} as ${nameOf(key, dot)}, ${missing}; lost holders: ${lost.join(' ') || 'none'}`
     return [{ check: 'acknowledged', message, at: operation.answers[0]?.at ?? operation.askedAt }]
   })
+}
+
+/** Whether the coordinator's clock had reached `time`, and no pong had shown it another clock since its start. */
+function ranOnUncheckedClock({ starts, only, clocks }: Story, operation: Operation, time: Millis): boolean {
+  const coordinator = successOf(operation)?.coordinator
+  const endedAt = endOf(operation)
+  if (coordinator === undefined || clocks.earliest(coordinator, endedAt, endedAt) < time) return false
+  const startedAt = starts.findLast(({ node, at }) => node === coordinator && at <= endedAt)?.at ?? 0
+  return !only('received').some(
+    ({ node, message, at }) =>
+      node === coordinator && message.type === 'pong' && startedAt <= at && at < operation.askedAt
+  )
 }
 
 /** Returns a function that finds out whether a write is safe: it can be read, has expired, or was superseded by a safe write. */
@@ -71,7 +84,11 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     if (request.op !== 'put' || request.expiresAt === undefined) return false
     // A version that was superseded within a shared commit has reached no disk.
     const heldUntil = tags.heldUntil(request.key, tag) ?? endOf(write)
-    return request.expiresAt <= story.clocks.latestTrusted(Math.min(heldUntil, story.endedAt))
+    const { key, expiresAt } = request
+    if (expiresAt <= story.clocks.latestTrusted(Math.min(heldUntil, story.endedAt))) return true
+    return (byKey.get(key) ?? [])
+      .filter((other) => endOf(other) >= write.askedAt && other.askedAt <= heldUntil)
+      .some((other) => ranOnUncheckedClock(story, other, expiresAt))
   }
 
   function supersedes(by: Operation, write: Operation, dot: Dot): boolean {

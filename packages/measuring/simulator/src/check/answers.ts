@@ -4,6 +4,7 @@
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { isCalm, LEDGER, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum } from './homes.ts'
+import { wasPassedOnUnmarked } from './older-peers.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { hasClockJump, nameOf } from './versions.ts'
@@ -109,11 +110,14 @@ export const available: Checker = (story, plan) => {
 }
 
 /**
- * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two nodes that have written the ledger. One of them
- * may have written again during the attempt, or a node may be of the previous release, which clears nothing.
+ * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). The clearance may not have reached the next home.
+ * Otherwise it takes two nodes that have written the ledger. One of them may have written again during the attempt, or a node may be of the previous
+ * release, which clears nothing.
  */
-function mayStayInDoubt({ stores, authors, byCall }: Story, plan: Plan, call: number): boolean {
+function mayStayInDoubt(story: Story, plan: Plan, call: number): boolean {
+  const { stores, authors, byCall } = story
   const attempt = byCall.get(call) as Operation
+  if (wasPassedOnUnmarked(story, plan, attempt)) return true
   const writes = stores.filter(({ key, at }) => key === LEDGER && at <= endOf(attempt))
   const dots = writes.flatMap(({ record }) => record.siblings.map(({ dot }) => nameOf(LEDGER, dot)))
   if (new Set(dots.map((dot) => authors.get(dot))).size < 2) return false

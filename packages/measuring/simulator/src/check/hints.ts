@@ -7,6 +7,7 @@
 // 3. Copies are kept for homes of the key only.
 
 import {
+  type Actor,
   compareMembers,
   EMPTY_RECORD,
   type Key,
@@ -22,7 +23,7 @@ import { type Plan, quorumOf } from '../plan/plan.ts'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { EventOf, TraceEvent } from '../world/trace.ts'
 import type { Checker, Story } from './story.ts'
-import { AHEAD, knowsAll, remembered, unlessPurgeable } from './versions.ts'
+import { AHEAD, EVER_MS, forgetsWithin, knowsAll, remembered, unlessPurgeable } from './versions.ts'
 
 export const hints: Checker = function* (story, plan) {
   const tracker = new HintTracker(story, plan)
@@ -37,6 +38,8 @@ class HintTracker {
   readonly #disks = new DefaultMap<string, ObjectRecord>(() => EMPTY_RECORD)
   /** For each hint, the copy that the node held when it last wrote the hint. */
   readonly #keptCopies = new Map<string, ObjectRecord>()
+  /** The entries that some disk has pruned from a key's vector. An outdated copy may bring one back with a lower counter. */
+  readonly #pruned = new DefaultMap<Key, Set<Actor>>(() => new Set())
   readonly #clocks = new Map<NodeId, ClockOptions>()
   /** All hints that were ever on a disk, as `node key home`. */
   readonly #everHinted = new Set<string>()
@@ -112,11 +115,19 @@ class HintTracker {
       if (this.#isWhereItBelongs(node, key, home, kept.context, at)) continue
       yield `${node} drops its hint of ${key} for ${home}, which does not have the copy`
     }
-    if (record !== undefined) this.#disks.set(name, record)
+    if (record !== undefined) {
+      this.#notePruned(key, this.#disks.of(name).context, record.context)
+      this.#disks.set(name, record)
+    }
     for (const home of added) {
       this.#everHinted.add(`${name} ${home}`)
       this.#keptCopies.set(`${name} ${home}`, this.#disks.of(name))
     }
+  }
+
+  #notePruned(key: Key, before: VersionVector, after: VersionVector): void {
+    if (!forgetsWithin(EVER_MS, this.#plan)) return
+    for (const actor in before) if (after[actor] === undefined) this.#pruned.of(key).add(actor)
   }
 
   // A copy that is older than the grace time is not delivered. The homes are asked first what they know about it, because they may have
@@ -153,6 +164,8 @@ class HintTracker {
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
     if (this.#story.damages.has(`${node} ${key}`)) return true
     const { context } = this.#disks.of(`${node} ${key}`)
-    return knowsAll(context, remembered(vector, context, this.#plan))
+    const hasReturned = (actor: Actor): boolean => actor in context && this.#pruned.of(key).has(actor)
+    const expected = Object.entries(remembered(vector, context, this.#plan))
+    return knowsAll(context, Object.fromEntries(expected.filter(([actor]) => !hasReturned(actor))))
   }
 }
