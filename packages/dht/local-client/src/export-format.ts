@@ -7,14 +7,13 @@ import {
   decodeRecord,
   decodeValue,
   defined,
-  distinctSiblings,
   type ExportedRow,
   encodeRecord,
   encodeValue,
   exportedHandlers,
+  exportedSiblings,
   fromLegacyCode,
   type Key,
-  liveSiblings,
   type Millis,
   ModelError,
   type NodeId,
@@ -202,7 +201,7 @@ export function exportPage(page: Collected, before: string | undefined, now: Mil
 
 export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedObject | undefined {
   // An import makes one object of all versions, which would give a rival a say in it.
-  const versions = distinctSiblings(liveSiblings(withoutOutranked(record), now)).map(versionOf)
+  const versions = exportedSiblings(withoutOutranked(record), now).map(versionOf)
   return versions.length === 0 ? undefined : { key, versions }
 }
 

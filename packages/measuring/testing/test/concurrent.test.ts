@@ -314,6 +314,30 @@ describe('a write during a deploy', () => {
       })
     })
 
+  test('does not come back through an export once the owner has deleted the object', async () => {
+    await using k = await crossed(code(2), asOwner)
+    await k.left.delete('k')
+    await k.heal()
+    assert.deepEqual(await k.answers(), [])
+    assert.deepEqual((await k.left.export()).objects, [])
+  })
+
+  test('is upgraded after an import, if it was exported before its upgrade', async () => {
+    await using k = await crossed(code(2, MERGE))
+    k.network.heal()
+    const exported = async () => (await k.left.export()).objects[0]!.versions
+    let versions = await exported()
+    for (let tries = 0; tries < 1_000 && versions.length < 2; tries++) {
+      await k.network.advance(20)
+      versions = await exported()
+    }
+    assert.deepEqual(new Set(versions.map((one) => one.code)), new Set([code(1), code(2, MERGE)]))
+    await k.heal()
+    await k.left.import('k', versions)
+    await k.network.advance('10s')
+    assert.deepEqual(await k.answers(), ['2: b'])
+  })
+
   test('shows the message of a failed upgrade only to the owner, and does not try again', async () => {
     await using k = await crossed(
       code(2, upgrading(`if (marks.length > 0) throw new Error(marks[0])`)),

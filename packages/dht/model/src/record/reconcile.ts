@@ -37,7 +37,7 @@ import { mergeTimers } from './object-timers.ts'
 import { latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
 import type { Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
-import { failedUpgradeOf } from './upgrade-failure.ts'
+import { awaitedCodeOf } from './upgrade-failure.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 
 type Versions = readonly Sibling[]
@@ -207,12 +207,12 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
 
 const NO_SUCCESSORS: ReadonlyMap<Sibling, Sibling> = new Map()
 
-/** The sibling whose code has failed to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
+/** The sibling whose code has yet to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
 function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {
-  const failure = failedUpgradeOf(version)
-  if (failure === undefined) return undefined
+  const awaited = awaitedCodeOf(version)
+  if (awaited === undefined) return undefined
   return versions.findLast(
-    (one) => one.born === version.born && one.code?.hash === failure.codeHash && !failedUpgradeOf(one)
+    (one) => one.born === version.born && one.code?.hash === awaited && awaitedCodeOf(one) === undefined
   )
 }
 

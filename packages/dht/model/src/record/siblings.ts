@@ -15,7 +15,7 @@ import {
 import type { ObjectRecord, Sibling } from './record.ts'
 import { withoutOutranked } from './seniority.ts'
 import { sameTimers } from './timer.ts'
-import { failedUpgradeOf } from './upgrade-failure.ts'
+import { awaiting, failedUpgradeOf } from './upgrade-failure.ts'
 import { type Dot, sameDot } from './version.ts'
 
 /** A request needs the result several times. */
@@ -58,6 +58,17 @@ export function visibleSiblings(record: ObjectRecord, now: number): readonly Sib
 /** Those of them that belong to the key's object, and not to a rival. */
 export function activeSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   return visibleSiblings(withoutOutranked(record), now)
+}
+
+/** The versions for an export, which has no histories and no tombstones: the visible ones, and those that await their code. */
+export function exportedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  const live = liveSiblings(record, now)
+  if (record.siblings.length < 2) return live
+  const current = withoutReplaced(live, record)
+  const replaced = [...successorsAmong(live)]
+    .filter(([, successor]) => current.includes(successor))
+    .map(([version, successor]) => awaiting(version, successor))
+  return distinctSiblings([...replaced, ...current])
 }
 
 /**

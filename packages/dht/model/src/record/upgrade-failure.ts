@@ -27,12 +27,27 @@ export interface StoredUpgradeFailure {
 
 export const STORED_UPGRADE_FAILURE = struct({ of: hex(64), failure: UPGRADE_FAILURE })
 
-export function failedUpgradeOf({
-  code,
-  upgradeFailure
-}: {
+/** In place of an error code: the upgrade has yet to run. */
+const NOT_TRIED = 'NOT_TRIED'
+
+interface Version {
   readonly code?: { readonly hash: string }
   readonly upgradeFailure?: StoredUpgradeFailure
-}): UpgradeFailure | undefined {
-  return upgradeFailure?.of === code?.hash ? upgradeFailure?.failure : undefined
+}
+
+/** The hash of the code to which the version has yet to be upgraded, if it names one. */
+export function awaitedCodeOf({ code, upgradeFailure }: Version): string | undefined {
+  return upgradeFailure?.of === code?.hash ? upgradeFailure?.failure.codeHash : undefined
+}
+
+export function failedUpgradeOf(version: Version): UpgradeFailure | undefined {
+  const failure = version.upgradeFailure?.failure
+  return awaitedCodeOf(version) === undefined || failure?.code === NOT_TRIED ? undefined : failure
+}
+
+/** The version, naming the code that has replaced its own. It then needs no history to be recognised as replaced. */
+export function awaiting<V extends Version>(version: V, { code }: Version): V {
+  if (version.code === undefined || code === undefined || awaitedCodeOf(version) === code.hash) return version
+  const failure = { codeHash: code.hash, code: NOT_TRIED }
+  return { ...version, upgradeFailure: { of: version.code.hash, failure } }
 }
