@@ -120,6 +120,9 @@ test('a counter is warned of only where its siblings would stay', async (t) => {
   const code = objectWith('n: 0, onGet({ watching }) { return watching ? null : ++this.n }')
   assert.match(textOf(await node.put('a', { code })), /SIBLINGS_FULL/)
   assert.equal(textOf(await node.put('b', { code, ttl: '1h' })), '')
+  assert.match(textOf(await node.deploy('a', { code })), /SIBLINGS_FULL/)
+  assert.match(textOf(await node.deploy('absent', { code, dryRun: true })), /SIBLINGS_FULL/)
+  assert.equal(textOf(await node.deploy('b', { code })), '')
   for (const store of [node.ordered, node.as('ann').ordered]) {
     assert.equal(textOf(await store.deploy('c', { code, dryRun: true })), '')
     assert.match(textOf(await store.put('d', { code: objectWith('onGet: () => self.n') })), /write `this`/)

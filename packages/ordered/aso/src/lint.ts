@@ -60,6 +60,7 @@ export function warningsOf(
     nullFromDelete,
     privateFields,
     selfForThis,
+    selfAsParameter,
     unknownMembers,
     ...(withSiblings ? [unmergedCounter] : []),
     ...(hasIntl(code) ? [] : [localeArguments])
@@ -428,6 +429,16 @@ function selfForThis(module: ObjectModule): Finding[] {
     return ['CallExpression', 'ReturnStatement', 'SpreadElement'].includes(parent.type)
   })
   return at === undefined ? [] : [{ message: '`self` is not the object in JavaScript: write `this`', at }]
+}
+
+/** Finds a handler that expects its object as the first argument, as in Lua. */
+function selfAsParameter(module: ObjectModule): Finding[] {
+  const message = '`self` is not the object in JavaScript: remove the parameter, and write `this`'
+  return [...module.members].flatMap(([name, member]) => {
+    const handler = module.resolve(member)
+    const at = /^on[A-Z]/.test(name) && isFunction(handler) ? handler.params[0] : undefined
+    return at?.type === 'Identifier' && at.name === 'self' ? { message, at } : []
+  })
 }
 
 /** `a` and `b` for `const { a, b } = …`. */

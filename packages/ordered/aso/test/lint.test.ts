@@ -52,6 +52,8 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
     /^`self` is not the object/,
     'export default { onGet: () => self.value }',
     'export default { onPut() { return self } }',
+    'export default { n: 0, onGet(self) { return self.n } }',
+    'function onTimer(self, timer) { self.n++ } export default { n: 0, onTimer }',
     'export default { n: 0, onGet() { const { n } = self; return n } }',
     'export default { onTimer() { comet.put(self, []) } }'
   ],
@@ -98,6 +100,7 @@ test('correct code gives none', () => {
     'export default { onGet() { local.n = 1; return [...this.items].sort() }, onUpdate() { this.n++ } }',
     'export default { onGet() { let { n } = this; n++; return this.items.map((it) => it).reverse() } }',
     'export default { onDelete({ user = null }) { return [user].map(() => null)[0] !== null } }',
+    'export default { onGet(caller) { return this.size(this) }, size(self) { return self.n } }',
     'export default { onGet() { const self = this; return self.n } }',
     'const root = Object(self); export default { onGet() { const { crypto } = self; return [this.self, typeof self, self.crypto, self.URL] } }',
     'const { rows } = comet, { caller } = globalThis.comet; export default { onGet: (name) => [rows.list(), caller.user, comet[name]] }',

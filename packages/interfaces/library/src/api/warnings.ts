@@ -1,12 +1,13 @@
 // Adds the linter's findings to the result of a put or a deploy. It is apart from linter.ts, because the test network uses it too, also in a browser.
 import type { Warning } from '@halley/aso/lint'
-import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
+import { HalleyError, type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
 import { codeWarnings } from '@halley/model/spelling'
 import type { ObjectStore } from './api.ts'
 
 export type Findings = readonly Warning[]
 type Lint = (code: string, options: PutOptions) => Findings | Promise<Findings>
 export type Writes = Pick<ObjectStore, 'put' | 'deploy'>
+export type LintedStore = Writes & Pick<ObjectStore, 'inspect'>
 
 /** The most characters that are checked, without and with the source map. */
 const MAX_CHARACTERS = { program: 64 * 1024, all: 512 * 1024 }
@@ -17,12 +18,30 @@ const MAX_WARNINGS = 20
 const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
 
 /** The store's `put` and `deploy`, which add the linter's warnings to those of the coordinator, and print both. */
-export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
-  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>
-    options?.code === undefined ? writing : addWarnings(writing, options.code, options, lint, isOrdered)
+export function withWarnings(store: LintedStore, lint: Lint, { isOrdered = false } = {}): Writes {
+  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined, deployedKey?: string) => {
+    if (options?.code === undefined) return writing
+    // An ordered object has no siblings, and those of an object with a lifetime expire. A deploy keeps the lifetime that its object has.
+    const keepsSiblings = async (): Promise<boolean> => {
+      if (isOrdered || options.ttl !== undefined) return false
+      return deployedKey === undefined || !(await isKnownToExpire(store, deployedKey))
+    }
+    return addWarnings(writing, options.code, options, lint, keepsSiblings)
+  }
   return {
     put: (key, options) => checked(store.put(key, options), options),
-    deploy: (key, options) => checked(store.deploy(key, options), options)
+    deploy: (key, options) => checked(store.deploy(key, options), options, key)
+  }
+}
+
+async function isKnownToExpire(store: LintedStore, key: string): Promise<boolean> {
+  try {
+    const { versions } = await store.inspect(key)
+    return versions.findLast(({ kind }) => kind === 'value')?.expiresAt !== undefined
+  } catch (error) {
+    // The deploy has succeeded, so a failed inspection only leaves the warning in place.
+    if (error instanceof HalleyError) return false
+    throw error
   }
 }
 
@@ -31,16 +50,14 @@ async function addWarnings(
   code: string,
   options: PutOptions,
   lint: Lint,
-  isOrdered: boolean
+  keepsSiblings: () => Promise<boolean>
 ): Promise<WriteResult> {
   const written = await writing
   const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
   const findings = isTooLarge ? [] : await lint(code, options)
-  // An ordered object has no siblings, and those of an object with a lifetime expire.
-  const keepsSiblings = !isOrdered && options.ttl === undefined
   const warnings = [...(written.warnings ?? [])]
   for (const { isAboutSiblings, ...warning } of findings)
-    if (keepsSiblings || !isAboutSiblings) warnings.push(warning)
+    if (!isAboutSiblings || (await keepsSiblings())) warnings.push(warning)
   warnAuthor(
     options,
     warnings.map(({ message }) => message)
