@@ -1,9 +1,10 @@
 // test/nat/file-drop.ts runs both sides between two routers.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { createNode } from 'halley-dht'
 
 test('the sender gives the file only to a peer that knows the code', async (t) => {
@@ -21,4 +22,18 @@ test('the sender gives the file only to a peer that knows the code', async (t) =
   }
   await assert.rejects(ask(peer!.id), { name: 'StreamResetError' })
   assert.deepEqual(await ask(code), readFileSync(import.meta.filename))
+  assert.ok(code.endsWith(`.${readFileSync(import.meta.filename).length}`))
+})
+
+test('the receiver fails if the stream ends before the file does', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1, workers: 1 })
+  t.after(() => node.stop())
+  await node.libp2p.handle('/drop/1.0.0', async (stream) => {
+    stream.send(Buffer.from('abc'))
+    await stream.close()
+  })
+  const code = `${node.id}-secret.4`
+  await node.topics.announce(code)
+  const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!, 'receive', code]
+  await assert.rejects(promisify(execFile)(process.execPath, args), { code: 1, stderr: /after 3 of 4 bytes/ })
 })

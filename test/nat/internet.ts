@@ -8,7 +8,7 @@
 // All routers but those of carriers give their homes the same private addresses, as consumer routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readlinkSync, rmSync } from 'node:fs'
+import { mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -146,6 +146,14 @@ export class Internet {
         setsid -f sh -c 'sleep infinity | wirefilter -v ${folder}/${port}:tap://${port}b -d ${ms / 4}' </dev/null >/dev/null 2>&1
         timeout 60 sh -c 'until bridge link show dev ${port}b | grep -q forwarding; do sleep 0.1; done'
         ip link set ${port} master ${port}x`)
+  }
+
+  /** Gives an address a name. The simulated Internet has mounts of its own, so only its programs see that. */
+  name(name: string, ip: string): void {
+    const folder = mkdtempSync(join(tmpdir(), 'halley-nat-'))
+    process.once('exit', () => rmSync(folder, { recursive: true }))
+    writeFileSync(join(folder, 'hosts'), `127.0.0.1 localhost\n${ip} ${name}\n`)
+    execFileSync('mount', ['--bind', join(folder, 'hosts'), '/etc/hosts'])
   }
 
   /** Restarts a router, which forgets all mappings. @param host the last number of its new outer address, if that changes */

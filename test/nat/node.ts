@@ -6,7 +6,7 @@ import { type CreateNodeOptions, createNode } from 'halley'
 
 export interface Request {
   readonly number: number
-  readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop' | 'logged' | 'dial'
+  readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop' | 'logged' | 'dial' | 'announce'
   readonly key?: string
   readonly addresses?: readonly string[]
   readonly isOrdered?: boolean
@@ -45,6 +45,7 @@ async function answer({
     peers: () => node.peers(),
     stop: () => node.stop(),
     logged: () => logged,
+    announce: () => node.topics.announce(key),
     dial: () => dialDirectly(addresses)
   }
   try {

@@ -1,5 +1,6 @@
 // Visiting nodes without `listen`, as the manual starts them, connect directly: across two routers, and behind the same one. Their server has
-// two addresses and is known by the second, from which it has to tell them their own. Another program has one of its UDP ports.
+// two addresses and is known by a name for the second, from which it has to tell them their own. Another program has one of its UDP ports.
+// Meanwhile a laptop in a network without relays fails to announce itself.
 //
 //   npm run nat -- visitors [100ms]
 import assert from 'node:assert/strict'
@@ -15,7 +16,8 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
   internet.run(machine, `ip addr add ${FLOATING}/24 dev eth0`)
   internet.start(machine, [`${import.meta.dirname}/datagrams.ts`, 'echo', '4002'])
   await until(() => internet.run(machine, 'ss -Hlun').includes(':4002'), 'the other program')
-  const bootstrap = [`/ip4/${FLOATING}/tcp/4001`]
+  internet.name('node.example', FLOATING)
+  const bootstrap = ['/dns4/node.example/tcp/4001']
   const listen = [4001, 4002].map((port) => `/ip4/0.0.0.0/tcp/${port}`)
   const server = await new TestNode(internet, machine, { listen, announce: bootstrap }).started()
   const { warnings = [] } = await server.ask<Status>('status')
@@ -35,6 +37,7 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
       bootstrap,
       visitor: true
     }).started()
+  const refused = announceWithoutRelay(internet, routers[1])
   const [ann, ...others] = await Promise.all([
     visit('ann', routers[0], 10),
     visit('ben', routers[1], 11),
@@ -52,4 +55,14 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
     )
     assert.match(address, /^\/ip4\/[\d.]+\/udp\//)
   }
+  await refused
+}
+
+async function announceWithoutRelay(internet: Internet, router: Machine | undefined): Promise<void> {
+  const machine = await internet.server('server without a relay', 20)
+  const server = await new TestNode(internet, machine, { n: 1, r: 1, w: 1, relay: 0 }).started()
+  const home = await internet.home('joe', router, 20)
+  const joe = await new TestNode(internet, home, { bootstrap: server.addresses, visitor: true }).started()
+  await until(async () => (await joe.ask<Status>('status')).peers === 1, 'the server')
+  await assert.rejects(joe.ask('announce', { key: 'chat' }), /UNREACHABLE: others cannot dial/)
 }

@@ -54,7 +54,8 @@ export const NETWORK_ERRORS = {
     advice: 'Nothing: the node closes that connection.'
   },
   UNREACHABLE: {
-    means: 'no address of another node answers, or none is known',
+    means:
+      'no address of another node answers, or none is known. From `topics.announce`: others cannot dial this node, and no node relays for it',
     advice: '`halley peers` shows which nodes are connected.',
     retry: true
   },

@@ -5,6 +5,7 @@
 // Nor is anything that happens in identify, in ping, or in the protocols of the embedding program (the one that runs this node).
 import type { Connection, Libp2p, MessageStream, StreamMessageEvent } from '@libp2p/interface'
 import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
+import { resetClosing } from './libp2p/cut-off.ts'
 import { HALLEY_PROTOCOLS } from './protocol.ts'
 
 const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
@@ -75,6 +76,7 @@ export function forwardedError(error: unknown): Error {
 /** Aborts a connection. Never throws. */
 export function hangUp(connection: Connection, reason: string): void {
   try {
+    resetClosing(connection.streams)
     connection.abort(new Error(reason))
   } catch {
     // The muxer could not send its goodbye, because the transport is closing already.

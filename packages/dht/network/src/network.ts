@@ -63,6 +63,7 @@ import { Bridges } from './reach/bridges.ts'
 import { DialBack } from './reach/dial-back.ts'
 import { directUpgrader } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
+import { farEndOf, withoutName } from './reach/names.ts'
 import { ipOf, isLoopbackIp } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
 import { isDirect, Reachability } from './reach/reachability.ts'
@@ -407,9 +408,7 @@ class Libp2pNetwork implements Network {
       onProgress: () => this.#wakeWatchers(),
       rangeOf: (peer) =>
         bound?.rangeOf(
-          host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ??
-            this.#roster.get(peer)?.udpAddress ??
-            ''
+          host.getConnections(parsedPeerId(peer)).map(farEndOf)[0] ?? this.#roster.get(peer)?.udpAddress ?? ''
         ),
       ask: (peer, ...request) => {
         this.#idle.use(peer)
@@ -492,7 +491,8 @@ class Libp2pNetwork implements Network {
   async openPorts(listen: readonly string[], ports: readonly number[], upnp: boolean): Promise<void> {
     const first = listen.findIndex((address) => !isRelayed(address))
     for (const [at, address] of listen.entries()) {
-      const [host, port] = [ipOf(address), ports[at]]
+      const host = ipOf(await withoutName(address))
+      const port = ports[at]
       if (host === undefined || !port) continue
       const isForNat = at === first && !isLoopbackIp(host)
       if (isForNat || (this.#datagrams !== undefined && isPlainTcp(address)))
@@ -614,6 +614,10 @@ class Libp2pNetwork implements Network {
     return this.#reachability.awaitsAddress || this.unmet === Number.POSITIVE_INFINITY
   }
 
+  get isUndialable(): boolean {
+    return this.#reachability.isUndialable
+  }
+
   get closedUdpPort(): number | undefined {
     return this.#reachability.isClosed ? undefined : this.#datagrams?.closedPort
   }
@@ -663,9 +667,9 @@ class Libp2pNetwork implements Network {
     this.#idle.stop()
     this.#datagrams?.stop()
     await Promise.all([this.#links.stop(), this.#udp.close()])
-    // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
-    const signal = AbortSignal.timeout(CLOSE_MS)
-    await Promise.allSettled(this.#host.getConnections().map((connection) => connection.close({ signal })))
+    // Relayed connections end first, because their last frames travel on the others.
+    await closeAll(this.#host.getConnections().filter(({ direct }) => !direct))
+    await closeAll(this.#host.getConnections())
     await this.#upnp?.close()
     await this.#punch.stop()
     await this.#services.during(() => this.#host.stop())
@@ -678,4 +682,10 @@ class Libp2pNetwork implements Network {
       if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.redial([detail.id.toString()])
     })
   }
+}
+
+async function closeAll(connections: readonly Connection[]): Promise<void> {
+  // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
+  const signal = AbortSignal.timeout(CLOSE_MS)
+  await Promise.allSettled(connections.map((connection) => connection.close({ signal })))
 }

@@ -28,8 +28,8 @@ export const NETWORK_OPTIONS = {
   lookupTimeoutMs: { default: 5_000, range: [50, 120_000] },
   /** After this long, what is known of a region of the key space is renewed in the background. */
   refreshMs: { default: 60_000, range: [100, 86_400_000] },
-  /** The most connections, of which one address may open four fifths. libp2p closes some if there are more. */
-  maxConnections: { default: 1_000, range: [8, 65_535] },
+  /** The most connections, of which one address may open four fifths: enough for a thousand laptops, also through a proxy. libp2p closes some if there are more. */
+  maxConnections: { default: 1_280, range: [8, 65_535] },
   /** With xor placement, idle connections are closed while there are more than this many. */
   keptConnections: { default: 48, range: [0, 65_535] },
   /** With at most this many homes, all are connected, and the UDP ports on loopback are left to the programs. */

@@ -89,6 +89,8 @@ export interface Network {
   readonly cutOffFrom?: IpFamily | undefined
   /** Whether this node has yet to get an address that others can dial, as right after a start behind NAT. */
   readonly awaitsAddress?: boolean
+  /** Whether this node's peers in other networks cannot dial it, and none relays for it. */
+  readonly isUndialable?: boolean
   /** A UDP port at which the lookups of other nodes should arrive, and do not. */
   readonly closedUdpPort?: number | undefined
   /** The UDP ports that this node wants, and another program has. */

@@ -225,3 +225,10 @@ describe('among real nodes', () => {
     assert.equal(first.closedUdpPort, undefined)
   })
 })
+
+test('a home that listens on a name, and is dialled by it, is asked by datagram', async (t) => {
+  t.after(stopAll)
+  const home = await start(undefined, { listen: ['/dns4/localhost/tcp/0'] })
+  const other = await start(home)
+  await until(() => vouchesFor(other, home), 'an answer to the test')
+})

@@ -3,13 +3,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { after, describe, it } from 'node:test'
+import { after, describe, it, type TestContext } from 'node:test'
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { until } from '../../../../test/support/wait.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import type { Network } from '../src/port.ts'
 import { DIAL_BACK_PROTOCOL, RELAY_PROTOCOL } from '../src/protocol.ts'
+import { DialBack } from '../src/reach/dial-back.ts'
 import { addressesToTry } from '../src/reach/direct-upgrades.ts'
 import { JsonChannel } from '../src/reach/json-channel.ts'
 import { OwnNetworks } from '../src/reach/own-networks.ts'
@@ -56,42 +57,78 @@ describe('a node that cannot be dialled', () => {
   })
 })
 
+it('a node with a relay leaves a busy peer alone for a minute', async (t) => {
+  // Loopback stands for a network behind NAT.
+  t.mock.method(OwnNetworks.prototype, 'isOwn', () => false)
+  const ask = t.mock.method(DialBack.prototype, 'ask', () => Promise.reject(new Error('busy')))
+  const relay = await startNode(new Recorder())
+  const laptop = await startNode(new Recorder(), { bootstrap: relay.addresses() })
+  await until(() => relaysOf(laptop).length === 1, 'its relay')
+  const asked = () =>
+    ask.mock.calls.filter((call) => `${call.arguments[0]?.remotePeer}` === relay.self).length
+  const before = asked()
+  // Each new peer makes the node check its reachability.
+  const other = await startNode(new Recorder(), { listen: [], bootstrap: laptop.addresses().slice(0, 1) })
+  await until(() => laptop.peers().some(({ id }) => id === other.self), 'the meeting')
+  assert.deepEqual([before > 0, asked()], [true, before])
+})
+
 describe('a node awaits an address', () => {
-  it('while it asks its peers, if they cannot dial one that it has', (t) => {
-    const [own, foreign] = ['/ip4/127.0.0.1/tcp/1', '/ip4/203.0.113.5/tcp/1']
-    const awaits = (
-      listen: string[],
-      peer: string,
-      seenAs: string,
-      announced: string[] = [],
+  const own = '/ip4/127.0.0.1/tcp/1'
+  const foreign = '/ip4/203.0.113.5/tcp/1'
+
+  /** A node with one peer, which does not relay, and never answers a request to dial back. */
+  function meeting(
+    t: TestContext,
+    {
+      listen = [own, foreign],
+      peer = foreign,
+      seenAs = own,
+      announced = [] as string[],
       protocols = [DIAL_BACK_PROTOCOL]
-    ) => {
-      const host = { addEventListener() {}, getMultiaddrs: () => listen, peerId: 'self' }
-      const reachability = new Reachability(
-        host as never,
-        { ask: () => new Promise(() => {}) } as never,
-        announced
-      )
-      t.after(() => reachability.stop())
-      const connection = {
-        direct: true,
-        remoteAddr: multiaddr(peer),
-        remotePeer: 'peer',
-        addEventListener() {}
-      }
-      reachability.onAdmitted(connection as never, {
-        protocols,
-        listenAddrs: [],
-        observedAddr: multiaddr(seenAs)
-      })
-      return reachability.awaitsAddress
     }
-    assert.equal(awaits([own, foreign], foreign, own), false, 'it is seen at an address of its own')
-    assert.equal(awaits([own, foreign], foreign, foreign), true, 'behind NAT')
-    assert.equal(awaits([own], foreign, foreign, [foreign]), false, 'its operator has named one')
-    assert.equal(awaits([own], foreign, own), true, 'it listens only on loopback')
-    assert.equal(awaits([own], own, own), false, 'so do its peers')
-    assert.equal(awaits([own], foreign, own, [], []), false, 'there is nobody to ask')
+  ) {
+    const host = { addEventListener() {}, getMultiaddrs: () => listen, peerId: 'self' }
+    const reachability = new Reachability(
+      host as never,
+      { ask: () => new Promise(() => {}) } as never,
+      announced
+    )
+    t.after(() => reachability.stop())
+    const connection = {
+      direct: true,
+      remoteAddr: multiaddr(peer),
+      remotePeer: 'peer',
+      addEventListener() {}
+    }
+    reachability.onAdmitted(connection as never, {
+      protocols,
+      listenAddrs: [],
+      observedAddr: multiaddr(seenAs)
+    })
+    return { awaits: reachability.awaitsAddress, isUndialable: reachability.isUndialable }
+  }
+
+  for (const [what, settings, awaits, isUndialable] of [
+    ['if its own may be behind a firewall', {}, true, false],
+    ['behind NAT', { seenAs: foreign }, true, true],
+    [
+      'with a further transport',
+      { seenAs: foreign, listen: [own, '/ip4/203.0.113.5/udp/1/quic-v1'] },
+      true,
+      false
+    ],
+    ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false, false],
+    ['if it listens only on loopback', { listen: [own] }, true, true],
+    ['unless its peers do so too', { listen: [own], peer: own }, false, false],
+    ['unless there is nobody to ask', { listen: [own], protocols: [] }, false, false]
+  ] satisfies [string, Parameters<typeof meeting>[1], boolean, boolean][])
+    it(what, (t) => assert.deepEqual(meeting(t, settings), { awaits, isUndialable }))
+
+  it('in a LAN only if it listens on loopback, and never counts as undialable there', (t) => {
+    t.mock.method(OwnNetworks.prototype, 'isNear', () => true)
+    assert.deepEqual(meeting(t, {}), { awaits: false, isUndialable: false })
+    assert.deepEqual(meeting(t, { listen: [own] }), { awaits: true, isUndialable: false })
   })
 
   it('until a bootstrap node has answered', async (t) => {

@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import { freePort } from '../../../../test/support/program.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { ping } from '../src/libp2p/heartbeats.ts'
 import { NETWORK_OPTIONS } from '../src/options.ts'
@@ -100,6 +102,18 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
         await events.until('all frames', () => events.frames.length === frames.length)
         assert.ok(inLanes(events.frames.map(({ frame }) => frame)).equals(inLanes(frames)))
       }
+    })
+
+    it('a dial of the addresses of the peer reuses the connection, even if some of them are of no use', async () => {
+      const closed = multiaddr(`/ip4/127.0.0.1/tcp/${await freePort()}/p2p/${near.host.peerId}`)
+      const before = far.host.getConnections(near.host.peerId).map(({ id }) => id)
+      for (const addresses of [[closed, ...near.host.getMultiaddrs()], [closed]]) {
+        const steps: string[] = []
+        const { id } = await far.host.dial(addresses, { onProgress: ({ type }) => void steps.push(type) })
+        assert.ok(before.includes(id) && steps.includes('dial-queue:already-connected'))
+      }
+      await assert.rejects(far.host.dial([closed], { force: true }))
+      await assert.rejects(far.host.dial([closed, multiaddr(`/p2p/${far.host.peerId}`)]), /same peer id/)
     })
 
     it('one write may be larger than any window', async () => {

@@ -89,12 +89,17 @@ describe('a relay', () => {
     await until(() => relay.reach?.().relaying.relayed === 0, 'free slots')
   })
 
-  it('keeps room for the clients of another address', async (t) => {
-    const relay = await startNode(new Recorder(), { relayConnections: 5 })
-    const refusals = []
-    for (let clients = 0; clients < 5; clients++)
-      refusals.push((await ask(await (await startHost(t)).dial(addressOf(relay)), {}))[0])
-    assert.deepEqual(refusals, [undefined, undefined, undefined, undefined, 'full'])
+  it('takes as many idle clients as their address may have connections', async (t) => {
+    const relay = await startNode(new Recorder(), { relayConnections: 1, maxConnections: 10 })
+    const join = async () => ask(await (await startHost(t)).dial(addressOf(relay)), {})
+    for (let clients = 0; clients < 8; clients++) await join()
+    await assert.rejects(join())
+    assert.equal(relay.reach?.().relaying.clients, 8)
+  })
+
+  it('has room for a thousand laptops and two other servers by default, even at one address', () => {
+    const connections = new Shares(tuned({}).maxConnections)
+    for (let peer = 0; peer < 1_002; peer++) assert.ok(connections.tryTake([`peer ${peer}`, 'address proxy']))
   })
 })
 

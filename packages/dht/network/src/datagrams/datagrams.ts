@@ -23,6 +23,7 @@ import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { Presence } from '../peers/presence.ts'
 import type { NodeId } from '../port.ts'
 import { type Endpoint, isEndpoint } from '../reach/messages.ts'
+import { farEndOf } from '../reach/names.ts'
 import { endpointOf, ipOf, isLoopbackIp } from '../reach/own-networks.ts'
 import { isDirect } from '../reach/reachability.ts'
 import { isRelayed } from '../reach/relayed-transport.ts'
@@ -118,7 +119,7 @@ export class Datagrams {
     const { roster, named, presence } = this.#init
     if (this.#isSmall && roster.size >= this.#init.smallNetwork) this.#grow()
     const id = connection.remotePeer.toString()
-    const ip = ipOf(connection.remoteAddr)
+    const ip = ipOf(farEndOf(connection))
     const listener = listenersIn(addresses).find(({ host, isName }) => isName || host === ip)
     if (ip === undefined || listener === undefined || !isDirect(connection) || !takesDatagrams(agent))
       return presence.answersAt(id, undefined)

@@ -8,6 +8,7 @@
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { resetCutOff, resetUnsent } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
 const HELD_BACK_BYTES = 32 * 1024
@@ -47,7 +48,9 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
-      connection.send = withFewerUpdates(withJoinedFrames(connection))
+      connection.send = withFewerUpdates(withJoinedFrames(connection, () => resetUnsent(created.streams)))
+      // Listeners run in their order, so this one comes before that of yamux.
+      connection.addEventListener('close', () => resetCutOff(created))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
       const below = connection instanceof Layer ? connection.below : connection
       byTimeline.set(connection.timeline, { muxer: created, below })
@@ -59,8 +62,9 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
 /**
  * A frame without data waits for the end of this turn of the event loop, and takes along the frames that follow it. So one encrypted
  * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
+ * @param beforeLast called before the frame that ends the connection, and may send others
  */
-function withJoinedFrames(connection: MessageStream): MessageStream['send'] {
+function withJoinedFrames(connection: MessageStream, beforeLast: () => void): MessageStream['send'] {
   const send = connection.send.bind(connection)
   let waiting: Uint8ArrayList | undefined
   const flush = (): boolean => {
@@ -76,13 +80,14 @@ function withJoinedFrames(connection: MessageStream): MessageStream['send'] {
     }
   }
   return (frame) => {
+    const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
+    if (isLast) beforeLast()
     if (waiting === undefined) {
       if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
       setImmediate(flushLater)
     }
     waiting.append(frame)
-    const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
     return isLast || waiting.byteLength >= JOINED_BYTES ? flush() : !connection.writableNeedsDrain
   }
 }

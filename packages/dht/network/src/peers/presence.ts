@@ -28,6 +28,7 @@ import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
+import { farEndOf, lookUp, noteFarEnd } from '../reach/names.ts'
 import { sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
@@ -272,11 +273,13 @@ export class Presence {
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
+    const ips = lookUp(connection.remoteAddr.toString())
     const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
     let tries = 0
     const identified =
       introduced ?? (await this.#retry(connection, () => this.#identify(connection, ++tries)))
     if (identified === undefined) return
+    noteFarEnd(connection, await ips, identified)
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = withinLimit(identified.listenAddrs)
     if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols, agentVersion)))) {
@@ -380,7 +383,7 @@ export class Presence {
   }
 
   async #addToRoutingTable(connection: Connection): Promise<void> {
-    const { remotePeer, remoteAddr } = connection
+    const { remotePeer } = connection
     await this.#retry(connection, async () => {
       const addresses = this.#addresses.get(connection) ?? []
       const known = this.#roster.get(remotePeer.toString())
@@ -389,7 +392,7 @@ export class Presence {
         await this.#routingTable.add(
           remotePeer,
           addresses.concat(known?.udpAddress ?? []),
-          remoteAddr.toString()
+          farEndOf(connection)
         )
     })
   }
@@ -398,7 +401,7 @@ export class Presence {
   #enterRoster(connection: Connection): boolean {
     const id = connection.remotePeer.toString()
     const addresses = this.#addresses.get(connection) ?? []
-    const source = sourceOf(connection.remoteAddr)
+    const source = sourceOf(farEndOf(connection))
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
     if (!isHome) return false
     const isNew = this.#roster.reached(id, addresses, steadyMs(), source)

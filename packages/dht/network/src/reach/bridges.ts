@@ -17,10 +17,11 @@ import type { Host } from '../libp2p/host.ts'
 import type { IpFamily, NodeId } from '../port.ts'
 import { RELAY_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
+import { farEndOf } from './names.ts'
 import { OwnNetworks } from './own-networks.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { RELAY_FULL } from './relay.ts'
-import { behindRelay, isRelayed } from './relayed-transport.ts'
+import { behindRelay, isRelayed, reusingRelayed } from './relayed-transport.ts'
 
 type Dial = Libp2p['dial']
 
@@ -49,7 +50,7 @@ export class Bridges {
     this.#roster = roster
     const dialer = host.services.connectionManager
     this.#dial = dialer.openConnection.bind(dialer)
-    dialer.openConnection = (target, options) => this.#dialOrBridge(target, options)
+    dialer.openConnection = reusingRelayed(host, this.#dialOrBridge)
   }
 
   /** The IP version of nodes that this one cannot reach for lack of a bridge. */
@@ -159,7 +160,7 @@ export class Bridges {
   }
 
   #connectedFamilies(): Set<IpFamily> {
-    return familiesOf(this.#host.getConnections().map(({ remoteAddr }) => remoteAddr))
+    return familiesOf(this.#host.getConnections().map(farEndOf))
   }
 
   async #storedAddresses(peer: PeerId): Promise<Multiaddr[]> {

@@ -58,8 +58,8 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
 async function dial(host: Host, addresses: Multiaddr[]): Promise<boolean> {
   if (addresses.length === 0) return false
   try {
-    await host.dial(addresses, { signal: AbortSignal.timeout(DIAL_MS) })
-    return true
+    const connection = await host.dial(addresses, { signal: AbortSignal.timeout(DIAL_MS) })
+    return connection.direct
   } catch {
     // The relayed connection stays in use.
     return false

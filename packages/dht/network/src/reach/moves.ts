@@ -10,6 +10,7 @@ import { openStream } from '../libp2p/dial.ts'
 import { checkAlive } from '../libp2p/heartbeats.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
+import { farEndOf } from './names.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
 import { isViaRelay } from './relayed-transport.ts'
 
@@ -89,8 +90,8 @@ export class Moves {
     await stream.close()
   }
 
-  async #routeOf({ remoteAddr }: Connection): Promise<string | undefined> {
-    const ip = ipOf(remoteAddr)
+  async #routeOf(connection: Connection): Promise<string | undefined> {
+    const ip = ipOf(farEndOf(connection))
     return ip && this.#networks.routeTo(ip)
   }
 

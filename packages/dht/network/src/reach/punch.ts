@@ -18,6 +18,7 @@ import { PUNCH_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
 import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
+import { farEndOf } from './names.ts'
 import { ipOf, isLoopbackIp, OwnNetworks } from './own-networks.ts'
 import { UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
@@ -73,8 +74,8 @@ export class Punch {
   }
 
   /** A node that listens only on loopback, or not at all, punches too. But it opens no socket for a connection within its machine. */
-  async #socketFor({ remoteAddr }: Connection): Promise<UdpSocket | undefined> {
-    if (this.#listenIp === undefined && isLoopbackIp(ipOf(remoteAddr))) return undefined
+  async #socketFor(connection: Connection): Promise<UdpSocket | undefined> {
+    if (this.#listenIp === undefined && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
     this.#socket ??= UdpSocket.open(this.#listenIp)
     return this.#socket
   }

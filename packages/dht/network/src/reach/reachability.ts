@@ -5,13 +5,12 @@
 //      networks, only they count, because a neighbour behind the same router can always connect.
 //   2. If a router has forwarded the port, the node advertises the address at which it was dialled.
 //   3. An unreachable node becomes a client of a few relays, and advertises its relay addresses. It does so at once if its peers see an
-//      address that is not its own, because it is then behind NAT.
+//      address that is not its own, because it is then behind NAT, or if it listens only on loopback and has peers on other machines.
 //
 // Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
 import { every, onDemand, steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
-import { isLoopback } from '@libp2p/utils'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { webSocketOf, withPeerId } from '../addresses.ts'
 import { openStream } from '../libp2p/dial.ts'
@@ -21,7 +20,8 @@ import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.
 import type { DialBack } from './dial-back.ts'
 import { JsonChannel } from './json-channel.ts'
 import type { DialBackRequest, Endpoint } from './messages.ts'
-import { endpointOf, ipOf, OwnNetworks } from './own-networks.ts'
+import { farEndOf } from './names.ts'
+import { endpointOf, ipOf, isLoopbackIp, OwnNetworks } from './own-networks.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
 
@@ -33,6 +33,9 @@ const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
 /** A node that is not known to be reachable tries again after this time. */
 const RETRY_MS = 5_000
+
+/** A direct address of TCP or WebSocket. Dial-backs say nothing about other transports. */
+const TESTABLE = /^\/\w+\/[^/]+\/tcp\/\d+(\/ws)?(\/p2p\/\w+)?$/
 
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
@@ -56,7 +59,11 @@ export function verdictOf(results: readonly DialBackResult[]): boolean | undefin
 
 interface Eligible {
   readonly peers: readonly Connection[]
+  /** Whether all are on this machine. */
   readonly areLocal: boolean
+  /** Whether any has the IP address of another machine, and of another network. */
+  readonly spanMachines: boolean
+  readonly spanNetworks: boolean
 }
 
 export class Reachability {
@@ -81,6 +88,8 @@ export class Reachability {
   #epoch = 0
   #isSeekingRelays = false
   #isAsking = false
+  /** When each peer last gave no result. */
+  #busyAt = new WeakMap<Connection, number>()
   readonly #retry = onDemand(RETRY_MS, () => this.#check())
   readonly #stopExpiry = every(CLOSED_MS, () => this.#check())
 
@@ -119,26 +128,39 @@ export class Reachability {
     return [...this.#peers.keys()].some(isProof) || undefined
   }
 
-  /** Whether this node needs relays, and is useless as one. Until there is a verdict, a node behind NAT is assumed to be unreachable. */
+  /** Whether this node needs relays, and is useless as one. Until there is a verdict, that is assumed as in rule 3. */
   get isClosed(): boolean {
-    return (this.isOpen ?? !this.#isBehindNat) === false
+    const { isOpen } = this
+    if (isOpen !== undefined) return !isOpen
+    return (
+      this.#isBehindNat ||
+      (this.#eligible.spanMachines && this.directAddresses().map(ipOf).every(isLoopbackIp))
+    )
   }
 
-  /** Whether this node has no address that others can dial, and is asking its peers for one. */
+  /** Whether peers in other networks have no way to dial this node. Within one machine or LAN, that is never claimed. */
+  get isUndialable(): boolean {
+    if (this.#announced.length > 0 || !this.#eligible.spanNetworks || !this.isClosed) return false
+    return this.addresses.every((address) => TESTABLE.test(address))
+  }
+
+  /** Whether this node is not known to have an address that others can dial, and may yet get one. */
   get awaitsAddress(): boolean {
-    if (this.#relays.size > 0 || !(this.#isAsking || this.#isSeekingRelays)) return false
-    if (this.isClosed) return this.#announced.length === 0
-    const isOnLoopback = this.directAddresses().every((address) => isLoopback(multiaddr(address)))
-    return isOnLoopback && !this.#eligible.areLocal
+    if (this.#relays.size > 0 || this.#announced.length > 0) return false
+    if (this.isClosed) return this.#isAsking || this.#isSeekingRelays || this.isUndialable
+    // A public address may be behind a firewall.
+    return this.#isAsking && this.isOpen === undefined && this.#eligible.spanNetworks
   }
 
   /** The endpoints of peers in other networks, which can report this node's public address. */
   get observers(): Endpoint[] {
     const dialled = [...this.#peers].filter(
-      ([{ direction, remoteAddr }, { protocols }]) =>
-        direction === 'outbound' && !this.#isNear(remoteAddr) && protocols.includes(PUNCH_PROTOCOL)
+      ([connection, { protocols }]) =>
+        connection.direction === 'outbound' &&
+        !this.#isNear(farEndOf(connection)) &&
+        protocols.includes(PUNCH_PROTOCOL)
     )
-    const endpoints = dialled.map(([{ remoteAddr }]) => endpointOf(remoteAddr))
+    const endpoints = dialled.map(([connection]) => endpointOf(farEndOf(connection)))
     return endpoints.filter(({ host }) => host !== '').slice(0, PEERS)
   }
 
@@ -212,6 +234,7 @@ export class Reachability {
     this.#epoch++
     this.#direct = undefined
     this.#results.clear()
+    this.#busyAt = new WeakMap()
     this.#check()
   }
 
@@ -259,8 +282,10 @@ export class Reachability {
       if (epoch === this.#epoch)
         this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
     }
-    // A peer that is busy or gone gives no result. Another one is asked at the next check.
-    await Promise.allSettled(toAsk.map(ask))
+    // A peer that is busy or gone gives no result.
+    await Promise.all(
+      toAsk.map((connection) => ask(connection).catch(() => this.#busyAt.set(connection, now)))
+    )
     this.#isAsking = false
     if (epoch !== this.#epoch) return this.#askPeers()
     if (this.isOpen === true) this.#relays.clear()
@@ -277,9 +302,17 @@ export class Reachability {
     const able = [...this.#peers].flatMap(([one, { protocols }]) =>
       protocols.includes(DIAL_BACK_PROTOCOL) ? [one] : []
     )
-    const far = able.filter(({ remoteAddr }) => !this.#isNear(remoteAddr))
-    const areLocal = able.every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
-    this.#cachedEligible = { peers: far.length > 0 ? far : able, areLocal }
+    const far = able.filter((one) => !this.#isNear(farEndOf(one)))
+    const ips = able.map((one) => ipOf(farEndOf(one)))
+    const foreign = ips
+      .filter((ip) => ip !== undefined)
+      .filter((ip) => !this.#networks.isOwn(ip) && !isLoopbackIp(ip))
+    this.#cachedEligible = {
+      peers: far.length > 0 ? far : able,
+      areLocal: ips.every((ip) => this.#networks.isOwn(ip ?? '')),
+      spanMachines: foreign.length > 0,
+      spanNetworks: foreign.some((ip) => !this.#networks.isNear(ip))
+    }
     return this.#cachedEligible
   }
 
@@ -290,7 +323,13 @@ export class Reachability {
   #toAsk(): Connection[] {
     const results = this.#eligibleResults()
     const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
-    return this.#unasked().slice(0, Math.max(0, wanted - results.length))
+    // A node with a relay can wait. A thousand laptops would otherwise ask a busy server every few seconds.
+    const pauseMs = this.#relays.size > 0 ? CLOSED_MS : 0
+    const isDue = (one: Connection): boolean =>
+      steadyMs() - (this.#busyAt.get(one) ?? Number.NEGATIVE_INFINITY) >= pauseMs
+    return this.#unasked()
+      .filter(isDue)
+      .slice(0, Math.max(0, wanted - results.length))
   }
 
   #unasked(): Connection[] {
@@ -322,7 +361,9 @@ export class Reachability {
       // A neighbour of this node may relay as well. Others then need another address of it.
       const dialled = connection.direction === 'outbound' ? [connection.remoteAddr] : []
       const addresses = [...dialled, ...listenAddrs].filter(canLeadToRelay)
-      const address = addresses.find((one) => !this.#isNear(one)) ?? addresses[0]
+      const address =
+        addresses.find((one) => !this.#isNear(one === connection.remoteAddr ? farEndOf(connection) : one)) ??
+        addresses[0]
       if (address === undefined) continue
       const isClient = await this.#becomeClient(connection)
       if (isClient) {
@@ -345,7 +386,7 @@ export class Reachability {
     }
   }
 
-  #isNear(address: Multiaddr): boolean {
+  #isNear(address: Multiaddr | string): boolean {
     const ip = ipOf(address)
     return ip !== undefined && this.#networks.isNear(ip)
   }

@@ -5,8 +5,10 @@
 // That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
 //
 // Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node with both IPv4 and IPv6 also relays to
-// other nodes (bridges.ts). `connections` limits both the clients and the relayed connections, and one peer or address gets only a share of
-// each (shares.ts). If more bytes arrive than `bytesPerSecond`, the relay reads more slowly, so it delays frames and never loses them. Each
+// other nodes (bridges.ts). `connections` limits the relayed connections, and one peer or address gets only a share of them (shares.ts).
+// An idle client holds nothing but its own connection, which libp2p/inbound.ts limits in the same way.
+//
+// If more bytes arrive than `bytesPerSecond`, the relay reads more slowly, so it delays frames and never loses them. Each
 // connection then still gets an equal share of the bandwidth.
 //
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
@@ -38,19 +40,14 @@ export const RELAY_FULL = 'full'
 /** Resolves to a direct connection to a node that is no client, if this node relays to it for the asker. */
 type Bridge = (to: NodeId, asker: Connection) => Promise<Connection | undefined>
 
-interface Client {
-  readonly connection: Connection
-  /** Frees the client's slot. */
-  readonly release: () => void
-}
-
 export class Relay {
   readonly #limits: RelayLimits
   readonly #canBeDialled: () => boolean
   readonly #bridge: Bridge | undefined
   readonly #budget: BandwidthLimit
-  readonly #clients = new Map<NodeId, Client>()
-  readonly #reservations: Shares
+  readonly #clients = new Map<NodeId, Connection>()
+  /** The connections whose end is awaited. A client may ask again and again. */
+  readonly #watched = new WeakSet<Connection>()
   readonly #connections: Shares
   #bytes = 0
   #refused = 0
@@ -60,7 +57,6 @@ export class Relay {
     this.#limits = limits
     this.#canBeDialled = canBeDialled
     this.#bridge = bridge
-    this.#reservations = new Shares(limits.connections)
     this.#connections = new Shares(limits.connections)
     this.#budget = new BandwidthLimit(limits.bytesPerSecond)
   }
@@ -92,23 +88,18 @@ export class Relay {
     const id = connection.remotePeer.toString()
     if (!connection.direct || !this.#canBeDialled()) return 'this node cannot be dialled itself'
     if (connection.status !== 'open') return 'the connection is closed'
-    const before = this.#clients.get(id)
-    if (before?.connection === connection) return undefined
-    before?.release()
-    this.#clients.delete(id)
-    const release = this.#reservations.tryTake(holdersOf(connection))
-    if (release === undefined) return RELAY_FULL
-    this.#clients.set(id, { connection, release })
+    this.#clients.set(id, connection)
+    if (this.#watched.has(connection)) return undefined
+    this.#watched.add(connection)
     connection.addEventListener('close', () => {
-      release()
-      if (this.#clients.get(id)?.release === release) this.#clients.delete(id)
+      if (this.#clients.get(id) === connection) this.#clients.delete(id)
     })
     return undefined
   }
 
   /** Relays one connection to a client. Resolves when it is over, or to the reason why it does not begin. */
   async #connect(channel: JsonChannel, from: Connection, to: NodeId): Promise<string | undefined> {
-    const client = this.#clients.get(to)?.connection ?? (await this.#bridge?.(to, from))
+    const client = this.#clients.get(to) ?? (await this.#bridge?.(to, from))
     if (client === undefined) return 'that node is no client of this relay'
     // The client's address is charged too. Otherwise one machine could fill the relay by having honest nodes dial it.
     const release = this.#connections.tryTake([...holdersOf(from), sourceOf(client.remoteAddr)])

@@ -3,6 +3,7 @@
 import {
   type Connection,
   type DialTransportOptions,
+  type Libp2p,
   type PeerId,
   type Startable,
   type Stream,
@@ -11,7 +12,7 @@ import {
   type Upgrader
 } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { CODE_P2P, isMultiaddr, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { forwardedError } from '../faults.ts'
 import { isOpenAndDirect } from '../libp2p/dial.ts'
 import type { Components } from '../libp2p/types.ts'
@@ -38,6 +39,31 @@ export function isViaRelay(address: Multiaddr, relay: PeerId): boolean {
 /** The address of a peer behind a relay. @param relay the address of the relay, with its id at the end */
 export function behindRelay(relay: Multiaddr): Multiaddr {
   return relay.encapsulate(CIRCUIT)
+}
+
+/**
+ * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
+ * of a peer behind NAT are. A list without a relay asks for a direct connection, so it gets the relayed one only if that fails.
+ */
+export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
+  return async (target, options) => {
+    if (!Array.isArray(target) || !target.every(isMultiaddr) || options?.force === true)
+      return open(target, options)
+    const ids = new Set(
+      target.map((address) => address.getComponents().findLast(({ code }) => code === CODE_P2P)?.value)
+    )
+    const [id] = ids
+    if (id === undefined || ids.size > 1) return open(target, options)
+    const peer = peerIdFromString(id)
+    const isConnected = (): boolean =>
+      host.getConnections(peer).some(({ status, limits }) => status === 'open' && limits === undefined)
+    const namesRelay = target.some((address) => ENDS_AT_PEER.test(`${address}`))
+    // For an id, libp2p returns the best connection that it has.
+    if (namesRelay && isConnected()) return open(peer, options)
+    return open(target, options).catch((error: unknown) =>
+      isConnected() ? open(peer, options) : Promise.reject(error)
+    )
+  }
 }
 
 /** @param connections the limit on relayed connections that one connection to a relay may carry */

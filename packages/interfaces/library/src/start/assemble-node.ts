@@ -115,6 +115,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     client: clients.client,
     addresses: () => network.addresses(),
     awaitsAddress: () => network.awaitsAddress === true,
+    isUndialable: () => network.isUndialable === true,
     coordinates: () => node.peers.coordinates.own,
     now: () => wallMs() + node.topicClockAhead(steadyNow(), wallMs()),
     sleep: clients.classParts.sleep,

@@ -15,7 +15,7 @@ export interface Topics {
   /**
    * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
    * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes.
-   * @throws HalleyError as a put does, after retries. Nothing is renewed unless a call has succeeded
+   * @throws HalleyError as a put does, after retries, or UNREACHABLE if the node needs a relay and has found none. Nothing is renewed unless a call has succeeded
    */
   announce(topic: string | Uint8Array): Promise<void>
   /**
@@ -58,6 +58,8 @@ export interface TopicParts extends TreeParts {
   readonly addresses: () => readonly string[]
   /** Whether the node has yet to get an address that others can dial. Default: no. */
   readonly awaitsAddress?: () => boolean
+  /** Whether the node is known to have no such address. Default: no. */
+  readonly isUndialable?: () => boolean
   readonly coordinates: () => Coordinate | undefined
   readonly sleep: (ms: number) => Promise<void>
   /** Reports a failure that no caller waits for. */
@@ -74,6 +76,9 @@ const CHECK_MS = 2_000
 /** How long an announcement waits for an address that others can dial, and how often it looks. */
 const ADDRESS_MS = 15_000
 const ADDRESS_CHECK_MS = 25
+
+const UNDIALABLE =
+  'others cannot dial this node, and no node relays for it: forward the port of `listen`, or let a reachable node relay'
 
 /** A stop gives up after this long without a successful withdrawal. */
 const STOP_MS = 5_000
@@ -113,6 +118,7 @@ export class NodeTopics implements Topics {
     const announced = this.#queue.run(root, 'call', async () => {
       await this.#untilDialable()
       check()
+      if (this.#parts.isUndialable?.()) throw new HalleyError('UNREACHABLE', UNDIALABLE)
       const announcement = this.#announcementOf(root)
       await announcement.store(this.#contact())
       signal?.throwIfAborted()

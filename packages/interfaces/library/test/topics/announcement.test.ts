@@ -133,6 +133,16 @@ test('a node that gets no such address waits once, and not beyond its stop', asy
   assert.deepEqual(await world.outcome(Promise.all([announcing, ben.stop()])), ['STOPPING', 24])
 })
 
+test('a node that nobody can dial announces nothing, and says so after the wait', async () => {
+  const world = new World()
+  let hasRelay = false
+  const ann = await world.peer('ann', { awaitsAddress: () => !hasRelay, isUndialable: () => !hasRelay })
+  assert.deepEqual(await world.outcome(ann.announce('chat')), ['UNREACHABLE', 15 * SECOND])
+  assert.deepEqual(world.takePuts('ann'), [])
+  hasRelay = true
+  assert.deepEqual(await world.outcome(ann.announce('chat')), ['done', 0])
+})
+
 test('if not all addresses fit, relayed and public ones go first, and loopback last', async () => {
   const world = new World()
   const many = (prefix: string) => Array.from({ length: 45 }, (_, at) => `/ip4/${prefix}.${at}/tcp/1`)

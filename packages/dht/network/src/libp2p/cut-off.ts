@@ -1,0 +1,34 @@
+// Makes a stream that was cut off end with an error. When a connection ends, for whatever reason, yamux ends its streams as if the peer had closed
+// them. A reader would then take a part of a file for all of it.
+//
+// A reset is used, and not an abort, because it leaves the reader the bytes that have arrived.
+import type { Stream, StreamMuxer } from '@libp2p/interface'
+import { AbstractStream } from '@libp2p/utils'
+
+/**
+ * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it has unsent bytes, or if the peer has not
+ * closed it. A reader gets no error if this node has closed the connection itself, as in a stop.
+ */
+export function resetCutOff({ streams, status }: StreamMuxer): void {
+  const isUnexpected = status === 'open'
+  for (const stream of resettable(streams))
+    if (stream.writeBufferLength > 0 || (isUnexpected && stream.remoteWriteStatus !== 'closed'))
+      stream.onRemoteReset()
+}
+
+/** To be called before this node says goodbye. Yamux does not wait for a stream that was closing already, so the peer would miss its last bytes. */
+export function resetUnsent(streams: readonly Stream[]): void {
+  for (const stream of resettable(streams)) {
+    if (stream.writeBufferLength > 0)
+      stream.sendReset(new Error('the connection ends before all bytes are sent'))
+  }
+}
+
+/** To be called before a connection is aborted. A `close()` that waits for room would otherwise never settle. */
+export function resetClosing(streams: readonly Stream[]): void {
+  for (const stream of resettable(streams)) if (stream.writeStatus === 'closing') stream.onRemoteReset()
+}
+
+function resettable(streams: readonly Stream[]): AbstractStream[] {
+  return streams.filter((stream) => stream instanceof AbstractStream)
+}

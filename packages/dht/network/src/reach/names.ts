@@ -1,0 +1,53 @@
+// Finds the IP address of a peer that was dialled by its name, as in /dns4/node.example/tcp/4001. Hole punching, datagrams and the test of
+// reachability need it, and libp2p does not tell it. The connection keeps the name, so redials and relay addresses follow a server that moves.
+import type { LookupAddress } from 'node:dns'
+import dns from 'node:dns/promises'
+import { isIP } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Connection, IdentifyResult } from '@libp2p/interface'
+import { ipOf } from './own-networks.ts'
+
+const NAME = /^\/dns([46]?)\/([^/]+)/
+/** A peer's admission waits for the lookup, which has to leave it most of a dial's five seconds. */
+const LOOKUP_MS = 2_000
+
+const farEnds = new WeakMap<object, string>()
+
+/** The connection's remote address. Once its peer is admitted, that has an IP address in place of a name. */
+export function farEndOf(connection: Pick<Connection, 'remoteAddr'>): string {
+  return farEnds.get(connection) ?? connection.remoteAddr.toString()
+}
+
+/** The IP addresses of the name in an address. There are none if it has no name, or if the lookup fails: the connection works without them. */
+export async function lookUp(address: string): Promise<LookupAddress[]> {
+  const [, family, name] = NAME.exec(address) ?? []
+  if (name === undefined) return []
+  const found = dns.lookup(name, { family: Number(family), all: true }).catch(() => [])
+  return Promise.race([found, pause(LOOKUP_MS, [], { ref: false })])
+}
+
+/**
+ * Records which of a name's addresses the connection leads to. A name may stand for both IP versions, and for several servers. So the best
+ * address has the version in which the peer sees this node, and is one that the peer lists.
+ */
+export function noteFarEnd(
+  connection: Pick<Connection, 'remoteAddr'>,
+  found: readonly LookupAddress[],
+  { observedAddr, listenAddrs }: Pick<IdentifyResult, 'observedAddr' | 'listenAddrs'>
+): void {
+  if (found.length === 0) return
+  const version = isIP(ipOf(observedAddr ?? '') ?? '')
+  const ofVersion = found.filter(({ family }) => family === version)
+  const listed = ofVersion.find(({ address }) => listenAddrs.map(ipOf).includes(address))
+  farEnds.set(connection, withIp(connection.remoteAddr.toString(), listed ?? ofVersion[0] ?? found[0]))
+}
+
+/** The address with its name's first IP address, on which a listener binds. */
+export async function withoutName(address: string): Promise<string> {
+  const [first] = await lookUp(address)
+  return withIp(address, first)
+}
+
+function withIp(address: string, ip: LookupAddress | undefined): string {
+  return ip === undefined ? address : address.replace(NAME, `/ip${ip.family}/${ip.address}`)
+}

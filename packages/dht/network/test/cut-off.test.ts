@@ -1,0 +1,86 @@
+// How streams end when their connection does, over each kind of route.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { afterEach, describe, it } from 'node:test'
+import type { Connection, Stream } from '@libp2p/interface'
+import { until } from '../../../../test/support/wait.ts'
+import { hangUp } from '../src/faults.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
+import { ROUTES } from './routes.ts'
+import { stopAll } from './world.ts'
+
+const PROTOCOL = '/bytes/1.0.0'
+const BEYOND_WINDOW = new Uint8Array(300_000)
+
+async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean }> {
+  let bytes = 0
+  try {
+    for await (const chunk of stream) bytes += chunk.byteLength
+    return { bytes, hasFailed: false }
+  } catch {
+    return { bytes, hasFailed: true }
+  }
+}
+
+async function connectOver(route: string) {
+  const [near, far] = await ROUTES[route]![0]()
+  await until(() => near.events.connected.has(far.network.self), 'the meeting')
+  const connection = near.host.getConnections(far.host.peerId)[0] as Connection
+  const accepted: Stream[] = []
+  await far.host.handle(PROTOCOL, (stream) => void accepted.push(stream))
+  /** A stream that has delivered three bytes, which nobody has read yet. */
+  const open = async () => {
+    const writer = await connection.newStream(PROTOCOL)
+    const reader = await until(() => accepted.pop(), 'the stream')
+    writer.send(Uint8Array.of(1, 2, 3))
+    await until(() => reader.readBufferLength === 3, 'its bytes')
+    return { writer, reader }
+  }
+  /** A stream whose writer has closed it, but waits for room. */
+  const stall = async () => {
+    const { writer, reader } = await open()
+    reader.pause()
+    writer.send(BEYOND_WINDOW)
+    const hasFailed = assert.rejects(writer.close())
+    await until(() => reader.readBufferLength > 250_000, 'a full window')
+    return { writer, reader, hasFailed }
+  }
+  return { near, connection, open, stall }
+}
+
+for (const route of Object.keys(ROUTES))
+  describe(`over ${route}`, { timeout: 120_000 }, () => {
+    afterEach(stopAll)
+
+    it('the end of the transport fails an open stream after its bytes, and not a complete one', async () => {
+      const { connection, open } = await connectOver(route)
+      const complete = await open()
+      await complete.writer.close()
+      const cut = await open()
+      // The system does this for a process that was killed.
+      await Promise.all([once(cut.reader, 'close'), byTimeline.get(connection.timeline)!.below.close()])
+      assert.deepEqual(await read(cut.reader), { bytes: 3, hasFailed: true })
+      assert.deepEqual(await read(complete.reader), { bytes: 3, hasFailed: false })
+    })
+
+    it('a stop fails only the streams that have not delivered every byte', async () => {
+      const { near, open, stall } = await connectOver(route)
+      const stalled = await stall()
+      const idle = await open()
+      await Promise.all([once(stalled.reader, 'close'), near.network.stop(), stalled.hasFailed])
+      assert.deepEqual([stalled.reader.status, stalled.writer.status], ['reset', 'reset'])
+      assert.deepEqual(await read(idle.reader), { bytes: 3, hasFailed: false })
+      assert.deepEqual(await read(idle.writer), { bytes: 0, hasFailed: false })
+    })
+  })
+
+it('a writer that waits to close its stream learns that the connection is dead', {
+  timeout: 60_000
+}, async (t) => {
+  t.after(stopAll)
+  const { connection, stall } = await connectOver('TCP')
+  const { writer, hasFailed } = await stall()
+  hangUp(connection, 'silent')
+  assert.equal(writer.status, 'reset')
+  await hasFailed
+})
