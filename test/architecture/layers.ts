@@ -58,6 +58,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/remote', 'packages/ordered/aso/src/remote.ts'],
   ['@halley/aso/room', 'packages/ordered/aso/src/rooms/handle.ts'],
   ['@halley/aso/run', 'packages/ordered/aso/src/workflows/run.ts'],
+  // The command loads the rest of the lab only when it runs an experiment or a crawl.
+  ['@halley/lab/survival', 'packages/measuring/lab/src/crawl/series/survival.ts'],
   ['@halley/model/arguments', 'packages/dht/model/src/arguments.ts'],
   // Its short names, such as `text` and `list`, would crowd the index.
   ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],

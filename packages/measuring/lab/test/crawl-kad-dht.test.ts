@@ -2,6 +2,8 @@
 //
 // The foreign addresses here are never dialled, even by a faulty crawler: a crawl meets only those with QUIC, for which it has no transport.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { it, type TestContext } from 'node:test'
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
@@ -195,6 +197,23 @@ it('chooses, of several DHTs, the one in which the first node names most nodes t
   inLan = peer(OTHER, '/ip4/127.0.0.1/tcp/1')
   await walker.open(node.address, { requests: 0, timeouts: 0 }, t.signal)
   assert.equal(walker.protocol?.(), LAN)
+})
+
+it('dials more addresses at once than libp2p would queue', async (t) => {
+  const servers = Array.from({ length: 510 }, () =>
+    createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  )
+  t.after(() => {
+    for (const server of servers) server.close()
+  })
+  await Promise.all(servers.map((server) => once(server, 'listening')))
+  const addresses = servers.map((server) => `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`)
+  const walker = await walkerFrom(t, [`${addresses[0]}/p2p/${OTHER}`])
+  assert.equal(walker.hasSpareSockets?.(), true)
+  const failures = await Promise.all(
+    addresses.map((one) => walker.open(one, { requests: 0, timeouts: 0 }, t.signal))
+  )
+  assert.doesNotMatch(JSON.stringify(failures), /queue is full/)
 })
 
 it('notices that another node has taken the address of the first one', async (t) => {

@@ -3,16 +3,19 @@ import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
+import { createPrng } from '@halley/model'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { Journal } from '../src/crawl/journal.ts'
 import { Overview } from '../src/crawl/series/overview.ts'
+import { summaryRows } from '../src/crawl/series/report.ts'
 import { crawlSeries, reportSeries, type SeriesOptions } from '../src/crawl/series/run.ts'
 import { type Line, type Session, Sessions } from '../src/crawl/series/sessions.ts'
 import { Survival } from '../src/crawl/series/survival.ts'
 import { checkingUplink } from '../src/crawl/series/uplink.ts'
 import type { Failure, Link, Walker } from '../src/crawl/walker.ts'
 import { readTrace } from '../src/overlay/trace.ts'
-import { node, walkerOf } from './crawled-network.ts'
+import { quantile } from '../src/results/statistics.ts'
+import { mute, node, walkerOf } from './crawled-network.ts'
 
 const ZERO = Date.UTC(2027, 0, 1)
 const MINUTE = 60_000
@@ -82,7 +85,7 @@ function world(t: TestContext, schedule: Schedule) {
   // The time of a visit is then exactly that of its crawl.
   // A second mock of the method would outlast the test, so tests change this one.
   const { mock: clock } = t.mock.method(performance, 'now', () => 0)
-  return Object.assign(self, { clock })
+  return Object.assign(self, { clock, walker })
 }
 
 it('gives the sessions of a schedule, their median, and a trace', async (t) => {
@@ -126,7 +129,7 @@ it('gives the sessions of a schedule, their median, and a trace', async (t) => {
       .map(([, , x, y]) => `${x} ${y}`),
     ['0 100', '10 100', '10 66.6667', '20 66.6667', '20 33.3333']
   )
-  assert.match(net.file('report.html'), /median session:<\/b> 20 min \(10 min to 30 min\), from 4/)
+  assert.match(net.file('report.html'), /median session seen:<\/b> 20 min \(at least 0 s\), from 4/)
   const trace = readTrace(join(net.folder, 'sessions.csv'), assert.fail)
   assert.deepEqual(
     trace.map((sessions) => sessions.map(({ from, to }) => `${from / MINUTE}-${to / MINUTE}`).join()).sort(),
@@ -279,7 +282,7 @@ it('loses the sessions in a long outage, and the one of a node whose state stays
       ? { outcome: 'HANDSHAKE_FAILED' }
       : undefined
   }
-  await net.run(0, 60)
+  assert.match(summaryRows(await net.run(0, 60)).join(), /assume that lost sessions/)
   assert.deepEqual(net.sessions(), [
     'a ?0-0 lost',
     'a ?30-60 open',
@@ -324,6 +327,101 @@ it('takes no node for a newcomer that a crawl may have missed at its limit', asy
   await net.run(10, 10)
   assert.deepEqual(net.sessions(), ['a ?0-10 open', 'b ?10-10 open'])
   assert.match(warnings.join(), /^1 of the crawls ended at --limit[^,]*$/)
+})
+
+it('says that --limit prevents a median, and opens no session for a node beyond the limit', async (t) => {
+  const net = world(t, { a: [0], b: [0] })
+  Object.assign(net.walker, { start: [{ address: 'a' }, { address: 'b' }] })
+  const summary = await net.run(0, 10, { limit: 1 })
+  assert.deepEqual(net.sessions(), ['a ?0-10 open'])
+  assert.match(Object.fromEntries(summaryRows(summary))['median session seen']!, /^unknown: .*--limit/)
+})
+
+/** Answers each query under a new id. */
+const fickle = (id: string): Link => ({ ...node(id), nearest: async () => ({ outcome: 'OTHER_ID' }) })
+
+it('has a session for exactly the nodes that the census counts, also after a kill', async (t) => {
+  const net = world(t, { a: [0], restarts: [0], fickle: [0] })
+  let ids = 0
+  const firstAnswer = [mute('before')]
+  net.fault = (address) => {
+    if (address === 'fickle') return fickle(`id${ids++}`)
+    return address === 'restarts' ? (firstAnswer.pop() ?? node('after')) : undefined
+  }
+  await net.run(0, 10)
+  const seen = () => [net.sessions(), net.rows('crawls.csv').map((row) => `${row[4]} up, ${row[8]} joined`)]
+  const expected = [['a ?0-10 open', 'after ?0-10 open'], Array(2).fill('2 up, 0 joined')]
+  assert.deepEqual(seen(), expected)
+  writeFileSync(join(net.folder, 'journal.jsonl'), net.file('journal.jsonl').slice(0, -5))
+  await reportSeries(net.folder)
+  assert.deepEqual(seen(), expected)
+})
+
+for (const [name, shape, misbehaving] of [
+  ['exponential sessions', 1, 0],
+  ['heavy-tailed sessions', 0.5, 0],
+  ['sessions of almost one length', 20, 0],
+  ['nodes that misbehave', 1, 45]
+] as const)
+  it(`has the true medians in its intervals, with ${name}`, async (t) => {
+    const MEDIAN_MINUTES = 25
+    const random = createPrng(name)
+    const everSeen = new Set<{ id: string; from: number; to: number }>()
+    // At each address, a new node takes over when a session ends. The lengths follow a Weibull distribution.
+    const sessionFrom = (from: number) => {
+      const to = from + MEDIAN_MINUTES * (-Math.log2(1 - random.next())) ** (1 / shape)
+      return { id: `until ${to}`, from, to }
+    }
+    const current = Array.from({ length: 120 }, () => sessionFrom(-20 * random.next()))
+    const net = world(t, {})
+    Object.assign(net.walker, { start: current.map((_, at) => ({ address: `${at}` })) })
+    net.fault = (address) => {
+      const at = Number(address)
+      const fault = at < misbehaving ? ['fickle', 'mute', 'flaky'][at % 3] : 'none'
+      if (fault === 'fickle') return fickle(`${random.next()}`)
+      if (fault === 'flaky' && random.next() < 0.2) return { outcome: 'BAD_ANSWER' }
+      while (current[at]!.to <= net.minute) current[at] = sessionFrom(current[at]!.to)
+      everSeen.add(current[at]!)
+      return fault === 'mute' ? mute(current[at]!.id) : node(current[at]!.id)
+    }
+    const summary = await net.run(0, 140, { limit: 1_000 })
+    const { begun = [], running = [] } = Object.groupBy(everSeen, ({ from }) =>
+      from > 0 ? 'begun' : 'running'
+    )
+    for (const [{ ms, low, high, sessions }, real] of [
+      [summary.median, begun],
+      [summary.medianRemaining, running]
+    ] as const) {
+      const lengths = real.map(({ from, to }) => (to - Math.max(0, from)) * MINUTE).sort((a, b) => a - b)
+      const truth = quantile(lengths, 0.5)
+      const said = JSON.stringify({ truth, ms, low, high, sessions })
+      assert.ok(low! <= truth && truth <= high! && high! - low! <= 2 * truth, said)
+      assert.ok(Math.abs(ms! - truth) <= 10 * MINUTE && Math.abs(sessions - real.length) <= 5, said)
+    }
+    assert.match(summaryRows(summary).join(), /only the sessions that a crawl has seen\. Short sessions/)
+  })
+
+it('claims no bound that too few sessions cannot give, and allows for the error of their lengths', () => {
+  const medianOf = (count: number, kind: 'ended' | 'censored') => {
+    const survival = new Survival()
+    for (let added = 0; added < count; added++) survival.add(1_234, kind, added === 0 ? 10 : 1)
+    return survival.copy().quantile(0.5)
+  }
+  assert.deepEqual(medianOf(0, 'ended'), { ms: null, low: null, high: null })
+  // Five sessions are all on one side of the median in one study of 16.
+  assert.deepEqual(medianOf(5, 'ended'), { ms: 1_234, low: 0, high: null })
+  assert.deepEqual(medianOf(6, 'ended'), { ms: 1_234, low: 1_224, high: 1_244 })
+  assert.deepEqual(medianOf(6, 'censored'), { ms: null, low: 1_224, high: null })
+})
+
+it('knows the length of a session to one interval, and a remaining time to half of one', async (t) => {
+  const nodes = [...'123456789'].flatMap((id) => [
+    [`old${id}`, [0, 11]],
+    [`new${id}`, [1, 29]]
+  ])
+  const { median, medianRemaining } = await world(t, { ...Object.fromEntries(nodes), a: [0] }).run(0, 30)
+  assert.partialDeepStrictEqual(median, { low: 10 * MINUTE, high: 30 * MINUTE })
+  assert.partialDeepStrictEqual(medianRemaining, { low: 10 * MINUTE, high: 20 * MINUTE })
 })
 
 it('counts software and stale entries, and a stranger’s text stays text', async (t) => {
@@ -371,6 +469,7 @@ function sessionsAfter(...events: string[]): string[] {
     const time = new Date(ZERO + Number(minute) * MINUTE).toISOString()
     sessions.add({ time, ...(rest ?? { kind: 'visit', id: what, address: what }) } as Line)
   }
+  sessions.settle()
   return [...closed, ...sessions.open.values()].map(
     ({ node, state, isStartKnown }) => `${node} ${isStartKnown ? '' : '?'}${state}`
   )
@@ -404,7 +503,14 @@ it('keeps a bounded sample of the crawls, and a bounded number of lengths', () =
       { crawl, time: '', tookMs: crawl % 3, status: 'complete', up: crawl, joined: 0, left: 0 },
       0
     )
-    overview.addSession({ node: 'a', start: 0, end: 1e6 + crawl, state: 'ended', isStartKnown: true })
+    overview.addSession({
+      node: 'a',
+      start: 0,
+      end: 1e6 + crawl,
+      state: 'ended',
+      isStartKnown: true,
+      errorMs: 0
+    })
   }
   assert.deepEqual(
     overview.samples.map(({ up }) => up),

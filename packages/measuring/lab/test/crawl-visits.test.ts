@@ -110,15 +110,43 @@ it('keeps to its rate, also after it was idle', async () => {
   assert.ok(crawl.visits.every(({ at, ms }) => at + ms <= steadyMs() - began) && first!.ms >= 0)
 })
 
-it('has 128 visits in flight at most, and reports the share that has ended', async () => {
+for (const [what, msPerPoll, expected] of [
+  ['keeps its rate while 1,200 visits wait', 100, 1_200],
+  ['has 128 visits in flight while it is short of CPU', 300, 128]
+] as const)
+  it(what, async (t) => {
+    let now = 0
+    t.mock.method(performance, 'now', () => now)
+    const gate = Promise.withResolvers<{ outcome: 'NO_ROUTE' }>()
+    let opened = 0
+    const open: Walker['open'] = () => {
+      opened++
+      return gate.promise
+    }
+    const stop = new AbortController()
+    const start = addresses(1_200).map((address) => ({ address }))
+    await crawlOf({ ...walkerOf({}), start, open }, { rate: 2_000, stopEarly: stop.signal }).run(() => {
+      // The time passes during the poll that follows.
+      queueMicrotask(() => {
+        now += msPerPoll
+      })
+      if (now < 1_200) return
+      stop.abort()
+      gate.resolve({ outcome: 'NO_ROUTE' })
+    })
+    assert.equal(opened, expected)
+  })
+
+it('has 128 visits in flight while sockets are short, and reports the share that has ended', async () => {
   const gate = Promise.withResolvers<{ outcome: 'TIMEOUT' }>()
   let opened = 0
   const start = addresses(200).map((address) => ({ address }))
   const open: Walker['open'] = async () => (++opened <= 20 ? { outcome: 'TIMEOUT' } : gate.promise)
   const shares: number[] = []
-  const running = crawlOf({ ...walkerOf({}), start, open }, { rate: Number.POSITIVE_INFINITY }).run((share) =>
-    shares.push(share)
-  )
+  const running = crawlOf(
+    { ...walkerOf({}), start, open, hasSpareSockets: () => false },
+    { rate: Number.POSITIVE_INFINITY }
+  ).run((share) => shares.push(share))
   await until(() => shares.length >= 3)
   const seen = [opened, shares.at(-1)]
   gate.resolve({ outcome: 'TIMEOUT' })

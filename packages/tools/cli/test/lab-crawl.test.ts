@@ -1,6 +1,8 @@
 // halley lab crawl, in networks of other programs on loopback.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import dns from 'node:dns/promises'
+import { readFile, writeFile } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import test from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -76,6 +78,37 @@ test('crawls at intervals give sessions, and the same command keeps their schedu
   const early = await captured(...words)
   assert.match(early.err, /No crawl was due.*The study is finished.*A longer --for extends it/s)
   assert.match(early.out, /sessions +2 open/)
+})
+
+test('a series restarts from the nodes that it knows, once the name of its first node is gone', async (t) => {
+  const node = await foreignNode([])
+  t.after(() => destroy(node))
+  const { mock } = t.mock.method(dns, 'lookup', async () => ({ address: '127.0.0.1', family: 4 }))
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.restore()
+    syncBuiltinESMExports()
+  })
+  const out = join(temporaryFolder(t), 'crawls')
+  const words = [
+    'lab',
+    'crawl',
+    '--mainline',
+    `localhost:${node.address().port}`,
+    '--every',
+    '1d',
+    '--for',
+    '1h'
+  ]
+  await captured(...words, '--out', out)
+  // A crawl that a kill has cut short is repeated at once.
+  const journal = join(out, 'journal.jsonl')
+  await writeFile(journal, (await readFile(journal)).subarray(0, -5))
+  mock.mockImplementation(() => Promise.reject(new Error('ENOTFOUND')))
+  const restarted = await captured(...words, '--out', out)
+  assert.match(restarted.out, /crawl 2: 1 up/, restarted.err)
+  assert.match(restarted.err, /an address is left out: .*ENOTFOUND/)
+  assert.match((await captured(...words, '--out', `${out}-new`)).err, /ADDRESS_INVALID/)
 })
 
 test('a crawl needs an address, and says if nobody is there', async (t) => {

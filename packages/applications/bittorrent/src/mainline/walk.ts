@@ -54,22 +54,26 @@ type Answer = Response & { readonly version: Bencoded | undefined }
 
 /**
  * @param addresses HOST:PORT of one node, or of several
- * @param skipped is told of each invalid address, as long as another is valid
+ * @param skipped is told of each invalid address, as long as another is valid or known
+ * @param known IP:PORT of the nodes that earlier crawls have found. They stand in for a start address whose name no longer resolves
  * @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED
  */
 export async function walkMainline(
   addresses: string | readonly string[],
-  skipped: (error: Error) => void = (error) => process.emitWarning(error)
+  skipped: (error: Error) => void = (error) => process.emitWarning(error),
+  known: readonly string[] = []
 ): Promise<MainlineWalker> {
   const results = await Promise.allSettled([addresses].flat().map(endpointOf))
   const first = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
   for (const one of results) {
     if (one.status === 'fulfilled') continue
-    if (first.length === 0) throw one.reason
+    if (first.length === 0 && known.length === 0) throw one.reason
     skipped(one.reason)
   }
+  const standIns = first.length < results.length ? known : []
+  const startIps = [...first.map(({ ip }) => ip), ...standIns.map((node) => parseEndpoint(node).host)]
   // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl started there.
-  const scopes = first.map(({ ip }) => scopeOf(ip))
+  const scopes = [...new Set(startIps.map(scopeOf))]
   const own = Buffer.concat([randomBytes(ID_BYTES - MARK.length), MARK])
   const waiting = new Map<string, (answer: Answer | undefined) => void>()
   const socket = await listenUdp(

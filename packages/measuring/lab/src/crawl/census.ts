@@ -1,5 +1,5 @@
-// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if it has answered under its id. It is `unreachable` if all of
-// its addresses that were dialled were silent, closed or another node's. Any other node is `unknown`.
+// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if a visit has sighted it (`sightingsIn`). It is `unreachable`
+// if all of its addresses that were dialled were silent, closed or another node's. Any other node is `unknown`.
 import { sharedPrefixBits } from '@halley/membership'
 import { defined } from '@halley/model'
 import { shown } from '../results/metrics.ts'
@@ -23,11 +23,26 @@ const ABSENT: readonly string[] = ['OTHER_ID', 'REFUSED', 'TIMEOUT']
 /** Most nodes also list addresses of their own local network, or of an IP version or a transport that the crawler lacks. */
 export const NOT_DIALLED: readonly string[] = ['OUT_OF_RANGE', 'NO_ROUTE', 'UNSUPPORTED_TRANSPORT']
 
+/**
+ * The visits of one crawl that show a node to be up. The census and the sessions of a series both use this rule.
+ *
+ * An address counts for the last id that has answered there, so a node that restarts between two visits counts once. An id does not count
+ * if it has changed during the visit: a server that invents an id for each answer would add a short session to every crawl.
+ */
+export function sightingsIn<Seen extends Pick<Visit, 'address' | 'id' | 'outcome' | 'isBeyondLimit'>>(
+  visits: readonly Seen[]
+): (Seen & { readonly id: string })[] {
+  const answers = visits.filter((visit): visit is Seen & { id: string } => visit.id !== undefined)
+  const lastIdAt = new Map(answers.map(({ address, id }) => [address, id]))
+  return answers.filter(
+    ({ address, id, outcome, isBeyondLimit }) =>
+      id === lastIdAt.get(address) && outcome !== 'OTHER_ID' && !isBeyondLimit
+  )
+}
+
 export function takeCensus({ nodes, visits }: Observations): Census {
   const byAddress = Map.groupBy(visits, ({ address }) => address)
-  // A node that restarts between the two visits to its address counts once, under its later id.
-  const isCurrent = ({ id, address }: Visit) => id === byAddress.get(address)?.findLast((one) => one.id)?.id
-  const byId = Map.groupBy(visits.filter(isCurrent), ({ id }) => id)
+  const byId = Map.groupBy(sightingsIn(visits), ({ id }) => id)
   const judge = ({ id, addresses }: FoundNode): Pick<CountedNode, 'state' | 'outcome' | 'answer'> => {
     const answer = byId.get(id)?.reduce((best, one) => (worthOf(one) > worthOf(best) ? one : best))
     if (answer !== undefined) return { state: 'up', outcome: answer.outcome, answer }

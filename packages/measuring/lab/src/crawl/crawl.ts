@@ -29,6 +29,8 @@ export interface Visit extends Readonly<Traffic> {
   /** `READ`: the whole table was read. `ANSWERED`: the table was left to another visit, or is beyond the limit. */
   readonly outcome: 'READ' | 'ANSWERED' | Failure['outcome']
   readonly detail?: string
+  /** The crawl had reached its limit, and so does not count the node that answered. */
+  readonly isBeyondLimit?: true
   /** Milliseconds until the first reply, or else until the failure. */
   readonly ms: number
   readonly agent?: string | undefined
@@ -57,8 +59,10 @@ interface Lead {
   readonly hops: number
 }
 
-/** Concurrent visits, so that a slow node does not delay the others. */
-const CONCURRENCY = 128
+/** This many visits may always be in flight. More begin only while the machine has room for them. */
+const ASSURED_VISITS = 128
+/** A crawler whose event loop lags by more is short of CPU. Further visits would time out, and make live nodes look dead. */
+const MAX_LAG_MS = 200
 const POLL_MS = 50
 /** More addresses of one node are ignored, so that a false entry cannot occupy the crawler. */
 const MAX_ADDRESSES = 64
@@ -93,18 +97,22 @@ export class Crawl implements Observations {
     const { rate, stopEarly } = this.#options
     const running = new Set<Promise<unknown>>()
     const errors: unknown[] = []
-    let [first, second, dueAt] = [0, 0, steadyMs()]
+    let firstVisits = 0
+    let secondVisits = 0
+    let dueAt = steadyMs()
+    let pollEndsAt = dueAt
     while (!stopEarly.aborted && errors.length === 0) {
-      const isFirst = first < this.#leads.length
-      const lead = isFirst ? this.#leads[first] : this.#failed[second]
+      const isFirst = firstVisits < this.#leads.length
+      const lead = isFirst ? this.#leads[firstVisits] : this.#failed[secondVisits]
       if (lead === undefined && running.size === 0) break
-      if (lead === undefined || steadyMs() < dueAt || running.size >= CONCURRENCY) {
-        progress((first - running.size + second) / (this.#leads.length + this.#failed.length))
+      if (lead === undefined || steadyMs() < dueAt || !this.#hasRoom(running.size, pollEndsAt)) {
+        progress((firstVisits - running.size + secondVisits) / (this.#leads.length + this.#failed.length))
+        pollEndsAt = steadyMs() + POLL_MS
         await setTimeout(POLL_MS)
         continue
       }
-      if (isFirst) first++
-      else second++
+      if (isFirst) firstVisits++
+      else secondVisits++
       if (isFirst && (this.#tried.has(lead.address) || this.#read.has(lead.id ?? ''))) continue
       this.#tried.add(lead.address)
       // Idle time earns no burst of visits.
@@ -120,6 +128,13 @@ export class Crawl implements Observations {
     }
     await Promise.all(running)
     if (errors.length > 0) throw errors[0]
+  }
+
+  /** A visit to a dead address waits for seconds and costs next to nothing, so a fixed number of visits in flight would undercut the rate. */
+  #hasRoom(inFlight: number, pollEndsAt: number): boolean {
+    if (inFlight < ASSURED_VISITS) return true
+    const lagMs = steadyMs() - pollEndsAt
+    return lagMs < MAX_LAG_MS && (this.#walker.hasSpareSockets?.() ?? true)
   }
 
   #record(visit: Visit): void {
@@ -180,10 +195,11 @@ export class Crawl implements Observations {
   async #readTable(
     link: Link,
     { address, hops }: Lead
-  ): Promise<Pick<Visit, 'outcome' | 'detail' | 'neighbors'>> {
+  ): Promise<Pick<Visit, 'outcome' | 'detail' | 'neighbors' | 'isBeyondLimit'>> {
     const { id } = link
-    if (this.#discover({ id, addresses: [address] }, hops) === undefined || this.#read.has(id))
-      return { outcome: 'ANSWERED' }
+    if (this.#discover({ id, addresses: [address] }, hops) === undefined)
+      return { outcome: 'ANSWERED', isBeyondLimit: true }
+    if (this.#read.has(id)) return { outcome: 'ANSWERED' }
     this.#read.add(id)
     const { contacts, failure } = await readRoutingTable(link, this.#walker.positionOf)
     if (failure !== undefined) this.#read.delete(id)

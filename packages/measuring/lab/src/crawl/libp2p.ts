@@ -9,7 +9,7 @@ import { tcp } from '@libp2p/tcp'
 import { isLoopback, isPrivate, lpStream } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { HalleyError } from 'halley'
+import { HalleyError, hasDescriptorsFor } from 'halley'
 import { createLibp2p } from 'libp2p'
 import { keyOf, positionOf } from '../local/identities.ts'
 import type { Contact, Failure, Link, Traffic, Walker } from './walker.ts'
@@ -62,6 +62,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     connectionManager: {
       reconnectRetries: 0,
       addressDialTimeout: 2 * TIMEOUT_MS,
+      maxConnections: Number.POSITIVE_INFINITY,
+      maxDialQueueLength: Number.POSITIVE_INFINITY,
       maxParallelDials: Number.POSITIVE_INFINITY
     },
     connectionMonitor: { enabled: false },
@@ -179,6 +181,7 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     offered: () => offered,
     positionOf: (id) => positionOf(keyOf(id)),
     obstacleTo,
+    hasSpareSockets: () => hasDescriptorsFor('client'),
     open,
     [Symbol.asyncDispose]: async () => libp2p.stop()
   }

@@ -159,9 +159,9 @@ function settingsIn(folder: string): About {
 function observationsOf(visits: readonly Visit[]): Observations {
   const nodes = new Map<string, FoundNode>()
   const find = (id: string, hops: number) => getOrInsert(nodes, id, () => ({ id, hops, addresses: [] }))
-  for (const { address, expected, id, neighbors = [] } of visits) {
+  for (const { address, expected, id, isBeyondLimit, neighbors = [] } of visits) {
     const hops = nodes.get(expected ?? '')?.hops ?? 0
-    for (const one of [expected, id].filter((one) => one !== undefined)) {
+    for (const one of [expected, isBeyondLimit ? undefined : id].filter((one) => one !== undefined)) {
       const { addresses } = find(one, hops)
       if (!addresses.includes(address)) addresses.push(address)
     }

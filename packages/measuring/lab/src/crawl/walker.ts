@@ -61,5 +61,7 @@ export interface Walker extends AsyncDisposable {
   positionOf(id: string): Uint8Array
   /** Why the crawler must not or cannot dial an address. */
   obstacleTo(address: string): Failure['outcome'] | undefined
+  /** Whether the process can open more sockets, if each visit needs its own. */
+  hasSpareSockets?(): boolean
   open(address: string, traffic: Traffic, signal: AbortSignal): Promise<Link | Failure>
 }

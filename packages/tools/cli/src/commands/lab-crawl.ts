@@ -157,9 +157,10 @@ async function crawlAtIntervals(
   const address = bootstrap.replace(/ .*|\/p2p\/.*/, '').replace(/^\//, '')
   const { mainline, out: folder = `crawls-${address.replace(/[^\w.]+/g, '-')}` } = options
   const log = options.json ? terminal.err : terminal.out
-  let [crawled, isAnswered] = [0, false]
+  let crawled = 0
+  let isAnswered = false
   const summary = await lab.crawlSeries(
-    (protocol) => walkerFor(lab, { ...options, ...(protocol && { protocol }) }, terminal),
+    (protocol, known) => walkerFor(lab, { ...options, ...(protocol && { protocol }) }, terminal, known),
     {
       ...plan,
       folder,
@@ -210,11 +211,13 @@ function silent(bootstrap: string, why: string): CliError {
 async function walkerFor(
   lab: typeof Lab,
   { bootstrap = [], mainline, protocol, contact }: CrawlCommand,
-  terminal: Terminal
+  terminal: Terminal,
+  known: readonly string[] = []
 ): Promise<Lab.Walker> {
   const skipped = ({ message }: Error) =>
     terminal.err(printableLine(`Warning: an address is left out: ${message}`))
-  if (mainline !== undefined) return (await import('@halley/bittorrent')).walkMainline(mainline, skipped)
+  if (mainline !== undefined)
+    return (await import('@halley/bittorrent')).walkMainline(mainline, skipped, known)
   const agent = `halley-lab-crawler/${manifest.version}${contact === undefined ? '' : ` (${contact})`}`
   return lab.walkKadDht({ bootstrap, protocol, agent })
 }

@@ -22,6 +22,7 @@ import {
   unless,
   unwritable
 } from '@halley/cli-kit'
+import { Survival } from '@halley/lab/survival'
 import { isPlainObject, parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
 
 interface WatchCommand extends NodeOptions {
@@ -34,6 +35,8 @@ const MONITOR = fileURLToPath(new URL('../../../../../examples/lifetimes/lifetim
 const PROBES_PER_COLLECTION = 6
 /** A gap of more intervals than this means that a probe has missed the node. Timers may be late by half an interval. */
 const SLACK = 1.5
+const MEDIAN_NOTE =
+  'A session counts from the first probe that saw it, even if it began long before. Short ones often fall between two probes, and are left out.'
 
 /** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
@@ -206,16 +209,9 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
  * Undefined if too few have ended.
  */
 export function medianOf(sessions: readonly Session[]): number | undefined {
-  const byLength = sessions
-    .map(({ from, to, isUp }) => ({ length: to - from, isUp }))
-    .sort((a, b) => a.length - b.length || Number(a.isUp) - Number(b.isUp))
-  let surviving = 1
-  for (const [at, { length, isUp }] of byLength.entries()) {
-    if (!isUp) surviving *= 1 - 1 / (byLength.length - at)
-    // The product is rounded, and may miss an exact half.
-    if (surviving <= 0.5 + 1e-9) return length
-  }
-  return undefined
+  const lengths = new Survival()
+  for (const { from, to, isUp } of sessions) lengths.add(to - from, isUp ? 'censored' : 'ended')
+  return lengths.quantile(0.5).ms ?? undefined
 }
 
 function intervalsOf({ key, everyMs, collectMs }: Watcher): string {
@@ -248,15 +244,12 @@ function show(
   if (sessions.length === 0) return joinPresent([...objects, found.length > 0 && 'Nothing is collected yet.'])
   const up = sessions.filter(({ isUp }) => isUp).length
   const median = medianOf(sessions)
-  const longest = Math.max(...sessions.map(({ from, to }) => to - from))
   const rows = [
     ['nodes', String(new Set(sessions.map(({ node }) => node)).size)],
     ['sessions', `${sessions.length}: ${sessions.length - up} ended, ${up} still up`],
     ['watched for', showDuration(Math.max(...sessions.map(({ to }) => to)))],
-    [
-      'median session',
-      median === undefined ? `more than ${showDuration(longest)}: too few have ended` : showDuration(median)
-    ]
+    ['median session seen', median === undefined ? 'unknown: too few have ended' : showDuration(median)],
+    ['note', MEDIAN_NOTE]
   ]
   const written = out !== undefined && `\nWritten to ${out}: an experiment reads it as churn.trace`
   return joinPresent([...objects, columns(rows), written])

@@ -62,8 +62,8 @@ export class History {
   readonly #journal: Journal<Line>
   /** Rows that are not yet in their files. */
   readonly #unwritten = new Map<Table, string>()
-  /** The crawl that has not ended yet. */
-  #running: { readonly up: Set<string>; joined: number } | undefined
+  /** Whether a crawl has begun and not ended yet. */
+  #isCrawling = false
 
   private constructor(folder: string, journal: Journal<Line>) {
     this.#folder = folder
@@ -129,32 +129,23 @@ export class History {
   #apply(line: Line): void {
     if (line.kind === 'begin') {
       this.#endCrawl()
-      this.#running = { up: new Set(), joined: 0 }
+      this.#isCrawling = true
       this.overview.begin(line)
     }
     // The begin of this line's crawl was damaged.
-    if (this.#running === undefined || line.crawl !== this.overview.crawl) return
-    const node = line.kind === 'visit' ? line.id : undefined
-    const isNew = node !== undefined && !this.sessions.open.has(node)
+    if (!this.#isCrawling || line.crawl !== this.overview.crawl) return
     const ended = this.overview.ended
     this.sessions.add(line)
-    if (node !== undefined) this.#running.up.add(node)
-    if (isNew && this.sessions.open.get(node)?.isStartKnown) this.#running.joined++
     if (line.kind === 'end') this.#endCrawl(line, this.overview.ended - ended)
   }
 
   /** @param end undefined if the crawler was killed */
   #endCrawl(end?: Ended, left = 0): void {
-    if (this.#running === undefined) return
-    const { began, latest } = this.sessions
-    const { up, joined } = this.#running
-    this.#running = undefined
-    const {
-      kind: _,
-      gone,
-      unsure,
-      ...figures
-    }: Ended = end ?? { kind: 'end', status: 'interrupted', up: up.size }
+    if (!this.#isCrawling) return
+    this.#isCrawling = false
+    this.sessions.settle()
+    const { began, latest, up, joined } = this.sessions
+    const { kind: _, gone, unsure, ...figures }: Ended = end ?? { kind: 'end', status: 'interrupted', up }
     const { crawl } = this.overview
     const row: CrawlRow = { ...figures, crawl, time: iso(began), tookMs: latest - began, joined, left }
     this.overview.addCrawl(row, this.sessions.gaps)

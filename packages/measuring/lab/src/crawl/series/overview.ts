@@ -89,7 +89,9 @@ export class Overview {
   }
 }
 
-function count({ start, end, state, isStartKnown }: Session, { begun, running }: Lengths): void {
+function count({ start, end, state, isStartKnown, errorMs }: Session, { begun, running }: Lengths): void {
   const lengths = isStartKnown ? begun : running
-  lengths.add(end - start, state === 'ended' ? 'ended' : 'censored')
+  // With three significant digits, the memory does not grow with the number of sessions.
+  const ms = Number((end - start).toPrecision(3))
+  lengths.add(ms, state === 'ended' ? 'ended' : 'censored', errorMs)
 }

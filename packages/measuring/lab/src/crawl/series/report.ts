@@ -16,7 +16,7 @@ export interface SeriesSummary {
   /** The latest crawl, whatever came of it. */
   readonly latest: CrawlRow | undefined
   readonly sessions: Readonly<Record<Session['state'], number>>
-  /** Of the sessions whose start was seen. */
+  /** Of the sessions that began under observation, and that a crawl has seen. */
   readonly median: Median
   /** The remaining time of the others. */
   readonly medianRemaining: Median
@@ -24,9 +24,18 @@ export interface SeriesSummary {
 }
 
 interface Median extends Quantile {
+  /** Says what this is the median of. */
+  readonly of: string
   readonly sessions: number
   readonly longestMs: number
 }
+
+/** What each median is an estimate of. No crawler can tell how many sessions fall between its visits, so neither is that of all sessions. */
+const SUBJECTS = {
+  begun:
+    'the sessions that a crawl has seen. Short sessions and absences fall between two crawls, so the median of all sessions may be far lower',
+  running: 'the time for which a node stayed after it was first seen, if the start of its session is unknown'
+} as const
 
 const PLOTTED_AGENTS = 4
 /** Of an agent in a legend. */
@@ -41,7 +50,8 @@ export function summaryOf(
 ): SeriesSummary {
   const { protocol, firstTime, statuses, latest, overruns, longestMs, ended, lost } = overview
   const { begun, running } = overview.lengthsWith(open)
-  const medianOf = (lengths: Survival): Median => ({
+  const medianOf = (lengths: Survival, of: string): Median => ({
+    of,
     ...lengths.quantile(0.5),
     sessions: lengths.ended + lengths.censored,
     longestMs: lengths.longestMs
@@ -57,10 +67,13 @@ export function summaryOf(
     ),
     counted(statuses.failed, 'no node answered in # of the crawls, which end no session'),
     counted(statuses.partial, 'the crawler may have been offline in a part of # of the crawls'),
-    counted(statuses.limited, '# of the crawls ended at --limit; the network has more nodes'),
+    counted(
+      statuses.limited,
+      '# of the crawls ended at --limit; the network has more nodes. Such a crawl cannot tell a newcomer from a node that was left out: raise --limit to measure whole sessions'
+    ),
     counted(
       overruns,
-      `# of the crawls outlasted the interval, so sessions are exact only to ${timeText(longestMs)}; raise --rate or --every`
+      `# of the crawls outlasted the interval, so sessions are exact only to ${timeText(longestMs)}; raise --every. A higher --rate helps only if a crawl takes far longer than a silent address (12 to 20 s)`
     ),
     counted(damaged, 'damaged lines of the journal (#) are left out')
   ]
@@ -70,8 +83,8 @@ export function summaryOf(
     crawls: { ...statuses },
     latest,
     sessions: { ended, open: open.length - unconfirmed, lost: lost + unconfirmed },
-    median: medianOf(begun),
-    medianRemaining: medianOf(running),
+    median: medianOf(begun, SUBJECTS.begun),
+    medianRemaining: medianOf(running, SUBJECTS.running),
     warnings: warnings.filter((text) => typeof text === 'string')
   }
 }
@@ -107,16 +120,21 @@ export function summaryRows(summary: SeriesSummary): [name: string, text: string
       .flatMap(([name, count]) => (count > 0 ? `${count} ${name}` : []))
       .join(', ') || 'none'
   const of = (one: Median, which: string) =>
-    one.sessions === 0
-      ? `unknown: none ${which}`
-      : `${quantileText(one, one)}, from ${one.sessions} that ${which}`
-  return [
+    one.sessions === 0 ? `unknown: none ${which}` : `${quantileText(one)}, from ${one.sessions} that ${which}`
+  const isPreventedByLimit = median.sessions === 0 && crawls.limited > 0
+  const medianText = isPreventedByLimit
+    ? 'unknown: crawls that end at --limit cannot see a session begin'
+    : of(median, 'began under observation')
+  const rows: [string, string][] = [
     ['protocol', protocol ?? 'unknown'],
     ['crawls', `${list(crawls)}${since === undefined ? '' : `, since ${clockOf(since)}`}`],
     ['sessions', list(sessions)],
-    ['median session', of(median, 'began under observation')],
+    ['median session seen', medianText],
     ['median remaining time', of(medianRemaining, 'had begun unseen')]
   ]
+  if (median.sessions > 0) rows.push(['note', `The median covers only ${median.of}.`])
+  if (sessions.lost > 0) rows.push(['note', 'The medians assume that lost sessions continued like the others.'])
+  return rows
 }
 
 /** The names and contents of the plots and the report. */
@@ -161,24 +179,25 @@ export function filesOf(
 
 const NAMES = { begun: 'whole sessions', running: 'remaining time, start unseen' } as const
 const SESSIONS_NOTE =
-  'Kaplan–Meier estimates, with 95 % confidence intervals. Open and lost sessions are censored at their last answer. ' +
+  'These are Kaplan–Meier estimates for the sessions that a crawl has seen. Their 95 % confidence intervals allow for the time between two visits. ' +
+  'Open and lost sessions are censored at their last answer. ' +
   'Sessions that were running at the first crawl, or after a gap, are kept apart: their start is unknown, and they are longer than most. ' +
-  'A session or an absence that is shorter than the interval may be missed.'
+  'A session or an absence that is shorter than the interval may be missed, and a newcomer is seen only once a routing table lists it.'
 
 function lengthsTable(lengths: Lengths): string {
   const rows = (['begun', 'running'] as const).map((kind) => {
     const one = lengths[kind]
     const quartiles = [0.25, 0.5, 0.75].map((share) =>
-      one.ended + one.censored === 0 ? '–' : quantileText(one.quantile(share), one)
+      one.ended + one.censored === 0 ? '–' : quantileText(one.quantile(share))
     )
     return [NAMES[kind], String(one.ended), String(one.censored), ...quartiles]
   })
   return table(['', 'ended', 'censored', 'p25', 'median', 'p75'], rows)
 }
 
-function quantileText({ ms, low, high }: Quantile, { longestMs }: { readonly longestMs: number }): string {
-  if (ms === null) return `more than ${timeText(longestMs)}`
-  const from = timeText(low ?? ms)
+function quantileText({ ms, low, high }: Quantile): string {
+  const from = timeText(low ?? 0)
+  if (ms === null) return `too few have ended (at least ${from})`
   return `${timeText(ms)} (${high === null ? `at least ${from}` : `${from} to ${timeText(high)}`})`
 }
 
@@ -246,7 +265,7 @@ function survivalFigure(lengths: Lengths): Figure[] {
     extend(lengths[kind].longestMs)
     return { name: NAMES[kind], points }
   })
-  const note = `The share that lasts longer than this (Kaplan–Meier)${series.length === 1 ? `: ${series[0]?.name}` : ''}.`
+  const note = `Of the sessions that a crawl has seen, the share whose measured length is above this (Kaplan–Meier)${series.length === 1 ? `: ${series[0]?.name}` : ''}.`
   const [x, y] = [
     { label: `Length (${unit})`, from: 0 },
     { label: 'Sessions still running (%)', from: 0, to: 100 }

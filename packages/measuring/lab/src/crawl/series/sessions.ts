@@ -6,8 +6,9 @@
 //      and is put at the first answer. In the first crawl it is put at that crawl's start, so that a trace begins with the whole network.
 //   3. It is lost if its node was not checked for 2.5 intervals: it may have ended or not. So one missed crawl is bridged, but two are not.
 //
+// An answer counts if the census counts it (`sightingsIn`). That depends on later visits, so answers wait until their crawl is over.
 // An interval is the time between the starts of two crawls, which grows if a crawl takes longer than planned.
-import { type Agents, NOT_DIALLED } from '../census.ts'
+import { type Agents, NOT_DIALLED, sightingsIn } from '../census.ts'
 import type { Visit } from '../crawl.ts'
 
 /** Each line has its time in ISO 8601, and the number of its crawl. */
@@ -55,6 +56,8 @@ export interface Session {
   /** Unless it has `ended`, this is the node's last answer. */
   readonly end: number
   readonly state: 'ended' | 'open' | 'lost'
+  /** The most by which its length can be wrong, because the node came and left between two visits. */
+  readonly errorMs: number
 }
 
 const MAX_INTERVALS = 2.5
@@ -69,6 +72,8 @@ export class Sessions {
   origin: number | undefined
   /** How often the observation has stopped for so long that all sessions were lost. */
   gaps = 0
+  /** The number of sessions that the latest crawl has seen begin. */
+  joined = 0
   readonly #close: (session: Session) => void
   readonly #open = new Map<string, Session>()
   /** Where each node has answered. Those of lost sessions are kept until a crawl succeeds, because they lead back into the network. */
@@ -76,6 +81,8 @@ export class Sessions {
   /** Of the latest crawl. */
   readonly #dialled = new Set<string>()
   readonly #answered = new Set<string>()
+  /** The visits that `settle` has yet to judge. */
+  #unsettled: (Line & Visited)[] = []
   /** The nodes that an earlier crawl has dialled in vain, without ending their sessions. */
   #doubted = new Set<string>()
   #bootstrap: readonly string[] = []
@@ -98,6 +105,11 @@ export class Sessions {
     return this.#open
   }
 
+  /** The number of nodes that were up in the latest crawl. */
+  get up(): number {
+    return this.#answered.size
+  }
+
   /** The open sessions, if the observation ends now: one that its latest check has not confirmed is then lost. */
   get remaining(): Session[] {
     const unconfirmed = this.#unconfirmed()
@@ -118,16 +130,25 @@ export class Sessions {
       return
     }
     if (time - this.latest > Math.max(this.#patienceMs, LONGEST_VISIT_MS)) {
+      this.settle()
       this.#loseBefore(Number.POSITIVE_INFINITY)
       this.#wasPaused = true
     }
     this.latest = Math.max(this.latest, time)
     if (line.kind === 'end') this.#end(line)
-    else this.#visit(line, time)
+    else this.#visit(line)
   }
 
-  #visit({ id, expected, address, outcome }: Visited, time: number): void {
-    if (id !== undefined) this.#sight(id, address, time)
+  /** Opens and prolongs the sessions of the nodes that have answered. The caller has to do this for a crawl that was killed before its end. */
+  settle(): void {
+    for (const { id, address, time } of sightingsIn(this.#unsettled))
+      this.#sight(id, address, Date.parse(time))
+    this.#unsettled = []
+  }
+
+  #visit(visit: Line & Visited): void {
+    const { expected, address, outcome } = visit
+    this.#unsettled.push(visit)
     const isOutOfTurn = this.#bootstrap.includes(address) || NOT_DIALLED.includes(outcome)
     if (expected !== undefined && !isOutOfTurn) this.#dialled.add(expected)
   }
@@ -153,6 +174,7 @@ export class Sessions {
     this.#doubted = this.#unconfirmed()
     this.#dialled.clear()
     this.#answered.clear()
+    this.joined = 0
     this.#bootstrap = bootstrap.split(' ')
     // The longer interval counts if a restart has changed it.
     const patienceMs = Math.max(this.#patienceMs, MAX_INTERVALS * everyMs)
@@ -180,13 +202,25 @@ export class Sessions {
       this.#open.set(node, { ...session, end: Math.max(session.end, time) })
       return
     }
-    const missed = this.#complete?.unsure.has(node) ? undefined : this.#complete
-    const since = this.#isFirstCrawl && this.gaps === 0 ? this.origin : time
-    const start = missed === undefined ? since : Math.round(time - (this.began - missed.began) / 2)
-    this.#open.set(node, { node, start, isStartKnown: missed !== undefined, end: time, state: 'open' })
+    const start = this.#startOf(node, time)
+    if (start.isStartKnown) this.joined++
+    this.#open.set(node, { node, ...start, end: time, state: 'open' })
+  }
+
+  /** Rule 2. */
+  #startOf(node: string, answeredAt: number): Pick<Session, 'start' | 'isStartKnown' | 'errorMs'> {
+    const earlier = this.#complete
+    if (earlier === undefined || earlier.unsure.has(node)) {
+      const isInFirstCrawl = this.#isFirstCrawl && this.gaps === 0
+      return { start: isInFirstCrawl ? (this.origin as number) : answeredAt, isStartKnown: false, errorMs: 0 }
+    }
+    const start = Math.round(answeredAt - (this.began - earlier.began) / 2)
+    // The node may have come at any time since that crawl began.
+    return { start, isStartKnown: true, errorMs: start - earlier.began }
   }
 
   #end({ status, gone = [], unsure = [] }: Ended): void {
+    this.settle()
     if (status === 'interrupted' || this.#wasPaused) return
     this.#tookMs = this.latest - this.began
     if (status === 'failed') return
@@ -197,7 +231,8 @@ export class Sessions {
       const session = this.#open.get(node)
       if (session === undefined) continue
       const end = Math.max(session.end, Math.round((session.end + Date.parse(time)) / 2))
-      this.#finish({ ...session, end, state: 'ended' })
+      const errorMs = session.errorMs + (end - session.end)
+      this.#finish({ ...session, end, errorMs, state: 'ended' })
     }
     for (const node of this.#addresses.keys()) if (!this.#open.has(node)) this.#addresses.delete(node)
     if (status === 'complete') this.#complete = { began: this.began, unsure: new Set(unsure) }
