@@ -59,6 +59,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/room', 'packages/ordered/aso/src/rooms/handle.ts'],
   ['@halley/aso/run', 'packages/ordered/aso/src/workflows/run.ts'],
   // The command loads the rest of the lab only when it runs an experiment or a crawl.
+  ['@halley/lab/spreadsheet', 'packages/measuring/lab/src/spreadsheet/index.ts'],
   ['@halley/lab/survival', 'packages/measuring/lab/src/crawl/series/survival.ts'],
   ['@halley/model/arguments', 'packages/dht/model/src/arguments.ts'],
   // Its short names, such as `text` and `list`, would crowd the index.

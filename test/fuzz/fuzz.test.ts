@@ -1,4 +1,4 @@
-// A few seconds of the network fuzzer and of the client's, and proof that the first notices a crash. main.ts fuzzes for longer.
+// A few seconds of each fuzzer, and proof that the network's notices a crash. main.ts fuzzes for longer.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -33,6 +33,12 @@ for (const rounds of [300, 1_000])
         assert.ok(output.includes(`${outcome} ×`), output)
     }
   )
+
+it('damaged tables are read, or refused with the name of their file', async (t) => {
+  const { code, output } = await fuzz(t, 'tables.ts', '--rounds', '1000')
+  assert.equal(code, 0, output)
+  for (const target of ['trace', 'matrix', 'records']) assert.ok(output.includes(`${target} ×`), output)
+})
 
 describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces() ?? false }, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {

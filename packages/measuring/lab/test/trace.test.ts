@@ -56,6 +56,15 @@ const FORMS = [
   'node,open,close\na,0,\nb,1800,5400\nc,1,1',
   ',seen,seen\n,min,max\npeer,,\na,0,\nb,1800,5400',
   ',end,start\n,max,min\npeer,,\na,,0\nb,5400,1800',
+  'host,joined,END,Start,Node\nx,7,,0,a\nx,7,5400,1800,b',
+  'NODE,STARTMS,ENDMS,ISUP\na,0,900,TRUE\nb,1800000,5400000,FALSE',
+  'node,start,end,transports\na,0,,tcp;quic\nb,1800,5400,tcp;ws',
+  'Sessions, in hours, of May\na;0,0;-1,0\nb;0,5;1,5',
+  'node;start_h;end_h;version\na;0;;0.18\nb;0,5;1,5;0.20',
+  'node;start;end;share\na;0;;0,5\nb;1.800;5.400;0,25',
+  'node,start_ms,end_ms\na,0,\nb,"18,00,000","54,00,000"',
+  '"sep=;"\na;2024-Mar-13;\nb;13. 3. 2024 0:30;Mar. 13, 2024 1:30\n"# seen from north; south";;',
+  '# a remark,"\na,0,,"5\nb,1800,5400,x',
   'node,min,max\na,0,\nb,1800,5400',
   `id,peer_id,first_successful_visit,last_successful_visit,first_failed_visit,state,uptime
 1,7,2024-03-01 00:00:00.25+00,2024-03-01 02:00:00+00,,open,"[""2024-03-01"",)"
@@ -77,6 +86,7 @@ it('refuses what it would have to guess, and names the cause', (t) => {
       'node,start date,start time,end date,end time\na,2024-03-01,10:00:00,2024-03-02,11:00:00',
       /which of the columns/
     ],
+    ['node,start,start time,end\na,2024-03-01,10:00:00,2024-03-02', /which of the columns/],
     ['node,duration\na,5', /which of the columns/],
     ['node,duration,end\na,5,20', /which of the columns/],
     ['node,time,event\na,5,join', /'join' is not a time/],
@@ -184,6 +194,52 @@ it('does not take a pause of the lab’s crawler for a departure', (t) => {
   assert.deepEqual([spans, warnings], [['0-6000,8000-Infinity', '0-1000,7000-Infinity'], []])
 })
 
+it('reads a crawl’s sessions alike with any further columns, order and letter case', (t) => {
+  const read = warningsOf(t)
+  const at = (minute: number) => `2024-03-13T12:0${minute}:00.000Z`
+  const own = [
+    ['node', 'a', 'b', 'a', 'a', 'b'],
+    ['start', at(0), at(0), at(3), at(6), at(7)],
+    ['end', at(0), at(1), at(4), at(8), ''],
+    ['state', 'lost', 'lost', 'lost', 'ended', 'open'],
+    ['start_known', 'false', 'false', 'false', 'false', 'true']
+  ]
+  const further = Object.entries({
+    seconds: '1,500',
+    host: 'x',
+    joined: '0.5',
+    status: 'open',
+    censored: '1',
+    ratio: '#DIV/0!',
+    transports: 'tcp|quic',
+    note: 'a "slow" one,\n# 2'
+  }).map(([name, cell]) => [name, ...Array(5).fill(cell)])
+  const shuffled = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: all.length })
+  const property = fc.property(
+    fc.subarray(further).chain((some) => shuffled([...own, ...some])),
+    shuffled([1, 2, 3, 4, 5]),
+    fc.constantFrom(',', ';', '\t'),
+    fc.boolean(),
+    (columns, rows, delimiter, isUpperCase) => {
+      const saved = (cell: string) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+      const text = [0, ...rows]
+        .map((row) => columns.map((cells) => saved(cells[row])).join(delimiter))
+        .join('\r\n')
+      const { sessions, warnings } = read(isUpperCase ? text.toUpperCase().replace('TRUE', 'WAHR') : text)
+      const spans = sessions.map((all) => all.map(({ from, to }) => `${from / 60_000}-${to / 60_000}`).join())
+      assert.deepEqual([spans.sort(), warnings], [['0-1,7-Infinity', '0-8'], []], text)
+    }
+  )
+  fc.assert(property, { seed: 1, numRuns: 200 })
+})
+
+it('warns if a crawl’s sessions lack a column that tells a pause from a departure', (t) => {
+  const read = warningsOf(t)
+  assert.match(read('node,start,end,state\na,0,1,lost').warnings.join(), /lacks the column start_known/)
+  assert.match(read('node,start,end,start_known\na,0,1,false').warnings.join(), /lacks the column state/)
+  assert.deepEqual(read('node,start,end,state\na,0,1,ended').warnings, [])
+})
+
 /** A crawler sees 20 nodes, ten seconds apart. */
 const CRAWLED = `peer,first_seen,last_seen\n${Array.from({ length: 20 }, (_, at) => `${at},${10 * at},`).join('\n')}`
 
@@ -256,7 +312,7 @@ it('reads units and totals of round trips in the same way', (t) => {
 })
 
 it('reads any date that JavaScript writes', () => {
-  const isRead = (ms: number) => Math.round(readDate(new Date(ms).toISOString(), 'month first')) === ms
+  const isRead = (ms: number) => Math.round(readDate(new Date(ms).toISOString(), 'month')) === ms
   fc.assert(fc.property(fc.integer({ min: 0, max: 4e12 }), isRead), { seed: 1 })
 })
 

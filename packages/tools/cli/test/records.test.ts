@@ -6,9 +6,9 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import type { ColumnTypes } from '../src/load/csv.ts'
 import { jsonRecords } from '../src/load/json.ts'
 import { numberIn } from '../src/load/numbers.ts'
+import type { ColumnTypes } from '../src/load/record.ts'
 import { readRecords } from '../src/load/records.ts'
 
 function readerFor(t: TestContext) {
@@ -57,6 +57,8 @@ test('a column has the type that it is given, and no number is guessed', async (
     (await read(`id;x\na;${text}`, new Map([['x', type]])))[0]?.fields.x
   assert.equal(await cell('-1,234.50', 'number'), -1234.5)
   assert.equal(await cell('1.234,5', 'comma-number'), 1234.5)
+  for (const text of ["'1234", '１２３４', '1234.', '1.234e3'])
+    assert.equal(await cell(text, 'number'), 1234, text)
   assert.equal(await cell('TRUE', 'boolean'), true)
   assert.deepEqual(await cell('[1]', 'json'), [1])
   assert.equal(await cell('', 'number'), undefined)
@@ -102,6 +104,16 @@ test('the dates of a column have one order of day and month', async (t) => {
     6
   )
   await assert.rejects(dates('1/31/2024', '5/5/2024', '31/1/2024'), /line 4: .* has the day first/)
+})
+
+test('a year of two digits is read, with one warning for its column', async (t) => {
+  const file = join(temporaryFolder(t), 'records')
+  writeFileSync(file, 'id,x\na,13/03/1965\nb,13/03/69\nc,13/03/70')
+  const warnings: string[] = []
+  const records = readRecords(file, ['id'], new Map([['x', 'date']]), (text) => warnings.push(text))
+  const years = await Array.fromAsync(records, ({ fields }) => (fields.x as Date).getUTCFullYear())
+  assert.deepEqual([years, warnings.length], [[1965, 2069, 1970], 1])
+  assert.match(warnings.join(), /"13\/03\/69" in line 3 is 2069-03-13/)
 })
 
 test('a mistake is refused with its line and its cause', async (t) => {

@@ -1,7 +1,7 @@
-// Reads the header of a data file (cells.ts), for round trips and traces alike: which columns have a name, and the unit of their numbers.
+// Reads the header of a data file (table.ts), for round trips and traces alike: which columns have a name, and the unit of their numbers.
 
 /** Cell values with which people and programs say that there is no value. */
-export const MISSING = /^(?:|[-–—?]|-1(?:\.0*)?|na[nt]|<na>|#?n\/?a|\\N|null|none|\+?inf(?:inity)?|∞)$/i
+export const MISSING = /^(?:|[-–—?]|-1(?:[.,]0*)?|na[nt]|<na>|#?n\/?a|\\N|null|none|\+?inf(?:inity)?|∞)$/i
 
 /** Patterns for the names of units, with their milliseconds. */
 type Units = Readonly<Record<string, number>>
@@ -25,9 +25,14 @@ export const ALL_UNITS: Units = {
 const BEFORE_UNIT =
   '(?:(?<!\\p{L})(?:[([]|in +|units?\\W+)|(?:rtts?|trips?|latenc(?:y|ies)|delays?|times?)[\\s_([/,:]+)'
 
+/** The first word of a name such as `startMs` or `isUp`, which is no longer set apart once the header is in a single letter case. */
+const JOINED_WORDS =
+  /^(?:start|end|duration)(?=(?:ms|secs?|seconds|mins?|minutes|hours|days)$)|^is(?=(?:up|open|censored)$)/i
+
 /** `firstSeen_ms` and `First seen (ms)` both become `first seen ms`. */
 export function wordsOf(name: string): string {
-  return (withoutCamelCase(name).match(/[\p{L}\d]+/gu) ?? []).join(' ').toLowerCase()
+  const parted = withoutCamelCase(name).replace(JOINED_WORDS, '$& ')
+  return (parted.match(/[\p{L}\d]+/gu) ?? []).join(' ').toLowerCase()
 }
 
 function withoutCamelCase(text: string): string {

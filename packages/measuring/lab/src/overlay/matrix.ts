@@ -5,8 +5,9 @@
 //                                                          b,40,0,70                                          a,c,90
 //                                                          c,90,70,0                                          b,c,70
 import { readTime } from '../experiment/quantities.ts'
-import { type Line, readTable } from './cells.ts'
+import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { MISSING, namedColumns, SHORT_UNITS, unitOf } from './header.ts'
+import { type Line, readTable } from './table.ts'
 
 export interface Matrix {
   readonly size: number
@@ -23,7 +24,12 @@ const HOST = /from|^to(?![a-z])|source|src|dest|dst|target|host|node|site/i
 
 /** The two directions of a pair are averaged. Missing values are replaced by the row's median. @throws RangeError */
 export function readMatrix(path: string): Matrix {
-  const { lines, titles } = readTable(path)
+  const { lines: written, titles } = readTable(path)
+  const mark = decimalMarkOf(written, path)
+  const lines = written.map(({ number, cells }) => ({
+    number,
+    cells: cells.map((cell) => withPlainNumber(cell, mark))
+  }))
   const { size, rtt: measured } = asMatrix(lines, titles, path) ?? asPairs(lines, titles, path)
   const anyMs = measured.find((ms) => ms > 0)
   if (anyMs === undefined) throw new RangeError(`${path} has no round trips`)
@@ -92,7 +98,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
     const row = hasBothNames ? columns.indexOf(names[at] as string) : at
     for (const [to, cell] of cells.entries()) rtt[row * size + to] = msOf(cell, unit, `${path}:${number}`)
   }
-  // If half a matrix has no diagonal, cells.ts has dropped its empty row and column, so the hosts would be shifted.
+  // If half a matrix has no diagonal, table.ts has dropped its empty row and column, so the hosts would be shifted.
   const isEmptyAbove = table.every(({ cells }, at) => cells.slice(at + 1).every((cell) => cell === ''))
   const isEmptyBelow = table.every(({ cells }, at) => cells.slice(0, at).every((cell) => cell === ''))
   if (!hasZeroDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))

@@ -3,11 +3,12 @@
 //
 // Recognizing a header or a unit in a comment is a guess. So the file is also read without its comments and unknown columns, and a difference is a warning.
 import { isDeepStrictEqual } from 'node:util'
-import { getOrInsert } from '@halley/model'
 import { readTime } from '../experiment/quantities.ts'
-import { type Line, readTable, type Table } from './cells.ts'
-import { type DateOrder, isDate, orderOf, readClock, readDate } from './dates.ts'
+import type { DateOrder } from '../spreadsheet/dates.ts'
+import { isDate, orderOf, readClock, readDate } from './dates.ts'
+import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf } from './header.ts'
+import { type Line, readTable, type Table } from './table.ts'
 
 /** A session of a trace, in milliseconds. */
 export interface Session {
@@ -15,10 +16,15 @@ export interface Session {
   readonly to: number
 }
 
-/** A row of a trace. */
-interface Row extends Session {
+interface Period extends Session {
   /** When a node whose departure was not seen was last seen. Infinite if the row does not say. */
   readonly seenUntil: number
+}
+
+/** A row of a trace. */
+interface Row extends Period {
+  readonly node: string
+  readonly cells: Line['cells']
 }
 
 /** The words by which a column is recognized. The first pattern that fits a column wins. */
@@ -39,8 +45,10 @@ const NAMES = {
   ],
   duration: [/\b(?:dur|duration|length|len|lifetime|uptime|elapsed)\b/]
 }
-/** The header of the sessions that `halley lab crawl --every` writes. */
-const CRAWLED = 'node,start,end,state,seconds,start_known'
+/** If a header has all of these names, no similar one counts. */
+const STANDARD = ['node', 'start', 'end']
+/** The columns by which the sessions of `halley lab crawl --every` are recognized, in any order. */
+const CRAWLED = [...STANDARD, 'state', 'start known']
 const OPEN = /^(?:open|ongoing|pending)$/i
 /** The names of columns that say yes for a session whose end was not seen. */
 const OPEN_FLAG = /^(?:(?:is|still) up|(?:is |still |right )?(?:open|ongoing|censored))$/
@@ -49,7 +57,8 @@ const PLAIN_FLAG = /^(?:is up|censored)$/
 const PLAIN_DURATION = /^(?:session )?(?:duration|length|lifetime|uptime)\b/
 /** What follows a name and its unit: `end # every 5 min`, `end (sampled every 5 min)`. */
 const REMARK = /\s*(?:#|\/\/|[([][^)\]]*\d).*/
-const YES = /^(?:t|true|y|yes|1(?:\.0)?)$/i
+/** A spreadsheet saves `true` in its own language. */
+const YES = /^(?:t|true|y|yes|1(?:[.,]0+)?|wahr|vrai|verdadero|verdadeiro|vero|waar|sant|prawda|истина)$/i
 /** Go writes this date for a time that was never set. */
 const ZERO_DATE = /^0001-01-01/
 /** A spreadsheet saves a long number as it shows it, with six digits at most. */
@@ -77,13 +86,25 @@ interface Body {
   readonly header: readonly string[]
   readonly rows: readonly Line[]
   readonly titles: readonly string[]
+  /** Whether its columns are `CRAWLED`. */
+  readonly isCrawled?: true
 }
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const table = withoutGaps(readTable(path))
-  const whole = orRefusal(() => sessionsOf(splitHeader(table), path))
-  const plain = orRefusal(() => sessionsOf(plainPartOf(table), path))
+  const table = readTable(path)
+  const body = splitHeader(table)
+  const read = (part: Body) => sessionsOf(part, table, path)
+  const crawled = crawledPartOf(body)
+  if (crawled !== undefined) return read(crawled).sessions
+  const lacking = CRAWLED.filter((name) => !body.header.map(wordsOf).includes(name))
+  const mayHavePauses = lacking.includes('state') || body.rows.some(({ cells }) => cells.some(isLost))
+  if (lacking.length === 1 && mayHavePauses)
+    warn?.(
+      `The trace ${path} looks like the sessions of a crawl, but lacks the column ${lacking.join().replace(' ', '_')}. So a pause of the crawler counts as the departure of all nodes.`
+    )
+  const whole = orRefusal(() => read(body))
+  const plain = orRefusal(() => read(plainPartOf(table)))
   const { continued } = [whole, plain].find((one) => 'continued' in one) ?? { continued: 0 }
   if (continued > 0)
     warn?.(
@@ -106,21 +127,39 @@ export function readTrace(path: string, warn?: (text: string) => void): Session[
   return whole.sessions
 }
 
+/** Only the columns `CRAWLED`, in that order. Undefined if one is missing, because other programs may mean something else by `lost`. */
+function crawledPartOf({ header, rows, titles }: Body): Body | undefined {
+  const columns = CRAWLED.map((name) => header.map(wordsOf).indexOf(name))
+  if (columns.includes(-1)) return undefined
+  return { header: CRAWLED, rows: withColumns(rows, columns), titles, isCrawled: true }
+}
+
+function withColumns(lines: readonly Line[], columns: readonly number[]): Line[] {
+  return lines.map(({ number, cells }) => ({ number, cells: columns.map((at) => cells[at] ?? '') }))
+}
+
+function isLost(state = ''): boolean {
+  return state.toLowerCase() === 'lost'
+}
+
 /**
- * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole network. So a node that was lost, and
- * then found running, has stayed. Other programs may mean something else by `lost`.
+ * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole network. So a lost session continues
+ * with the node's next one, if that was found running.
  */
-function withoutGaps(table: Table): Table {
-  if (table.lines[0]?.cells.join() !== CRAWLED) return table
-  /** For each node: the end of its next session, if that was found running. */
-  const ends = new Map<string, string | undefined>()
-  const lines = table.lines.toReversed().map(({ number, cells }) => {
-    const [node = '', , own = '', state, , isStartKnown = ''] = cells
-    const end = (state === 'lost' ? ends.get(node) : undefined) ?? own
-    ends.set(node, YES.test(isStartKnown) ? undefined : end)
-    return { number, cells: end === own ? cells : cells.with(2, end) }
-  })
-  return { ...table, lines: lines.reverse() }
+function withoutPauses(rows: readonly Row[]): Row[] {
+  const cellOf = (row: Row, name: string) => row.cells[CRAWLED.indexOf(name)] ?? ''
+  const bridged = new Map<Row, Row>()
+  const nextOf = new Map<string, Row>()
+  const latestFirst = rows.toSorted((a, b) => a.from - b.from || a.to - b.to).reverse()
+  for (const row of latestFirst) {
+    const next = nextOf.get(row.node)
+    const hasStayed =
+      isLost(cellOf(row, 'state')) && next !== undefined && !YES.test(cellOf(next, 'start known'))
+    const whole = hasStayed && next.to > row.to ? { ...row, to: next.to, seenUntil: next.seenUntil } : row
+    bridged.set(row, whole)
+    nextOf.set(row.node, whole)
+  }
+  return rows.map((row) => bridged.get(row) as Row)
 }
 
 function orRefusal<T>(read: () => T): T | RangeError {
@@ -146,10 +185,13 @@ function plainPartOf(table: Table): Body {
 }
 
 /** `reading` says how the columns were understood. @throws RangeError */
-function sessionsOf({ header, rows, titles }: Body, path: string) {
+function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, path: string) {
   if (rows.length === 0) throw new RangeError(`${path} has no sessions`)
   const { node, start, end, isDuration } = columnsOf(header, rows, path)
-  const order = orderOf(rows.flatMap(({ cells }) => [cells[start] ?? '', cells[end] ?? '']).filter(isDate))
+  const times = withColumns(rows, [start, end])
+  const mark = decimalMarkOf(times, path, table.lines)
+  const plain = (cell = '') => withPlainNumber(cell, mark)
+  const order = orderOf(times.flatMap(({ cells }) => cells).filter(isDate))
   if (order === undefined)
     throw new RangeError(
       `${path} has dates that may begin with the day or the month: write them as 2024-12-31`
@@ -158,16 +200,15 @@ function sessionsOf({ header, rows, titles }: Body, path: string) {
   const hasExtremes = /\bmax$/.test(wordsOf(header[end] ?? ''))
   const names = hasExtremes ? header.map((name) => name.replace(/(?:min|max)$/i, '')) : header
   const unitAt = (column: number) => unitOf(names[column] ?? '', titles, ALL_UNITS, path)
-  const first = rows[0]?.cells[start] ?? ''
+  const first = plain(rows[0]?.cells[start])
   const startUnit = unitAt(start) ?? (isDuration ? undefined : unitAt(end)) ?? unnamedUnit(Number(first))
   const endUnit = unitAt(end) ?? (isDuration ? (unitAt(start) ?? 1_000) : startUnit)
   const { marks, isMarkedOpen } = openMarksOf(header, [start, end])
   const hasDates = isDate(first)
-  const nodes = new Map<string, Row[]>()
-  let earliest = Number.POSITIVE_INFINITY
-  for (const { number, cells } of rows) {
+  const parsed = rows.map(({ number, cells }): Row => {
     const name = node === undefined ? String(number) : cells[node]
-    const [came = '', left = ''] = [cells[start], cells[end]]
+    const came = plain(cells[start])
+    const left = plain(cells[end])
     const isOpen = isOpenEnd(left) || isMarkedOpen(cells)
     const from = msOf(came, startUnit, order)
     const written = isOpenEnd(left) ? Number.NaN : msOf(left, endUnit, order) + (isDuration ? from : 0)
@@ -180,13 +221,14 @@ function sessionsOf({ header, rows, titles }: Body, path: string) {
     if (isDate(came) !== hasDates || (!isOpen && isDate(left) !== (hasDates && !isDuration)))
       throw refuse('the file mixes dates with other times')
     if (to < from) throw refuse('it ends before it starts')
-    // A crawler that has seen a node only once records a session of no length.
-    if (to === from) continue
-    getOrInsert(nodes, name, () => []).push({ from, to, seenUntil: written >= from ? written : to })
-    earliest = Math.min(earliest, from)
-  }
+    return { node: name, cells, from, to, seenUntil: written >= from ? written : to }
+  })
+  // A crawler that has seen a node only once records a session of no length.
+  const lasting = (isCrawled ? withoutPauses(parsed) : parsed).filter(({ from, to }) => to > from)
+  const nodes = Map.groupBy(lasting, (row) => row.node)
+  const earliest = lasting.reduce((least, { from }) => Math.min(least, from), Number.POSITIVE_INFINITY)
   if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
-  if (earliest > ABSOLUTE_MS && rows.every(({ cells }) => ROUNDED.test(cells[start] ?? '')))
+  if (earliest > ABSOLUTE_MS && rows.every(({ cells }) => ROUNDED.test(plain(cells[start]))))
     throw new RangeError(`${path} has rounded Unix times, such as ${first}: save them with all their digits`)
   const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
   const sessions = [...nodes.values()].map((ofNode) =>
@@ -266,6 +308,8 @@ function columnsOf(header: readonly string[], rows: readonly Line[], path: strin
   // `(ms since the start)` explains a column, and does not name it.
   const words = header.map((name) => wordsOf(name.replace(/[([].*/, '')))
   const sample = (rows[0] as Line).cells
+  const standard = standardColumnsOf(words, sample)
+  if (standard !== undefined) return standard
   const find = (patterns: readonly RegExp[], among: readonly number[]): number[] =>
     patterns.map((one) => among.filter((at) => one.test(words[at] ?? ''))).find(({ length }) => length > 0) ??
     []
@@ -297,8 +341,20 @@ function columnsOf(header: readonly string[], rows: readonly Line[], path: strin
   return { node, start, end, isDuration: until === undefined && duration !== undefined }
 }
 
+/** The columns `STANDARD`, unless one is missing or a day and its time may be in two columns. */
+function standardColumnsOf(words: readonly string[], sample: Line['cells']): Columns | undefined {
+  const [node, start, end] = STANDARD.map((name) => words.indexOf(name)) as [number, number, number]
+  if (Math.min(node, start, end) < 0) return undefined
+  const starts = sample.filter((cell, at) => isStart(words[at] ?? '') && isTime(cell))
+  const hasDayApart =
+    starts.some((cell) => isDate(cell) && !cell.includes(':')) &&
+    starts.some((cell) => readClock(cell) !== undefined)
+  return hasDayApart || !isTime(sample[start]) ? undefined : { node, start, end, isDuration: false }
+}
+
 function isTime(cell = ''): boolean {
-  return isDate(cell) || !Number.isNaN(msOf(cell, 1, 'day first'))
+  const readings = [withPlainNumber(cell, 'point'), withPlainNumber(cell, 'comma')]
+  return isDate(cell) || readings.some((one) => !Number.isNaN(msOf(one, 1, 'day')))
 }
 
 function isOpenEnd(cell = ''): boolean {
@@ -322,8 +378,8 @@ function msOf(cell: string, unit: number, order: DateOrder): number {
  * Sessions that overlap become one, because several observers may have seen the node. So does a session whose observer lost sight of the
  * node with the next one, since nobody has seen the node leave in between.
  */
-function merged(sessions: readonly Row[]): Session[] {
-  const all: Row[] = []
+function merged(sessions: readonly Period[]): Session[] {
+  const all: Period[] = []
   for (const session of sessions.toSorted((a, b) => a.from - b.from)) {
     const last = all.at(-1)
     if (last === undefined || session.from >= last.to) all.push(session)

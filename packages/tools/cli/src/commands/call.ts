@@ -17,8 +17,8 @@ import {
 import { toJson } from '@halley/model'
 import { InvalidArgumentError, Option } from 'commander'
 import { fieldOf } from '../load/calls.ts'
-import { COLUMN_TYPES, type ColumnTypes } from '../load/csv.ts'
 import { type LoadOptions, load } from '../load/load.ts'
+import { COLUMN_TYPES, type ColumnTypes } from '../load/record.ts'
 import { watch } from './watch.ts'
 
 interface CallCommand extends NodeOptions, Partial<Omit<LoadOptions, keyof NodeOptions>> {

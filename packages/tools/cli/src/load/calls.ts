@@ -4,7 +4,7 @@
 //   arguments   none               the record is the only argument
 //               '{name}' 5 '{*}'   a field, a constant, and the whole record
 import { ModelError, parseKey, toJson, type Value } from '@halley/model'
-import type { ColumnTypes } from './csv.ts'
+import type { ColumnTypes } from './record.ts'
 import { atLine, type FileRecord } from './record.ts'
 import { inFile, readRecords } from './records.ts'
 

@@ -3,33 +3,32 @@
 // A cell is text unless the user has given its column a type. Guessing would turn the postcode 01234 into a number.
 import { pipeline } from 'node:stream'
 import { plural } from '@halley/cli-kit'
+import {
+  CSV_DIALECT,
+  cellsOf,
+  type DateOrder,
+  DELIMITERS,
+  isDelimiterHint,
+  onlyOrderOf,
+  parseDate
+} from '@halley/lab/spreadsheet'
 import type { Value } from '@halley/model'
-import { type DateOrder, dateIn, orderOf } from './dates.ts'
+import { CsvError, parse } from 'csv-parse'
+import { dateIn } from './dates.ts'
 import { numberIn } from './numbers.ts'
-import { atLine, type FileRecord, jsonAt, RECORD_CHARACTERS } from './record.ts'
-
-export const COLUMN_TYPES = [
-  'number',
-  'point-number',
-  'comma-number',
-  'boolean',
-  'date',
-  'dmy-date',
-  'mdy-date',
-  'json',
-  'text'
-] as const
-
-type ColumnType = (typeof COLUMN_TYPES)[number]
-
-export type ColumnTypes = ReadonlyMap<string, ColumnType>
-
-const DELIMITERS = [',', ';', '\t', '|']
+import {
+  atLine,
+  type ColumnType,
+  type ColumnTypes,
+  type FileRecord,
+  jsonAt,
+  RECORD_CHARACTERS
+} from './record.ts'
 
 /**
  * @param head the beginning of the text
  * @param fields the header is the first line that has all of these
- * @param warn is told if the header may be a title, and of columns that are renamed
+ * @param warn is told if the header may be a title, of columns that are renamed, and of years without a century
  * @throws CliError FILE_INVALID
  */
 export async function* csvRecords(
@@ -39,18 +38,13 @@ export async function* csvRecords(
   types: ColumnTypes,
   warn?: (doubt: string) => void
 ): AsyncGenerator<FileRecord> {
-  // Loaded only here, so that other commands start faster.
-  const { CsvError, parse } = await import('csv-parse')
   const named = [...fields, ...types.keys()]
   const { line: headerLine, delimiter } = findHeader(head, named)
   const parser = parse({
+    ...CSV_DIALECT,
     delimiter,
-    record_delimiter: '\n',
     from_line: headerLine,
     info: true,
-    trim: true,
-    relax_quotes: true,
-    relax_column_count: true,
     max_record_size: RECORD_CHARACTERS
   })
   // An error of the source reaches the loop through the parser.
@@ -67,6 +61,7 @@ export async function* csvRecords(
   let records = 0
   let hasWarnedOfTitle = false
   const orders = new Map<string, DateOrder>()
+  const withShortYears = new Set<string>()
   try {
     for await (const { record: cells, info } of rows) {
       // The parser counts up to the row's last line, and a quoted cell may have several.
@@ -91,8 +86,17 @@ export async function* csvRecords(
       previous = { cells, line }
       totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
       const record = { line, fields: fieldsOf(cells, names, types, delimiter, line) }
-      for (const [at, name] of names.entries())
-        if (types.get(name) === 'date') checkOrder(orders, name, cells[at] ?? '', line)
+      for (const [at, name] of names.entries()) {
+        const value = record.fields[name]
+        if (!(value instanceof Date)) continue
+        const cell = (cells[at] as string).trim()
+        if (types.get(name) === 'date') checkOrder(orders, name, cell, line)
+        if (withShortYears.has(name) || !parseDate(cell)?.hasShortYear) continue
+        withShortYears.add(name)
+        warn?.(
+          `has years of two digits in the column ${name}, which are read as 1970 to 2069: ${JSON.stringify(cell)} in line ${line} is ${value.toISOString().slice(0, 10)}`
+        )
+      }
       yield record
     }
   } catch (error) {
@@ -124,9 +128,8 @@ function repeats(header: readonly string[], cells: readonly string[]): boolean {
 function findHeader(head: string, fields: readonly string[]): { line: number; delimiter: string } {
   const lines = head.split('\n')
   const candidates = lines.flatMap((text, at) =>
-    // Excel takes the delimiter from a first line such as `sep=;`.
-    (/^"?sep=/i.test(text) ? [] : DELIMITERS)
-      .map((delimiter) => ({ line: at + 1, delimiter, names: namesIn(text, delimiter) }))
+    (isDelimiterHint(text) ? [] : DELIMITERS)
+      .map((delimiter) => ({ line: at + 1, delimiter, names: cellsOf(text, delimiter) }))
       .filter(
         ({ names }) =>
           names.some(Boolean) && fields.every((field) => names.some((name) => isAlike(name, field)))
@@ -140,11 +143,6 @@ function findHeader(head: string, fields: readonly string[]): { line: number; de
   if (best !== undefined) return candidates.find(({ names }) => repeats(best.names, names)) ?? best
   const first = JSON.stringify(lines.find((text) => text.trim() !== '')?.slice(0, 200))
   throw atLine(1, `no line is a header with ${fields.join(', ')}; the file begins with ${first}`)
-}
-
-function namesIn(text: string, delimiter: string): string[] {
-  const unquoted = (name: string) => name.trim().replace(/^"(.*)"$/, '$1')
-  return text.split(delimiter).map((name) => unquoted(name).trim())
 }
 
 /**
@@ -195,7 +193,8 @@ function fieldsOf(
       `the row has ${plural(cells.length, 'cell')}, and the header ${columns}; a cell that contains ${JSON.stringify(delimiter)} needs quotes`
     )
   const entries = names.flatMap((name, at): [string, Value][] => {
-    const [cell = '', type = 'text'] = [cells[at], types.get(name)]
+    const cell = cells[at] ?? ''
+    const type = types.get(name) ?? 'text'
     if (name === '' && cell !== '')
       throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
     if (name === '' || (type !== 'text' && cell.trim() === '')) return []
@@ -206,13 +205,16 @@ function fieldsOf(
 
 /** A column that has both 1/31/2024 and 31/1/2024 was damaged on its way. @param orders what the earlier cells have shown, by column */
 function checkOrder(orders: Map<string, DateOrder>, name: string, cell: string, line: number): void {
-  const [order, earlier] = [orderOf(cell.trim()), orders.get(name)]
-  if (order && earlier && order !== earlier)
+  const date = parseDate(cell)
+  const order = date && onlyOrderOf(date)
+  if (order === undefined) return
+  const earlier = orders.get(name) ?? order
+  if (order !== earlier)
     throw atLine(
       line,
       `${JSON.stringify(cell)} in the column ${name} has the ${order} first, and an earlier cell the ${earlier}`
     )
-  orders.set(name, earlier ?? order)
+  orders.set(name, order)
 }
 
 function typed(

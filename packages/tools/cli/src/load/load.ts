@@ -32,8 +32,8 @@ import {
 import { wallMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import { type CallPattern, type RecordCall, readCalls } from './calls.ts'
-import type { ColumnTypes } from './csv.ts'
 import { digestOf, Progress } from './progress.ts'
+import type { ColumnTypes } from './record.ts'
 import { atLine } from './record.ts'
 import { inFile } from './records.ts'
 

@@ -1,4 +1,4 @@
-// What the CSV and JSON readers of `halley call --each` have in common: a record, its largest size, and errors that name its line.
+// What the CSV and JSON readers of `halley call --each` have in common: a record, its types and largest size, and errors that name its line.
 
 import { CliError, exactJson } from '@halley/cli-kit'
 import { ModelError, type Value } from '@halley/model'
@@ -8,6 +8,22 @@ export interface FileRecord {
   readonly line: number
   readonly fields: Readonly<Record<string, Value>>
 }
+
+export const COLUMN_TYPES = [
+  'number',
+  'point-number',
+  'comma-number',
+  'boolean',
+  'date',
+  'dmy-date',
+  'mdy-date',
+  'json',
+  'text'
+] as const
+
+export type ColumnType = (typeof COLUMN_TYPES)[number]
+
+export type ColumnTypes = ReadonlyMap<string, ColumnType>
 
 /** More than the arguments of a call may take. Without a limit, one missing quote would draw the whole file into memory. */
 export const RECORD_CHARACTERS = 1_000_000

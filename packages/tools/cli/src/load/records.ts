@@ -10,9 +10,8 @@ import {
   linesOf,
   textOf
 } from '@halley/cli-kit'
-import { type ColumnTypes, csvRecords } from './csv.ts'
 import { jsonRecords } from './json.ts'
-import { atLine, type FileRecord } from './record.ts'
+import { atLine, type ColumnTypes, type FileRecord } from './record.ts'
 
 /** The text that is read before the format is chosen. The header of a CSV file has to be in it. */
 const HEAD_CHARACTERS = 65_536
@@ -43,6 +42,8 @@ export async function* readRecords(
     })()
     const isJson = /^\s*[[{]/.test(head) && !/\.[ct]sv$/i.test(file)
     if (isJson && types.size > 0) throw atLine(1, 'this is JSON, and --types is for CSV')
+    // The parser is loaded only here, so that other commands start faster.
+    const { csvRecords } = await import('./csv.ts')
     yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types, warn)
   } catch (error) {
     throw inFile(file, isNotText(error) ? await notText(file) : error)

@@ -133,7 +133,8 @@ export function summaryRows(summary: SeriesSummary): [name: string, text: string
     ['median remaining time', of(medianRemaining, 'had begun unseen')]
   ]
   if (median.sessions > 0) rows.push(['note', `The median covers only ${median.of}.`])
-  if (sessions.lost > 0) rows.push(['note', 'The medians assume that lost sessions continued like the others.'])
+  if (sessions.lost > 0)
+    rows.push(['note', 'The medians assume that lost sessions continued like the others.'])
   return rows
 }
 

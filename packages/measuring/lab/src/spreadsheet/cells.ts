@@ -1,0 +1,66 @@
+// Splits delimited text into rows and cells.
+import { CsvError, parse } from 'csv-parse/sync'
+
+export const DELIMITERS: readonly string[] = [',', ';', '\t', '|']
+
+/** The options of csv-parse. People put spaces around cells, and write `5" disk` without escaping the quote. */
+export const CSV_DIALECT = {
+  record_delimiter: '\n',
+  trim: true,
+  relax_quotes: true,
+  relax_column_count: true
+}
+
+export interface Row {
+  /** The line in which it begins, from 1. */
+  readonly number: number
+  readonly text: string
+}
+
+/** Spreadsheets write the result of a failed formula as `#N/A`, `#DIV/0!` or `#NAME?`, which is no comment. */
+const COMMENT = /^[^\S\n]*#(?!N\/A|(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)[^\n]*/
+const QUOTED_CELL = /"(?<=(?:^|[,;\t|]) *")[^"]*(?:""[^"]*)*"(?= *(?:[,;\t|]|$))/
+const ROW = new RegExp(`(?:${COMMENT.source}|(?:${QUOTED_CELL.source}|[^\\n"]+|")*)\\n`, 'gm')
+
+/** A row ends at a line break that is not inside a quoted cell. So a stray quote, or one in a comment, affects only its own line. */
+export function rowsOf(text: string): Row[] {
+  const rows: Row[] = []
+  let number = 1
+  for (const [row] of `${text}\n`.replace(/\r\n?/g, '\n').matchAll(ROW)) {
+    rows.push({ number, text: row.slice(0, -1) })
+    number += row.split('\n').length - 1
+  }
+  return rows
+}
+
+export function isComment(text: string): boolean {
+  return COMMENT.test(text)
+}
+
+/** Excel takes the delimiter from a first line such as `sep=;`. */
+export function isDelimiterHint(row: string): boolean {
+  return /^\s*"?sep=/i.test(row)
+}
+
+/** The cells of one row, without their quotes and the spaces around them. */
+export function cellsOf(row: string, delimiter: string): string[] {
+  const pieces = row.split(delimiter).map(unquoted)
+  // Most rows have no quotes, or only around whole pieces. A parser for each of them would take many times as long.
+  if (!pieces.some((piece) => piece.includes('"'))) return pieces
+  try {
+    return parse(row, { ...CSV_DIALECT, delimiter })
+      .flat()
+      .map((cell) => cell.trim())
+  } catch (error) {
+    // A title or a remark may have quotes that are not those of CSV.
+    if (error instanceof CsvError) return pieces
+    throw error
+  }
+}
+
+export function unquoted(cell: string): string {
+  return cell
+    .trim()
+    .replace(/^"(.*)"$/, '$1')
+    .trim()
+}
