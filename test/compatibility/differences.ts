@@ -48,5 +48,10 @@ export const DIFFERENCES: readonly Difference[] = [
     ...tests,
     reason: 'It gives a private module a mock of the cores, which lacks their new part `stalls`.'
   })),
+  {
+    file: 'packages/tools/cli/test/dates.test.ts',
+    test: 'a date that could mean another',
+    reason: 'It expects `1/31/20` and `13:00 PM` to be refused, which are now read as the lab reads them.'
+  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]

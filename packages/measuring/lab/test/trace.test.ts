@@ -240,6 +240,12 @@ it('warns if a crawl’s sessions lack a column that tells a pause from a depart
   assert.deepEqual(read('node,start,end,state\na,0,1,ended').warnings, [])
 })
 
+it('warns of nodes whose names differ only in their letter case or a final dot', (t) => {
+  const { sessions, warnings } = warningsOf(t)('a,0,1\nb,0,1\nB.,2,3')
+  assert.equal(sessions.length, 3)
+  assert.match(warnings.join(), /'b' and 'B\.' count as two nodes/)
+})
+
 /** A crawler sees 20 nodes, ten seconds apart. */
 const CRAWLED = `peer,first_seen,last_seen\n${Array.from({ length: 20 }, (_, at) => `${at},${10 * at},`).join('\n')}`
 

@@ -3,6 +3,10 @@
 /** Cell values with which people and programs say that there is no value. */
 export const MISSING = /^(?:|[-–—?]|-1(?:[.,]0*)?|na[nt]|<na>|#?n\/?a|\\N|null|none|\+?inf(?:inity)?|∞)$/i
 
+/** A spreadsheet saves `true` in its own language. */
+export const YES =
+  /^(?:t|true|y|yes|1(?:[.,]0+)?|wahr|vrai|verdadero|verdadeiro|vero|waar|sant|prawda|истина)$/i
+
 /** Patterns for the names of units, with their milliseconds. */
 type Units = Readonly<Record<string, number>>
 

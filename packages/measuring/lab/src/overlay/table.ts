@@ -47,6 +47,11 @@ export function readTable(path: string): Table {
   return { lines: withoutMargins(withoutTotals(table)), titles, comment }
 }
 
+/** The lines with only these columns, in this order. */
+export function withColumns(lines: readonly Line[], columns: readonly number[]): Line[] {
+  return lines.map(({ number, cells }) => ({ number, cells: columns.map((at) => cells[at] ?? '') }))
+}
+
 /** A spreadsheet saves a comment as a single cell, which it may quote. */
 function isRemark(row: string): boolean {
   return isComment(row) || /^"#(?:[^"]|"")*"[,;|\s]*$/.test(row)

@@ -5,10 +5,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { readTime } from '../experiment/quantities.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
+import { CRAWLED, originOfTrace, withoutPauses } from './crawled-trace.ts'
 import { isDate, orderOf, readClock, readDate } from './dates.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
-import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf } from './header.ts'
-import { type Line, readTable, type Table } from './table.ts'
+import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf, YES } from './header.ts'
+import { type Line, readTable, type Table, withColumns } from './table.ts'
 
 /** A session of a trace, in milliseconds. */
 export interface Session {
@@ -47,8 +48,6 @@ const NAMES = {
 }
 /** If a header has all of these names, no similar one counts. */
 const STANDARD = ['node', 'start', 'end']
-/** The columns by which the sessions of `halley lab crawl --every` are recognized, in any order. */
-const CRAWLED = [...STANDARD, 'state', 'start known']
 const OPEN = /^(?:open|ongoing|pending)$/i
 /** The names of columns that say yes for a session whose end was not seen. */
 const OPEN_FLAG = /^(?:(?:is|still) up|(?:is |still |right )?(?:open|ongoing|censored))$/
@@ -57,8 +56,6 @@ const PLAIN_FLAG = /^(?:is up|censored)$/
 const PLAIN_DURATION = /^(?:session )?(?:duration|length|lifetime|uptime)\b/
 /** What follows a name and its unit: `end # every 5 min`, `end (sampled every 5 min)`. */
 const REMARK = /\s*(?:#|\/\/|[([][^)\]]*\d).*/
-/** A spreadsheet saves `true` in its own language. */
-const YES = /^(?:t|true|y|yes|1(?:[.,]0+)?|wahr|vrai|verdadero|verdadeiro|vero|waar|sant|prawda|истина)$/i
 /** Go writes this date for a time that was never set. */
 const ZERO_DATE = /^0001-01-01/
 /** A spreadsheet saves a long number as it shows it, with six digits at most. */
@@ -92,74 +89,48 @@ interface Body {
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const table = readTable(path)
-  const body = splitHeader(table)
-  const read = (part: Body) => sessionsOf(part, table, path)
-  const crawled = crawledPartOf(body)
-  if (crawled !== undefined) return read(crawled).sessions
-  const lacking = CRAWLED.filter((name) => !body.header.map(wordsOf).includes(name))
-  const mayHavePauses = lacking.includes('state') || body.rows.some(({ cells }) => cells.some(isLost))
-  if (lacking.length === 1 && mayHavePauses)
-    warn?.(
-      `The trace ${path} looks like the sessions of a crawl, but lacks the column ${lacking.join().replace(' ', '_')}. So a pause of the crawler counts as the departure of all nodes.`
-    )
-  const whole = orRefusal(() => read(body))
-  const plain = orRefusal(() => read(plainPartOf(table)))
-  const { continued } = [whole, plain].find((one) => 'continued' in one) ?? { continued: 0 }
+  const { sessions, names, continued } = chooseReading(readTable(path), path, warn)
   if (continued > 0)
     warn?.(
       `In the trace ${path}, ${continued} of the nodes return after a censored session, which therefore continues with their next one.`
     )
+  // Peer ids depend on their letter case, so similar names cannot be joined.
+  const spellings = Map.groupBy(names, (name) => name.toLowerCase().replace(/\.$/, ''))
+  const similar = spellings.values().find(({ length }) => length > 1)
+  if (similar !== undefined)
+    warn?.(
+      `In the trace ${path}, '${similar[0]}' and '${similar[1]}' count as two nodes. If they are one, spell them alike.`
+    )
+  return sessions
+}
+
+function chooseReading(table: Table, path: string, warn?: (text: string) => void) {
+  const body = splitHeader(table)
+  const read = (part: Body) => sessionsOf(part, table, path)
+  const origin = originOfTrace(body.header, body.rows)
+  if (origin.kind === 'crawl')
+    return read({ ...body, header: CRAWLED, rows: withColumns(body.rows, origin.columns), isCrawled: true })
+  if (origin.kind === 'incomplete crawl')
+    warn?.(
+      `The trace ${path} looks like the sessions of a crawl, but lacks the column ${origin.lacking}. So a pause of the crawler counts as the departure of all nodes.`
+    )
+  const whole = orRefusal(() => read(body))
+  const plain = orRefusal(() => read(plainPartOf(table)))
   if (plain instanceof RangeError) {
     if (whole instanceof RangeError) throw whole
-    return whole.sessions
+    return whole
   }
   if (whole instanceof RangeError) {
     warn?.(
       `The trace ${path} is read as ${plain.reading}, without its comments and further columns: ${whole.message}`
     )
-    return plain.sessions
+    return plain
   }
   if (!isDeepStrictEqual(whole.sessions, plain.sessions))
     warn?.(
       `Because of a comment or the name of a column, the trace ${path} is read as ${whole.reading}, and not as ${plain.reading}. To settle this, begin its header with names such as node,start_s,end_s, and mark open sessions in a column called censored.`
     )
-  return whole.sessions
-}
-
-/** Only the columns `CRAWLED`, in that order. Undefined if one is missing, because other programs may mean something else by `lost`. */
-function crawledPartOf({ header, rows, titles }: Body): Body | undefined {
-  const columns = CRAWLED.map((name) => header.map(wordsOf).indexOf(name))
-  if (columns.includes(-1)) return undefined
-  return { header: CRAWLED, rows: withColumns(rows, columns), titles, isCrawled: true }
-}
-
-function withColumns(lines: readonly Line[], columns: readonly number[]): Line[] {
-  return lines.map(({ number, cells }) => ({ number, cells: columns.map((at) => cells[at] ?? '') }))
-}
-
-function isLost(state = ''): boolean {
-  return state.toLowerCase() === 'lost'
-}
-
-/**
- * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole network. So a lost session continues
- * with the node's next one, if that was found running.
- */
-function withoutPauses(rows: readonly Row[]): Row[] {
-  const cellOf = (row: Row, name: string) => row.cells[CRAWLED.indexOf(name)] ?? ''
-  const bridged = new Map<Row, Row>()
-  const nextOf = new Map<string, Row>()
-  const latestFirst = rows.toSorted((a, b) => a.from - b.from || a.to - b.to).reverse()
-  for (const row of latestFirst) {
-    const next = nextOf.get(row.node)
-    const hasStayed =
-      isLost(cellOf(row, 'state')) && next !== undefined && !YES.test(cellOf(next, 'start known'))
-    const whole = hasStayed && next.to > row.to ? { ...row, to: next.to, seenUntil: next.seenUntil } : row
-    bridged.set(row, whole)
-    nextOf.set(row.node, whole)
-  }
-  return rows.map((row) => bridged.get(row) as Row)
+  return whole
 }
 
 function orRefusal<T>(read: () => T): T | RangeError {
@@ -249,7 +220,7 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
         !Number.isFinite(to) && sessions[at]!.some((one) => Number.isFinite(one.to) && one.to > from - zero)
     )
   ).length
-  return { sessions, reading, continued }
+  return { sessions, names: [...nodes.keys()], reading, continued }
 }
 
 /** Crawlers mark a session as open, and give their last visit as its end. @param times the columns that cannot be the mark */
