@@ -480,6 +480,7 @@ it('tells slow crawls from a machine that has slept, or whose clock was set back
   assert.deepEqual(sessionsAfter(...slow), ['a ?open', 'b ?open', 'c ?open', 'new open'])
   const slept = ['0 begin', '0 a', '60 b', '60 end', '60 begin', '60 a', '60 new']
   assert.deepEqual(sessionsAfter(...slept), ['a ?lost', 'b ?open', 'a ?open', 'new ?open'])
+  assert.deepEqual(sessionsAfter('0 begin', '0 a', '60 a', '60 end'), ['a ?lost', 'a ?open'])
   assert.deepEqual(sessionsAfter('9 begin', '9 a', '9 end', '8 begin', '8 a'), ['a ?lost', 'a ?open'])
 })
 
