@@ -65,6 +65,7 @@ const FORMS = [
   'node,start_ms,end_ms\na,0,\nb,"18,00,000","54,00,000"',
   '"sep=;"\na;2024-Mar-13;\nb;13. 3. 2024 0:30;Mar. 13, 2024 1:30\n"# seen from north; south";;',
   '# a remark,"\na,0,,"5\nb,1800,5400,x',
+  'end,node,start,duration\ncrash,a,0,\ncrash,b,1800,3600',
   'node,min,max\na,0,\nb,1800,5400',
   `id,peer_id,first_successful_visit,last_successful_visit,first_failed_visit,state,uptime
 1,7,2024-03-01 00:00:00.25+00,2024-03-01 02:00:00+00,,open,"[""2024-03-01"",)"

@@ -69,9 +69,9 @@ function withoutTotals(lines: readonly Line[]): Line[] {
 }
 
 function separatorOf(lines: readonly string[]): string {
-  const [first = '', ...bare] = [...lines.slice(0, 1), ...lines.slice(-SAMPLED_LINES)].map((line) =>
-    line.replace(/"[^"]*"/g, 'x')
-  )
+  const withoutQuoted = (line = '') => line.replace(/"[^"]*"/g, 'x')
+  const first = withoutQuoted(lines[0])
+  const bare = lines.slice(-SAMPLED_LINES).map(withoutQuoted)
   const isUsual = (pattern: (line: string) => boolean) => 2 * bare.filter(pattern).length >= bare.length
   const found = SEPARATORS.find((one) => isUsual((line) => line.includes(one))) ?? ' '
   if (!first.includes(found) && isSplitByCommas(first, bare)) return ','

@@ -320,7 +320,8 @@ function standardColumnsOf(words: readonly string[], sample: Line['cells']): Col
   const hasDayApart =
     starts.some((cell) => isDate(cell) && !cell.includes(':')) &&
     starts.some((cell) => readClock(cell) !== undefined)
-  return hasDayApart || !isTime(sample[start]) ? undefined : { node, start, end, isDuration: false }
+  const hasTimes = isTime(sample[start]) && (isTime(sample[end]) || isOpenEnd(sample[end]))
+  return hasTimes && !hasDayApart ? { node, start, end, isDuration: false } : undefined
 }
 
 function isTime(cell = ''): boolean {
