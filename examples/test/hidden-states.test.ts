@@ -1,4 +1,4 @@
-// The dry run of a deploy shows an object's state (docs/build/objects/guarding.md). So each example whose onGet withholds some must refuse a stranger's code.
+// The dry run of a deploy shows an object's state (docs/start/safe-object.md). So each example whose onGet withholds some must refuse a stranger's code.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
