@@ -112,7 +112,7 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
     await page.getByRole('link', { name: EVIL, exact: true }).click()
     await button('Cancel…').click()
     await page.getByLabel('Reason', { exact: true }).fill(EVIL)
-    await page.getByLabel('End it at once').check()
+    await page.getByLabel('End the run immediately').check()
     await button('Cancel the run').click()
     await shows('cancelled')
     await page.getByText('CLEANUP_ABANDONED').waitFor()

@@ -58,12 +58,12 @@ export function ActAs() {
             />
             {isWrong && (
               <p class="bad" role="alert">
-                Claims are a JSON object.
+                Claims must be a JSON object.
               </p>
             )}
             <p class="quiet">
-              Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. For objects at
-              the node, this needs the right “operate”.
+              Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. To act as a user
+              on the real cluster, your token needs the scope “operate”.
             </p>
             <Submit>Apply</Submit>
           </Form>

@@ -19,19 +19,24 @@ export function Activity({ view }: { readonly view: ClassView }) {
       <Card title="Failures">
         <Problem error={error} />
         {failures.length > 0 && <Failures view={view} failures={failures} />}
-        {value !== undefined && failures.length === 0 && <p class="quiet">None since the nodes started.</p>}
+        {value !== undefined && failures.length === 0 && (
+          <p class="quiet">Nothing has failed since the nodes started.</p>
+        )}
         {silent.length > 0 && (
           <p class="quiet">
-            <span class="badge">partial</span> Failures and calls may be missing. No answer came from
-            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}. They are down, or keep these to
-            themselves, as on an open network.
+            <span class="badge">partial</span> Some failures and calls may be missing, because these nodes did
+            not respond:
+            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}. They are either down, or do not share
+            this data, as is usual on an open network.
           </p>
         )}
       </Card>
       {methods.length > 0 && (
         <Card title="Calls">
           <Calls methods={methods} />
-          <p class="quiet">By clients at all nodes, since each node started.</p>
+          <p class="quiet">
+            These figures cover the calls that clients have made through any node since it started.
+          </p>
         </Card>
       )}
     </>

@@ -93,7 +93,7 @@ export async function read<T = Json>(path: string, timeoutMs = READ_TIMEOUT_MS):
 
 function unreachable(): never {
   throw new ApiError(
-    { code: 'NODE_UNREACHABLE', message: `the node at ${location.host} does not answer` },
+    { code: 'NODE_UNREACHABLE', message: `the node at ${location.host} is not responding` },
     false
   )
 }
@@ -101,7 +101,7 @@ function unreachable(): never {
 /** A key or an id as one segment of a path. @throws ApiError for `.` and `..`, which browsers resolve */
 export function segmentOf(key: string): string {
   if (key !== '.' && key !== '..') return encodeURIComponent(key)
-  const message = `a browser cannot ask for "${key}"; the halley command can`
+  const message = `a browser cannot request the key "${key}"; use the halley command instead`
   throw new ApiError({ code: 'URL_INVALID', message })
 }
 

@@ -55,13 +55,15 @@ export function ClassPage(props: Props) {
           ) : (
             <Card title="Rollout">
               <p>The class is at {summaryOf(view)}.</p>
-              <p class="quiet">Counting its instances needs the right “operate”.</p>
+              <p class="quiet">To count its instances, you need a token with the scope “operate”.</p>
             </Card>
           )}
           <Card title="Methods">
             <Signatures methods={view.methods} />
             <p class="quiet">
-              {view.methods.length === 0 ? 'None is public.' : 'Open an instance to call them.'}
+              {view.methods.length === 0
+                ? 'This class has no public methods.'
+                : 'Open an instance to call these methods.'}
             </p>
           </Card>
           {view.queries !== undefined && view.queries.length > 0 && (
@@ -111,7 +113,7 @@ function WorkflowPage(props: Props) {
       <ClassTitle {...props} />
       <p class="lead">
         <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}. A run
-        keeps the version with which it began.
+        keeps the version that it started with.
       </p>
       <Runs workflow={view.name} access={access} />
     </article>
@@ -149,7 +151,7 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           <p role="status">
             Version {latestOf(status)} is on {grouped(upgraded)} of {plural(instances, 'instance')}
             {outdated > 0 && `, with ${grouped(outdated)} to upgrade`}.
-            {percent < 100 && ` It goes to ${percent} % of them; the others get version ${stable}.`}
+            {percent < 100 && ` The rollout covers ${percent} % of them; the others get version ${stable}.`}
           </p>
           <meter min={0} max={upgraded + outdated} value={upgraded} aria-label="Upgraded instances" />
         </>
@@ -165,11 +167,13 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           </Row>
         ))}
       </Table>
-      {migrating && <p>Migrations have not ended in {plural(migrating.instances, 'instance')}.</p>}
-      {stalled !== undefined && <p class="problem">The sweep cannot finish yet: {printable(stalled)}</p>}
+      {migrating && <p>Migrations are still unfinished in {plural(migrating.instances, 'instance')}.</p>}
+      {stalled !== undefined && (
+        <p class="problem">The upgrade of idle instances cannot finish yet: {printable(stalled)}</p>
+      )}
       {failures.length > 0 && (
         <div class="problem">
-          <p>These instances failed to upgrade, and keep working with their version:</p>
+          <p>These instances failed to upgrade, and are still running their previous version:</p>
           <ul>
             {failures.map(({ id, code, message }) => (
               <li key={id}>
@@ -191,7 +195,7 @@ function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial
   if (silent.length === 0) return null
   return (
     <p class="problem">
-      Instances may be missing. No answer came from
+      Some instances may be missing, because these nodes did not respond:
       {silent.map((id) => [' ', <NodeName key={id} id={id} />])}.
     </p>
   )
@@ -206,7 +210,7 @@ function Rollback({ view, reload }: Omit<Props, 'access'>) {
   return (
     <RequestButton label="Roll back…" title="Roll back the class?" verb="Roll back" isDanger send={rollBack}>
       <label>
-        To the code of
+        Return to the code of
         <select name="version">
           {earlier.map(({ version }) => (
             <option key={version} value={version}>
@@ -231,18 +235,18 @@ function Instances({ view, access }: Omit<Props, 'reload'>) {
   const [outdated, setOutdated] = useState(false)
   return (
     <Card title="Instances">
-      <OpenById placeholder="Any id" linkOf={(id) => linkToInstance(view, id)} />
+      <OpenById placeholder="Instance id" linkOf={(id) => linkToInstance(view, id)} />
       {may(access, 'operate') ? (
         <div>
           {view.versions.length > 1 && (
             <Check checked={outdated} onChange={setOutdated}>
-              Only those still to upgrade
+              Show only outdated instances
             </Check>
           )}
           <InstanceList key={outdated} view={view} query={outdated ? { outdated: 'true' } : {}} />
         </div>
       ) : (
-        <p class="quiet">Listing them needs the right “operate”.</p>
+        <p class="quiet">To see the list, you need a token with the scope “operate”.</p>
       )}
     </Card>
   )
@@ -261,7 +265,7 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
   const isNextShown = next !== undefined && max >= instances.length + LISTED
   return (
     <>
-      {instances.length === 0 && query.next === undefined && <p class="quiet">None.</p>}
+      {instances.length === 0 && query.next === undefined && <p class="quiet">No instances were found.</p>}
       <ul class="keys instances">
         {sorted.slice(0, max).map(({ id, version }) => (
           <li key={id}>

@@ -104,7 +104,7 @@ const COLOURS = HighlightStyle.define([
 
 const CALLER: readonly Completion[] = Object.entries({
   payload: 'The payload of the get or the delete',
-  id: 'The node that took the request',
+  id: 'The node that received the request',
   address: 'The IP address of the client, if it is known',
   user: 'The user who signed the request, or signed in with a JWT',
   claims: 'The verified claims of that JWT',
@@ -113,15 +113,15 @@ const CALLER: readonly Completion[] = Object.entries({
 
 const HANDLERS: readonly Completion[] = Object.entries({
   'onGet(caller)': 'Runs on each get, and returns the reply',
-  'onPut(caller)': 'Runs when the object is first put. null refuses',
-  'onUpdate(incoming, caller)': 'Runs on a put over the object. null refuses',
-  'onDelete(caller)': 'Runs on a delete. false refuses',
+  'onPut(caller)': 'Runs when the object is created. Return null to refuse',
+  'onUpdate(incoming, caller)': 'Runs when a client writes to the object. Return null to refuse',
+  'onDelete(caller)': 'Runs when a client deletes the object. Return false to refuse',
   'onTimer(timer)': 'Runs when a timer is due',
   'onMerge(siblings)': 'Merges concurrent versions into one state',
   'onUpgrade(previous, caller)': 'Runs when the object gets new code',
   'onMessage(message, caller)': 'Runs for a message from another ordered object',
   'onAnswer(answer)': 'Runs when a message or a webhook of the object is answered',
-  'selectReplicas(neighbors)': 'Chooses nodes for further copies'
+  'selectReplicas(neighbors)': 'Chooses nodes for extra copies'
 }).map(([head, info]) => ({
   label: head.replace(/\(.*/, ''),
   detail: head.replace(/^\w+/, ''),
@@ -131,7 +131,7 @@ const HANDLERS: readonly Completion[] = Object.entries({
 }))
 
 const GLOBALS: readonly Completion[] = [
-  { label: 'comet', info: 'The node and the network', type: 'variable' },
+  { label: 'comet', info: 'The API for talking to the node and the network', type: 'variable' },
   { label: 'local', info: 'The state of this replica, which is never replicated', type: 'variable' }
 ]
 

@@ -44,25 +44,29 @@ async function runTrial(code: string, event: string, values: TrialRequest['value
 const EVENTS: Readonly<
   Record<string, { handler: string; takes?: readonly [string, string]; without: string }>
 > = {
-  get: { handler: 'onGet', takes: ['payload', 'Payload'], without: 'the answer is the state' },
-  update: { handler: 'onUpdate', takes: ['incoming', 'What is put'], without: 'it is replaced' },
-  put: { handler: 'onPut', takes: ['payload', 'Payload'], without: 'it is stored' },
+  get: { handler: 'onGet', takes: ['payload', 'Payload'], without: 'a get returns the state' },
+  update: {
+    handler: 'onUpdate',
+    takes: ['incoming', 'Value to put'],
+    without: 'the put replaces the object'
+  },
+  put: { handler: 'onPut', takes: ['payload', 'Payload'], without: 'the object is stored as it is' },
   timer: { handler: 'onTimer', without: 'nothing happens' },
-  merge: { handler: 'onMerge', takes: ['siblings', 'Versions'], without: 'the versions stay apart' },
-  delete: { handler: 'onDelete', takes: ['payload', 'Payload'], without: 'it is deleted' },
+  merge: { handler: 'onMerge', takes: ['siblings', 'Versions'], without: 'the versions are not merged' },
+  delete: { handler: 'onDelete', takes: ['payload', 'Payload'], without: 'the object is deleted' },
   upgrade: {
     handler: 'onUpgrade',
-    takes: ['previous', 'State with the former code'],
-    without: 'it keeps its state'
+    takes: ['previous', 'Previous state'],
+    without: 'the object keeps its state'
   }
 }
 
 const INPUT_EXAMPLES: Record<string, string> = { merge: '[{"n": 1}, {"n": 2}]', update: '{"add": 2}' }
 
 const DECISIONS: Readonly<Record<string, string>> = {
-  accept: 'It is carried out.',
-  keep: 'The object stays.',
-  refuse: 'The object refuses, and nothing changes.'
+  accept: 'The object accepts the request.',
+  keep: 'The existing object is kept.',
+  refuse: 'The object refuses the request, and nothing changes.'
 }
 
 /** The draft is saved, so that it survives switching sections and reloading the page. */
@@ -163,9 +167,9 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
           />
           <p class={checked?.error ? 'bad' : 'quiet'} aria-live="polite">
             {checked === undefined
-              ? 'The sandbox starts…'
+              ? 'Starting the sandbox…'
               : checked.error === undefined
-                ? `${bytes(new TextEncoder().encode(code).length)} of code. It loads.`
+                ? `The code loads without errors. Its size is ${bytes(new TextEncoder().encode(code).length)}.`
                 : printable(checked.error.message)}
           </p>
           {checked?.warnings?.map(({ message, line }) => (
@@ -306,7 +310,7 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
           {valueFact('State', outcome.state)}
           {Object.keys(outcome.local).length > 0 && valueFact('local', outcome.local)}
           {outcome.actions.length > 0 && (
-            <Fact term="It did">
+            <Fact term="Actions">
               {outcome.actions.map((action: Json, at: number) => (
                 <code class="line" key={at}>
                   {printable(action.type === 'log' ? action.text : JSON.stringify(action))}
@@ -314,7 +318,7 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
               ))}
             </Fact>
           )}
-          {outcome.calls !== undefined && valueFact('It asked', outcome.calls)}
+          {outcome.calls !== undefined && valueFact('Outgoing calls', outcome.calls)}
         </dl>
       )}
       {answer.shares?.map(({ limit, used, allowed }) => {
@@ -327,11 +331,11 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
 
 const LIMITS: Readonly<Record<string, string>> = {
   instructions: 'Instructions',
-  steps: 'Steps inside the engine',
+  steps: 'Engine steps',
   memory: 'Memory',
-  state: 'Size of the state',
-  local: 'Size of local',
-  code: 'Size of the code'
+  state: 'State size',
+  local: 'Local state size',
+  code: 'Code size'
 }
 
 function Deploy(props: {
@@ -354,7 +358,7 @@ function Deploy(props: {
     return { isNew, state: (await send('?dryRun=true')).body.value }
   })
   if (!may(access, 'operate'))
-    return <span class="quiet">Deploying needs a token with the right “operate”.</span>
+    return <span class="quiet">To deploy, you need a token with the scope “operate”.</span>
   const planned = plan.result
   const isDone = deploy.result !== undefined
   const rename = (text: string) => change({ key: keyIn(isOrdered(key), text) })
@@ -367,13 +371,13 @@ function Deploy(props: {
           <Problem error={plan.error ?? deploy.error} />
           {isDone && (
             <p>
-              The nodes that store <KeyName name={key} /> run the code from now on.
+              The nodes that store <KeyName name={key} /> now run the new code.
             </p>
           )}
           {!isDone && planned?.state !== undefined && (
             <>
               <p>
-                {planned.isNew ? 'This makes the object ' : 'This gives new code to the object '}
+                {planned.isNew ? 'This creates the object ' : 'This replaces the code of the object '}
                 <KeyName name={key} />.{' '}
                 {planned.isNew ? 'Its state will be:' : 'It keeps its state, which will be:'}
               </p>
@@ -381,7 +385,7 @@ function Deploy(props: {
             </>
           )}
           <div class="row end">
-            <Button onClick={plan.clear}>{isDone ? 'Edit on' : 'Cancel'}</Button>
+            <Button onClick={plan.clear}>{isDone ? 'Keep editing' : 'Cancel'}</Button>
             {isDone ? (
               <a class="button primary" href={linkTo('objects', key)}>
                 Open the object

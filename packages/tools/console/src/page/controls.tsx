@@ -80,7 +80,8 @@ export function Check(props: CheckProps & { name?: string; title?: string; child
 
 /** Chooses the key space. In a form, its field is called `ordered`. */
 export function OrderedBox(props: CheckProps) {
-  const title = 'An ordered object has one order of events, and needs a majority of its nodes'
+  const title =
+    'An ordered object behaves like a single copy, and works only while a majority of its nodes are reachable'
   return (
     <Check name="ordered" title={title} {...props}>
       Ordered

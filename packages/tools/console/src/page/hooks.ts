@@ -209,7 +209,7 @@ export function useWidget<Module, Widget extends { destroy(): void }>(
         // The component may be gone by now.
         if (place.current !== null) widget.current = latest.current(module, place.current)
       },
-      () => place.current?.replaceChildren(`The ${what} could not be loaded. Load the page again.`)
+      () => place.current?.replaceChildren(`The ${what} could not be loaded. Reload the page to try again.`)
     )
     return () => widget.current?.destroy()
   }, [])

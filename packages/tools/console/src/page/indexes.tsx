@@ -93,8 +93,8 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
         <Submit>Query</Submit>
       </Form>
       <p class="quiet">
-        Give values from the left. The last may be a range, such as <code>&gt;= 10 &lt; 20</code>, or a
-        prefix, such as <code>an*</code>.
+        Fill in the fields from left to right. The last value may be a range, such as{' '}
+        <code>&gt;= 10 &lt; 20</code>, or a prefix, such as <code>an*</code>.
       </p>
       <Problem error={error} />
       {index.unindexed > 0 && (
@@ -109,8 +109,10 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
           </ul>
         </div>
       )}
-      {page?.isProvisional && <p class="quiet">Until the instances are upgraded, this list may miss some.</p>}
-      {page?.items.length === 0 && <p class="quiet">There are no such entries.</p>}
+      {page?.isProvisional && (
+        <p class="quiet">This list may be incomplete until all instances are upgraded.</p>
+      )}
+      {page?.items.length === 0 && <p class="quiet">No entries match.</p>}
       {page?.items.length > 0 && (
         <WideTable
           aria-label="Entries"

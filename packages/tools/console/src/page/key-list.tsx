@@ -92,9 +92,11 @@ export function KeyList(props: {
       {hasMore && <Button onClick={() => setQuery({ prefix, pages: pages + 1 })}>More</Button>}
       {ordered.isPartial && <PartialView lacks="all ordered objects" />}
       {!!plain.unread && (
-        <p class="problem">The copies of {plural(plain.unread, 'key')} are damaged at this node.</p>
+        <p class="problem">The copies of {plural(plain.unread, 'key')} are damaged on this node.</p>
       )}
-      {!!ordered.unread && <p class="problem">Damaged: {plural(ordered.unread, 'ordered object')}.</p>}
+      {!!ordered.unread && (
+        <p class="problem">The data of {plural(ordered.unread, 'ordered object')} is damaged.</p>
+      )}
     </>
   )
 }
@@ -113,11 +115,10 @@ function KeyLink({ listed, chosen }: { readonly listed: Entry['first']; readonly
 }
 
 function NoObjects({ prefix }: { readonly prefix: string }) {
-  if (prefix !== '')
-    return <p class="empty">This node has no copies of objects whose keys begin like that.</p>
+  if (prefix !== '') return <p class="empty">This node stores no keys with that prefix.</p>
   return (
     <div class="empty">
-      <p>No objects yet. Put one with the button above, or in a terminal:</p>
+      <p>No objects yet. Create one with the Put button above, or from a terminal:</p>
       <pre>npx halley set colour blue --node {NODE}</pre>
     </div>
   )

@@ -77,7 +77,7 @@ function Console() {
       </header>
       {staleSince !== undefined && (
         <p class="problem out-of-date" role="alert">
-          {isSilent ? 'The node does not answer, so this page is' : 'A part of this page is'} out of date.
+          {isSilent ? 'The node is not responding, so this page is' : 'Part of this page is'} out of date.
           Last update: {new Date(staleSince).toLocaleTimeString()}.
         </p>
       )}
@@ -92,7 +92,7 @@ function Console() {
 function NodeState({ id = '', isSilent }: { readonly id: string | undefined; readonly isSilent: boolean }) {
   return (
     <span class={isSilent ? 'state down' : 'state'} role="status" title={id}>
-      {isSilent ? 'The node does not answer' : shortId(id)}
+      {isSilent ? 'The node is not responding' : shortId(id)}
     </span>
   )
 }
@@ -111,18 +111,18 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
         }}
       >
         <label>
-          This node wants a token
+          This node requires an access token
           <input name="token" type="password" required autocomplete="off" />
         </label>
         {isWrong && (
           <p class="bad" role="alert">
-            The node does not know this token.
+            The node does not recognize this token.
           </p>
         )}
         <Submit>Continue</Submit>
         <p class="quiet">
-          The node’s operator has it in the <code>--tokens</code> file. With the right “operate”, the console
-          shows everything. The token is forgotten when this tab is closed.
+          Tokens are listed in the node’s <code>--tokens</code> file. A token with the scope “operate” gives
+          access to the whole console. The console forgets the token when you close this tab.
         </p>
       </Form>
     </main>

@@ -45,7 +45,7 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
           <>
             <Value value={body.value} />
             <p class="quiet">
-              It ran at node <NodeName id={body.coordinator} />, in{' '}
+              The method ran on node <NodeName id={body.coordinator} />, and used{' '}
               {plural(body.usage.instructions, 'instruction')}.
             </p>
           </>

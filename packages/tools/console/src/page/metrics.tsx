@@ -15,7 +15,7 @@ interface ChartSpec {
 }
 
 const short = (figure: number) => (figure < 10 ? String(Number(figure.toPrecision(2))) : grouped(figure))
-const rate = (figure: number) => `${short(figure)} a second`
+const rate = (figure: number) => `${short(figure)} per second`
 const percent = (figure: number) => `${short(100 * figure)} %`
 const millis = (figure: number) => `${short(figure)} ms`
 
@@ -37,10 +37,10 @@ export function Metrics() {
   const count = value?.at?.length ?? 0
   return (
     <>
-      <h1>The last hour of this node</h1>
+      <h1>This node’s metrics for the last hour</h1>
       <Problem error={error} />
       {value !== undefined && count < 2 && (
-        <p class="empty">The node has just started. The first samples come in half a minute.</p>
+        <p class="empty">The node has just started. The first samples will appear in half a minute.</p>
       )}
       {value !== undefined && count >= 2 && (
         <div class="charts">

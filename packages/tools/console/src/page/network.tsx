@@ -93,7 +93,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
           </p>
         </Card>
         <div>
-          <Card title="Follow a key">
+          <Card title="Locate a key">
             <Form class="row" onSubmit={(form) => goTo(linkTo('network', keyOfForm(form)))}>
               <Input key={name} name="key" aria-label="Key" defaultValue={bareKey(name)} placeholder="Key" />
               <OrderedBox key={`space of ${name}`} defaultChecked={isOrdered(name)} />
@@ -114,7 +114,9 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
                         <KeyName name={name} />
                       </a>{' '}
                       has {holders.length === 1 ? 'one copy' : `${holders.length} copies`}
-                      {isByDistance && `, at the ${holders.length === 1 ? 'node' : 'nodes'} nearest to it`}.
+                      {isByDistance &&
+                        `, on the ${holders.length === 1 ? 'node' : 'nodes'} nearest to the key by XOR distance, which has nothing to do with location`}
+                      .
                     </>
                   )}
                 </p>
@@ -212,7 +214,7 @@ function Health(
     return (
       <section class="health" aria-label="Health">
         <p class="sentence">The health of the cluster is unknown, because this node does not report it.</p>
-        <p>Stop no node now. Open the console of another node.</p>
+        <p>Do not stop any node until you have checked the console of another node.</p>
       </section>
     )
   const { isWell, headline, warnings, remedies, againstStop } = problemsOf(health)
@@ -229,12 +231,11 @@ function Health(
         <p key={remedy}>{remedy}.</p>
       ))}
       <p class="quiet">
-        {plural(members.filter(({ isUp }) => isUp).length, 'node')} up.{' '}
-        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`} of each object, unless an always-writable one
-        chooses.{' '}
+        The cluster has {plural(members.filter(({ isUp }) => isUp).length, 'running node')}, and by default
+        keeps {quorum.n === 1 ? 'one copy' : `${quorum.n} copies`} of each object.{' '}
         {beforeStop.length === 0
-          ? 'Another node may be stopped now.'
-          : `Stop no other node now${againstStop.length === 0 ? '' : `: ${withShortIds(againstStop.join('; '))}`}.`}
+          ? 'One node may be stopped safely now.'
+          : `Do not stop a node now${againstStop.length === 0 ? '' : `: ${withShortIds(againstStop.join('; '))}`}.`}
       </p>
     </section>
   )
@@ -250,21 +251,21 @@ function RequestRoute(props: TracedLookup & { readonly status: Json; readonly na
   return (
     <ol class="way">
       <li>
-        Your browser asked <NodeName id={self} />, this node.
+        Your browser sent the request to this node, <NodeName id={self} />.
       </li>
       {coordinator !== self && (
         <li>
-          It passed the get on to <NodeName id={coordinator} />, which coordinates the object.
+          This node forwarded the request to <NodeName id={coordinator} />, which coordinates the object.
         </li>
       )}
       <li>
         <NodeName id={coordinator} />{' '}
         {isOrdered(name)
           ? 'confirmed with a majority that it leads the group'
-          : `compared ${quorum.r === 1 ? 'one copy' : `${quorum.r} copies`}`}
-        {instructions > 0 && ` and ran onGet, in ${grouped(instructions)} instructions`}.
+          : `read ${quorum.r === 1 ? 'one copy' : `${quorum.r} copies`}`}
+        {instructions > 0 && ` and ran onGet, which used ${grouped(instructions)} instructions`}.
       </li>
-      <li>The answer took {ms < 10 ? ms.toFixed(1) : grouped(ms)} ms.</li>
+      <li>The request took {ms < 10 ? ms.toFixed(1) : grouped(ms)} ms.</li>
     </ol>
   )
 }
@@ -322,7 +323,9 @@ function Nodes(props: {
         ))}
       </WideTable>
       {members.length > LISTED && (
-        <p class="quiet">The first {LISTED} are listed. halley peers lists them all.</p>
+        <p class="quiet">
+          Only the first {LISTED} nodes are shown. Run <code>halley peers</code> to list them all.
+        </p>
       )}
     </Card>
   )

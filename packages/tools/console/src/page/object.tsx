@@ -43,7 +43,7 @@ import {
 } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { Rows } from './rows.tsx'
-import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
+import { bytes, duration, grouped, jsonText, plural, printable, relative } from './text.ts'
 import { Changes, Comparison, Value } from './value.tsx'
 
 /** One concurrent version. */
@@ -99,7 +99,7 @@ export function ObjectView(props: {
         shown?.isActive && <p class="lead">{explain(shown.handlers)}</p>
       ) : (
         <p class="lead">
-          An <strong>instance</strong> of the class{' '}
+          This is an <strong>instance</strong> of the class{' '}
           <a href={linkToClass(instance.of.name)}>{instance.of.name}</a>
           {version !== undefined && `, version ${version}`}.
           {isMissing && ' It does not exist until a method changes it.'}
@@ -139,10 +139,10 @@ function Contents({ name, access, reload, shown, isInstance }: ShownPart & { rea
             <PartialView lacks="the state" />
           ) : (
             <p class="quiet">
-              The object keeps its state to itself.{' '}
+              The object hides its state from clients.{' '}
               {access.isPublic
-                ? 'The address for operators shows it.'
-                : 'A token with the right “operate” shows it.'}
+                ? 'To see the state, open the console at the node’s admin address.'
+                : 'To see the state, you need a token with the scope “operate”.'}
             </p>
           )}
         </Card>
@@ -238,26 +238,26 @@ function useChanges(name: string, isPolled: boolean | undefined, reload: () => P
 }
 
 const RUNS: Readonly<Record<string, string>> = {
-  onPut: 'when it is first put',
-  onUpdate: 'when something is put over it',
+  onPut: 'when the object is created',
+  onUpdate: 'when a client writes to it',
   onUpgrade: 'when it gets new code',
   onGet: 'each time it is read',
   onDelete: 'before it is deleted',
   onTimer: 'when a timer is due',
   onMessage: 'when another object sends it a message',
-  onAnswer: 'when what it has sent is answered',
-  onMerge: 'where concurrent versions meet',
-  selectReplicas: 'to choose nodes for more copies'
+  onAnswer: 'when one of its messages or webhooks is answered',
+  onMerge: 'to merge concurrent versions',
+  selectReplicas: 'to choose nodes for extra copies'
 }
 
 function explain(handlers: readonly string[]) {
   const runs = handlers.filter((handler) => Object.hasOwn(RUNS, handler))
   return (
     <>
-      An <strong>active object</strong>: the nodes that store it run its code
+      This is an <strong>active object</strong>. The nodes that store it run its code
       {runs.map((handler, at) => (
         <span key={handler}>
-          {at === 0 ? ', ' : at === runs.length - 1 ? ' and ' : ', '}
+          {at === 0 ? ': ' : at === runs.length - 1 ? ' and ' : ', '}
           <code>{handler}</code> {RUNS[handler]}
         </span>
       ))}
@@ -281,7 +281,7 @@ function Missing({ name, access, reload }: Part) {
       </p>
       {may(access, 'write') && (
         <Button class="primary" onClick={() => setPutting(true)}>
-          Put one
+          Create it{' '}
         </Button>
       )}
       {isPutting && <PutDialog name={name} onClose={() => setPutting(false)} onDone={reload} />}
@@ -305,7 +305,8 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
       )}
       <RequestButton label="Delete" title="Delete the object?" verb="Delete" isDanger send={remove}>
         <p>
-          <KeyName name={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
+          <KeyName name={name} /> will be deleted from all nodes
+          {isActive ? ', unless its onDelete refuses' : ''}.
         </p>
       </RequestButton>
       {isPutting && (
@@ -333,7 +334,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
         <Submit>Get</Submit>
         <Input
           aria-label="Payload, as JSON"
-          placeholder="Payload as JSON, if it wants one"
+          placeholder="Optional payload, as JSON"
           value={payload}
           onText={setPayload}
         />
@@ -344,8 +345,8 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
           (body.siblings ?? [body]).map(({ value, version }: Json) => <Value key={version} value={value} />)}
         {body !== undefined && (
           <p class="quiet">
-            {handlers.includes('onGet') ? 'Its onGet ran' : 'Answered'} at node{' '}
-            <NodeName id={body.coordinator} />, with {grouped(body.usage.instructions)} instructions.
+            {handlers.includes('onGet') ? 'The onGet handler ran' : 'The get ran'} on node{' '}
+            <NodeName id={body.coordinator} />, and used {grouped(body.usage.instructions)} instructions.
           </p>
         )}
       </div>
@@ -367,10 +368,10 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
   return (
     <Card title={`${versions.length} concurrent versions`}>
       <p class="quiet">
-        They were written without seeing each other.{' '}
+        These versions were written independently, so none of them replaces the others.{' '}
         {shown.isActive
-          ? 'Deploy code with an onMerge, which makes one of them.'
-          : 'Choose one, or write what should replace them all.'}
+          ? 'To combine them, deploy code that has an onMerge handler.'
+          : 'Choose one, and edit it if necessary. The result replaces them all.'}
       </p>
       <Comparison found={found} heads={versions.map((_, at) => `Version ${at + 1}`)} />
       <div class="versions">
@@ -383,7 +384,9 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
                 {writtenAt !== undefined && relative(writtenAt)}
               </small>
               <Value value={value} lines={0} />
-              {canMerge && <Button onClick={() => setMerging(jsonText(value))}>Merge, from this one</Button>}
+              {canMerge && (
+                <Button onClick={() => setMerging(jsonText(value))}>Start from this version</Button>
+              )}
             </div>
           )
         })}
@@ -422,7 +425,7 @@ function History({ versions }: { readonly versions: readonly Version[] | undefin
   if (versions === undefined) return null
   return (
     <Card title="Changes">
-      {changes.length === 0 && <p class="quiet">None since this page was opened. They appear here.</p>}
+      {changes.length === 0 && <p class="quiet">The object has not changed since you opened this page.</p>}
       <ol class="changes" aria-live="polite">
         {changes.map(({ at, found }) => (
           <li key={at.getTime()}>
@@ -439,18 +442,18 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
   const { replicas, quorum, coordinator } = inspection
   const latest: readonly string[] = inspection.versions.map(({ version }: Json) => version)
   const stateOf = ({ versions }: Json) => {
-    if (versions === undefined) return isOrdered(name) ? 'does not have it yet' : 'does not answer'
-    if (latest.every((version) => versions.includes(version))) return 'has it'
+    if (versions === undefined) return isOrdered(name) ? 'has no copy yet' : 'is not responding'
+    if (latest.every((version) => versions.includes(version))) return 'is up to date'
     return versions.length === 0 ? 'has no copy yet' : 'has an older version'
   }
   const roleOf = ({ node, role }: Json) => {
-    if (node === coordinator) return isOrdered(name) ? 'leader' : 'coordinates'
+    if (node === coordinator) return isOrdered(name) ? 'leader' : 'coordinator'
     return role === 'home' ? '' : role
   }
   return (
     <Card
-      title={isOrdered(name) ? 'Members of its group' : 'Copies'}
-      aside={may(access, 'monitor') && <a href={linkTo('network', name)}>In the network</a>}
+      title={isOrdered(name) ? 'Raft group members' : 'Copies'}
+      aside={may(access, 'monitor') && <a href={linkTo('network', name)}>Show in the network</a>}
     >
       <Table>
         {replicas.map((replica: Json) => (
@@ -461,10 +464,10 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
         ))}
       </Table>
       <p class="quiet">
-        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`}.{' '}
+        The object has {quorum.n === 1 ? 'one copy' : `${quorum.n} copies`}.{' '}
         {isOrdered(name)
-          ? `Each request needs a majority of ${quorum.w}.`
-          : `A write waits for ${quorum.w}, a read for ${quorum.r}.`}
+          ? `Each request needs a majority, which is ${plural(quorum.w, 'node')}.`
+          : `A write waits for ${plural(quorum.w, 'node')}, and a read for ${plural(quorum.r, 'node')}.`}
       </p>
     </Card>
   )
@@ -473,13 +476,13 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
 function Timers({ timers }: { readonly timers: readonly Json[] }) {
   return (
     <Card title="Timers">
-      {timers.length === 0 && <p class="quiet">None.</p>}
+      {timers.length === 0 && <p class="quiet">No timers are set.</p>}
       <dl>
         {timers.map(({ name, due, every, on, failures }) => (
           <Fact key={name} term={<Name text={name} />}>
             {relative(due)}
             {every !== undefined && `, every ${duration(every)}`}
-            {on === 'replica' && ', at each copy'}
+            {on === 'replica' && ', on every replica'}
             {failures !== undefined && `. Failed attempts: ${failures}`}
           </Fact>
         ))}
@@ -492,16 +495,20 @@ function Budgets({ spent }: { readonly spent: Json }) {
   const { cpuMicros, bytes: sent, operations, storage } = spent
   const seconds = (micros: number) => `${grouped(micros / 1_000)} ms`
   return (
-    <Card title="Budget of the last minute">
+    <Card title="Budget usage">
       {cpuMicros.allowed === 0 ? (
-        <p class="quiet">Deployed code has no budget for CPU or traffic.</p>
+        <p class="quiet">Deployed code is exempt from the CPU and traffic budgets.</p>
       ) : (
         <>
-          <Meter label="CPU" used={cpuMicros.spent} allowed={cpuMicros.allowed} show={seconds} />
-          <Meter label="Sent" used={sent.spent} allowed={sent.allowed} show={bytes} />
+          <Meter label="CPU, last minute" used={cpuMicros.spent} allowed={cpuMicros.allowed} show={seconds} />
+          <Meter label="Sent, last minute" used={sent.spent} allowed={sent.allowed} show={bytes} />
         </>
       )}
-      <Meter label="Requests" used={operations.allowed - operations.left} allowed={operations.allowed} />
+      <Meter
+        label="Outgoing calls"
+        used={operations.allowed - operations.left}
+        allowed={operations.allowed}
+      />
       <Meter label="Owner’s storage" used={storage.ownerBytes} allowed={storage.allowed} show={bytes} />
     </Card>
   )
@@ -511,10 +518,10 @@ function Log({ name }: { readonly name: string }) {
   const { value } = useLoaded(() => read(objectPath(name, '/logs')), [name], POLL_MS)
   const lines: readonly Json[] = value?.lines ?? []
   return (
-    <Card title="Log at this node">
+    <Card title="Log on this node">
       {lines.length === 0 && (
         <p class="quiet">
-          Nothing yet. <code>comet.log</code> writes here.
+          The log is empty. The output of <code>comet.log</code> appears here.
         </p>
       )}
       <ol class="log">

@@ -50,8 +50,8 @@ export function Objects(props: {
             <ClassList classes={classes} chosen={chosenClass} />
             <p class="quiet">
               {access.isPublic
-                ? 'This address lists no keys. The one for operators does.'
-                : 'Listing keys needs a token with the right “operate”.'}
+                ? 'Keys are listed only at the node’s admin address.'
+                : 'Listing keys needs a token with the scope “operate”.'}
             </p>
           </>
         )}
@@ -101,7 +101,7 @@ function Welcome({ access }: { readonly access: Access }) {
       <p>Choose an object to see its value, and the nodes that hold its copies.</p>
       {active !== undefined && (
         <p>
-          Active objects bring their own code, which those nodes run. Begin with{' '}
+          Active objects carry their own code, which those nodes run. For an example, open{' '}
           <a href={linkTo('objects', active.key)}>
             <KeyName name={active.key} />
           </a>
@@ -132,7 +132,7 @@ function Share({ access }: { readonly access: Access }) {
   return (
     <p class="quiet">
       This node has copies of about {percent || 'less than 1'} % of the always-writable objects, and lists
-      only those. Any other can be opened by its key: <OpenKey />
+      only those. To open any other object, enter its key: <OpenKey />
     </p>
   )
 }

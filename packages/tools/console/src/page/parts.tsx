@@ -13,7 +13,7 @@ export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
   // A method chooses its own codes, so Halley's advice does not apply to those.
   const isHalleys = error.details?.method === undefined
-  if (isHalleys && error.code === 'NOT_A_HOME') return <PartialView lacks="this" />
+  if (isHalleys && error.code === 'NOT_A_HOME') return <PartialView lacks="this data" />
   const remedy = isHalleys && Object.hasOwn(REMEDIES, error.code) && REMEDIES[error.code]
   return (
     <div class="problem" role="alert">
@@ -40,8 +40,9 @@ export function Loading(props: { readonly error: ApiError | undefined; readonly 
 export function PartialView({ lacks }: { readonly lacks: string }) {
   return (
     <p class="quiet">
-      <span class="badge">partial</span> This node cannot see {lacks}. On an open network, nodes show what
-      they store only to its other homes, and to those that <code>--allow-export</code> names.
+      <span class="badge">partial</span> This node cannot see {lacks}. On an open network, a node shares an
+      object’s data only with the object’s other replicas, and with the nodes listed in its{' '}
+      <code>--allow-export</code>.
     </p>
   )
 }

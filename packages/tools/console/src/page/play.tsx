@@ -103,7 +103,7 @@ export function Play() {
       <>
         <h1>Play</h1>
         {fault === undefined ? (
-          <p class="empty">Five nodes start in this page…</p>
+          <p class="empty">Starting five simulated nodes…</p>
         ) : (
           <Problem error={fault as ApiError} />
         )}
@@ -126,10 +126,10 @@ export function Play() {
     <>
       <h1>Play</h1>
       <p class="lead">
-        Five nodes run in this page, with the real code and a simulated network. Break it, and watch the
-        copies of an object become alike again.
+        This page runs five nodes in your browser, with Halley’s real code on a simulated network. Split the
+        network or kill a node, and watch how the copies of an object converge afterwards.
         {isOrdered &&
-          ' An ordered object is served only where a majority of its copies is. A leader that is cut off may log a change, but cannot commit it.'}
+          ' An ordered object is served only where a majority of its copies can be reached. A leader that is cut off may log a change, but cannot commit it.'}
       </p>
       <div class="row controls">
         <Button
@@ -150,7 +150,7 @@ export function Play() {
           disabled={busy}
           onChange={(ordered) => void act({ ...begin, ordered })}
         />
-        <Field label="What is put" isInline value={value} onText={setValue} />
+        <Field label="Value to put" isInline value={value} onText={setValue} />
       </div>
       <Alike world={world} />
       <div class={world.isSplit ? 'world split-world' : 'world'}>
@@ -191,13 +191,13 @@ function putOf(count: number): string {
 
 function describeStep({ do: what, node, value, ms = 0 }: Step): string {
   return {
-    begin: 'a new network begins',
+    begin: 'a new network starts',
     put: `put ${value} through ${node}`,
     get: `get through ${node}`,
     split: 'the network splits',
     heal: 'the network heals',
     kill: `${node} dies`,
-    restart: `${node} starts again`,
+    restart: `${node} restarts`,
     pass: `${duration(ms)} later`
   }[what]
 }
@@ -209,7 +209,7 @@ function Alike({ world }: { readonly world: World }) {
   const isAlike = new Set(copies).size <= 1
   return (
     <p class={isAlike ? 'sentence health good' : 'sentence health'} role="status">
-      {isAlike ? 'All copies are alike.' : 'The copies differ.'}
+      {isAlike ? 'All copies are identical.' : 'The copies differ.'}
     </p>
   )
 }
@@ -233,7 +233,7 @@ function NodeCard(props: {
           {isUp ? 'Kill' : 'Start'}
         </Button>
       </header>
-      {versions.length === 0 && <p class="quiet">No copy. It passes requests on.</p>}
+      {versions.length === 0 && <p class="quiet">This node has no copy, so it forwards requests.</p>}
       {versions.map(({ version, state }: { version: string; state: Json }) => (
         <Value key={version} value={state} />
       ))}

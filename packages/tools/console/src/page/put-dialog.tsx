@@ -59,10 +59,10 @@ export function PutDialog(props: PutDialogProps) {
           spellcheck={false}
         />
       </label>
-      {isActive && <p class="quiet">The object is active: its onUpdate decides what becomes of the value.</p>}
-      {name === undefined && (
-        <p class="quiet">If there is an object under this key already, nothing is written.</p>
+      {isActive && (
+        <p class="quiet">This object has code, so its onUpdate handler decides what happens to the value.</p>
       )}
+      {name === undefined && <p class="quiet">If this key is already in use, nothing is written.</p>}
     </RequestDialog>
   )
 }

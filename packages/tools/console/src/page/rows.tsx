@@ -33,7 +33,7 @@ export function Rows({ name, revision }: { readonly name: string; readonly revis
         <Pager cursors={cursors} next={next} onTurn={(cursors) => setQuery({ prefix, cursors })} />
       </div>
       <Problem error={error} />
-      {page?.rows.length === 0 && <p class="quiet">There are no such rows.</p>}
+      {page?.rows.length === 0 && <p class="quiet">No rows match.</p>}
       {page?.rows.map(({ key, value }: Json) => (
         <figure class="stored-row" key={key}>
           <figcaption>

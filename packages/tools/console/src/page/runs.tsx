@@ -48,9 +48,9 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
   return (
     <Card title="Runs">
       <div class="stack">
-        <OpenById placeholder="Id of a run" linkOf={(id) => linkToRun(workflow, id)} />
+        <OpenById placeholder="Run id" linkOf={(id) => linkToRun(workflow, id)} />
         <Problem error={error} />
-        {!mayList && <p class="quiet">Listing them needs the right “operate”.</p>}
+        {!mayList && <p class="quiet">To see the list, you need a token with the scope “operate”.</p>}
         {counts !== undefined && (
           <div class="row">
             {STATES.filter((one) => counts[one] !== undefined).map((one) => (
@@ -93,7 +93,7 @@ function RunList({ workflow, state }: { readonly workflow: string; readonly stat
   return (
     <>
       {page.runs.length === 0 ? (
-        <p class="quiet">None.</p>
+        <p class="quiet">No runs are in this state.</p>
       ) : (
         <Table
           class="runs"
@@ -140,16 +140,16 @@ export function RunPage({ workflow, id, access }: RunProps) {
       <Title name={`${workflow}/${id}`} badges={badges}>
         {mayAct && error?.code === 'RUN_UNKNOWN' && (
           <Action verb="Start" send={start}>
-            <Field name="args" label="Arguments" placeholder="JSON, with commas between them" />
+            <Field name="args" label="Arguments" placeholder="JSON values, separated by commas" />
           </Action>
         )}
         {mayAct && (status?.state === 'failed' || (status?.state === 'cancelled' && status.cleanupError)) && (
           <Action verb="Resume" send={resume}>
             <p>
-              The run continues with the latest code. If that does not repeat the steps below, the run stays
-              as it is.
+              The run continues with the latest code. If that code does not replay the steps in the timeline,
+              the run is left unchanged.
             </p>
-            <Check name="retry">Perform the step again on whose outcome it has failed</Check>
+            <Check name="retry">Retry the step that made the run fail</Check>
           </Action>
         )}
         {mayAct && isOpen && (
@@ -164,15 +164,18 @@ export function RunPage({ workflow, id, access }: RunProps) {
               <Field name="value" label="Value" placeholder="JSON or plain text" />
             </Action>
             <Action verb="Cancel" isDanger send={cancel}>
-              <p>Once its steps in flight have ended, only its cleanup continues. Nothing else is undone.</p>
+              <p>
+                The steps in flight will finish, and then only the run’s cleanup will continue. Completed
+                steps are not undone.
+              </p>
               <Field name="reason" label="Reason" />
-              <Check name="force">End it at once, without its cleanup</Check>
+              <Check name="force">End the run immediately, and skip its cleanup</Check>
             </Action>
           </>
         )}
       </Title>
       <p class="lead">
-        A <strong>run</strong> of the workflow <a href={linkToClass(workflow)}>{workflow}</a>
+        This is a <strong>run</strong> of the workflow <a href={linkToClass(workflow)}>{workflow}</a>
         {status === undefined ? '.' : `, version ${status.version}. It started ${relative(status.startedAt)}`}
         {status &&
           (status.endedAt === undefined ? '.' : `, and took ${duration(status.endedAt - status.startedAt)}.`)}
@@ -184,7 +187,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
           {mayAct ? (
             <Timeline path={pathOf('/timeline')} status={status} />
           ) : (
-            <p class="quiet">The timeline needs the right “write”.</p>
+            <p class="quiet">To see the timeline, you need a token with the scope “write”.</p>
           )}
         </div>
       )}
@@ -216,11 +219,11 @@ function Outcome({ status }: { readonly status: RunStatus }) {
   return (
     <>
       {error !== undefined && <Failure error={error} />}
-      {cleanupError !== undefined && <Failure error={cleanupError} lead="Its cleanup has failed: " />}
+      {cleanupError !== undefined && <Failure error={cleanupError} lead="The run’s cleanup failed: " />}
       {inheritedCleanupError !== undefined && (
         <Failure error={inheritedCleanupError} lead="A cleanup has failed " />
       )}
-      <ValueCard title="Refused after the cancellation" value={refused?.map(({ name }) => name)} />
+      <ValueCard title="Steps refused after the cancellation" value={refused?.map(({ name }) => name)} />
       <ValueCard title="Requests without a response" value={unanswered?.map(({ name }) => name)} />
       <ValueCard title="Result" value={result} />
       <ValueCard title="Progress" value={progress} lines={12} />
@@ -279,7 +282,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
       }
     >
       <Problem error={error} />
-      <Table class="runs timeline" heads={['Step', 'What', 'State', 'Began', 'Took', 'When']}>
+      <Table class="runs timeline" heads={['Step', 'Action', 'State', 'Started', 'Duration', 'When']}>
         {previous?.items.map(row)}
       </Table>
     </Card>

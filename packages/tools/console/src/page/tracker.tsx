@@ -19,7 +19,7 @@ export function Tracker({ access }: { readonly access: Access }) {
   const { settings } = value ?? {}
   return (
     <>
-      <h1>The trackers of the whole network</h1>
+      <h1>All trackers in the network</h1>
       <Problem error={error} />
       {settings !== undefined && (
         <div class="stack">
@@ -46,7 +46,7 @@ export function Tracker({ access }: { readonly access: Access }) {
           {may(access, 'operate') ? (
             <Busiest />
           ) : (
-            <p class="quiet">The busiest swarms need the right “operate”.</p>
+            <p class="quiet">To see the busiest swarms, you need a token with the scope “operate”.</p>
           )}
         </div>
       )}

@@ -190,7 +190,7 @@ export function Comparison(props: {
           </Row>
         ))}
       </Table>
-      {found.length === 0 && <p class="quiet">Their values are equal.</p>}
+      {found.length === 0 && <p class="quiet">The versions have the same value.</p>}
       <Cut found={found} />
     </div>
   )
@@ -205,5 +205,9 @@ function Path({ path }: { readonly path: string }) {
 }
 
 function Cut({ found }: { readonly found: readonly Difference[] }) {
-  return found.length === MAX_DIFFERENCES && <p class="quiet">Only the first {MAX_DIFFERENCES} are shown.</p>
+  return (
+    found.length === MAX_DIFFERENCES && (
+      <p class="quiet">Only the first {MAX_DIFFERENCES} differences are shown.</p>
+    )
+  )
 }
