@@ -16,7 +16,11 @@ function withHandlers(object: string, handlers: string): string {
 
 test('the poll is created, takes a vote, is fixed, and passes its test', { skip: NO_SHELL }, async (t) => {
   const address = `127.0.0.1:${await freePorts(1)}`
-  const checkout = await openCheckout(t, { HALLEY_HTTP: address, HALLEY_NODE: `http://${address}`, NO_COLOR: '1' })
+  const checkout = await openCheckout(t, {
+    HALLEY_HTTP: address,
+    HALLEY_NODE: `http://${address}`,
+    NO_COLOR: '1'
+  })
   // Unlike the root of the checkout, this folder has no links to files that a reader of the page has saved.
   const folder = join(checkout.folder, 'examples')
   let printed = ''

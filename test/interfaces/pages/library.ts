@@ -9,7 +9,8 @@ import { anchor, MADE, sentence, table } from './markdown.ts'
 const MODULES: Readonly<Record<string, string>> = {
   'halley-dht': 'a node for your own program',
   'halley-dht/client': 'the [client](../build/client.md), for web pages and programs',
-  'halley-dht/object': '[`comet`](../build/objects/host.md), and all else that a class or an object imports',
+  'halley-dht/object':
+    '[`comet`](../build/objects/host.md), and everything else that a class or an object imports',
   'halley-dht/testing': 'the [test network](../build/testing.md)',
   'halley-dht/react': '[hooks](../build/react.md#hooks) for React',
   'halley-dht/vite': 'the [plugin](../build/react.md) that starts nodes with Vite',
@@ -51,7 +52,7 @@ export function libraryPages(all: readonly Export[]): { readonly name: string; r
     const parts = [
       `# ${module}`,
       MADE,
-      `This part of the [library](library.md) has ${purpose}. It exports:`,
+      `This part of the [library](library.md) provides ${purpose}. It exports:`,
       exports.map((one) => linkTo(one, anchors)).join(', '),
       ...own.flatMap((one) => exportSection(one, anchors, owners))
     ]
@@ -136,7 +137,10 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
             prose(property).join(' ')
           ])
         ),
-    ...linked.map(([owner, shared]) => `As in ${linkTo(owner, anchors)}: ${shared.map(nameOf).join(', ')}.`),
+    ...linked.map(
+      ([owner, shared]) =>
+        `It shares these properties with ${linkTo(owner, anchors)}: ${shared.map(nameOf).join(', ')}.`
+    ),
     inherited.length === 0
       ? ''
       : `It also has ${inherited.map((method) => linkTo(method, anchors)).join(', ')}.`,

@@ -29,11 +29,11 @@ A duration is text such as \`90s\`, \`15m\`, \`1h30m\` or \`30d\`.
 
 ## Command line
 
-\`halley COMMAND --help\` says the same. Nearly every command has these flags:
+\`halley COMMAND --help\` prints the same information. Nearly every command accepts these flags:
 
 ${flagTable('', common)}
 
-Variables of the environment, besides those that stand for a flag:
+These environment variables have no corresponding flag:
 
 ${table(
   ['variable', 'meaning'],
@@ -44,7 +44,7 @@ ${named.map(([name, command]) => commandSection(name, command, common)).join('\n
 
 ## createNode
 
-\`createNode(options)\` of \`halley-dht\`. All may be left out.
+\`createNode(options)\` of \`halley-dht\`. Every option may be omitted.
 
 ${libraryTable('createNode', of('halley CreateNodeOptions'))}
 
@@ -62,7 +62,7 @@ ${libraryTable('put', of('halley PutOptions'))}
 
 \`node.set(key, value, options)\` takes the same, without \`code\`, \`signature\` and \`context\`.
 
-\`node.deploy(key, options)\` takes of them \`code\`, \`signature\`, \`pin\`, \`update\`, \`signal\`, \`ifMatch\` and \`ifNoneMatch\`. With \`dryRun: true\`
+\`node.deploy(key, options)\` accepts \`code\`, \`signature\`, \`pin\`, \`update\`, \`signal\`, \`ifMatch\` and \`ifNoneMatch\`. With \`dryRun: true\`
 nothing is written, and the \`value\` of the result is the state that there would be.
 
 \`node.get(key, options)\`:
@@ -75,7 +75,7 @@ ${libraryTable('delete', of('halley DeleteOptions'))}
 
 ## createClient
 
-\`createClient(options)\` of \`halley-dht/client\` ([client.md](../build/client.md)). All may be left out.
+\`createClient(options)\` of \`halley-dht/client\` ([client.md](../build/client.md)). Every option may be omitted.
 
 ${libraryTable('createClient', of('@halley/client ClientOptions'))}
 
@@ -133,7 +133,8 @@ function flagTable(command: string, options: readonly Option[]): string {
     ['flag', 'allowed', 'default', 'meaning'],
     options.map((option) => {
       const { text, allowed, unset } = explained(option)
-      const environment = option.envVar === undefined ? '' : ` Or \`${option.envVar}\` in the environment.`
+      const environment =
+        option.envVar === undefined ? '' : ` You can also set \`${option.envVar}\` in the environment.`
       return [
         `${anchor(`${command}${option.long}`)}\`${option.flags}\``,
         allowed,

@@ -39,21 +39,21 @@ export const QUORUM_OPTIONS = {
     type: 'number',
     range: [1, REPLICAS],
     default: n,
-    text: 'replicas of an object'
+    text: 'number of replicas of each object'
   },
   r: {
     flag: '--r <count>',
     type: 'number',
     range: [1, REPLICAS],
     default: `${r}, or \`n\` if that is less`,
-    text: 'replicas that a read waits for, not more than `n`'
+    text: 'number of replicas that must respond to a read; at most `n`'
   },
   w: {
     flag: '--w <count>',
     type: 'number',
     range: [1, REPLICAS],
     default: `${w}, or \`n\` if that is less`,
-    text: 'replicas that a write waits for, not more than `n`'
+    text: 'number of replicas that must acknowledge a write; at most `n`'
   }
 } as const satisfies OptionTable
 
@@ -63,7 +63,7 @@ export const NODE_OPTIONS = {
     flag: '--listen <multiaddr>',
     type: 'list',
     default: 'port 0 on loopback',
-    text: 'address for other nodes, such as `/ip4/0.0.0.0/tcp/4001`, or with `/ws` at the end for WebSocket; port 0 reuses the port of the last start, or takes a free one'
+    text: 'address on which to listen for other nodes, such as `/ip4/0.0.0.0/tcp/4001`; append `/ws` for WebSocket; port 0 reuses the previous port, or picks a free one'
   },
   announce: {
     flag: '--announce <multiaddr>',
@@ -74,7 +74,7 @@ export const NODE_OPTIONS = {
   bootstrap: {
     flag: '--bootstrap <multiaddr>',
     type: 'list',
-    default: 'none, a new network',
+    default: 'none, which starts a new network',
     text: 'address of a node to join'
   },
   mdns: { flag: '--mdns', type: 'switch', text: 'find other nodes on the local network by multicast' },
@@ -88,14 +88,14 @@ export const NODE_OPTIONS = {
     type: 'number',
     range: [0, 65_535],
     default: 128,
-    text: 'connections to relay at a time between nodes that cannot dial each other; only a node that can be dialled relays'
+    text: 'maximum number of simultaneous connections to relay between nodes that cannot dial each other; a node relays only if others can dial it'
   },
   relayBytes: {
     flag: '--relay-bytes <bytes>',
     type: 'number',
     range: [1_000, 10_000_000_000],
     default: 1_000_000,
-    text: 'bytes to relay per second, for all these connections together'
+    text: 'maximum bytes per second for all relayed connections together'
   },
   cluster: {
     flag: '--cluster <name>',
@@ -106,36 +106,36 @@ export const NODE_OPTIONS = {
   secretOptional: {
     flag: '--secret-optional',
     type: 'switch',
-    text: 'accept nodes without the secret as well, while it is introduced'
+    text: 'also accept nodes that do not have the secret, while you introduce it to a running cluster'
   },
   allowExport: {
     flag: '--allow-export <id>',
     type: 'list',
-    default: 'none; with a secret or on loopback all nodes may, whatever is listed',
-    text: 'id of a trusted node, which may list, read and replace all copies of this one, as exports, imports and counts of instances need; * trusts every stranger'
+    default: 'none, but with a secret or on loopback, every node is trusted regardless',
+    text: 'id of a trusted node that may list, read and replace all objects on this node, which is required for exports, imports and counting instances; * trusts every node, including strangers'
   },
   allowQuery: {
     flag: '--allow-query <id>',
     type: 'list',
     default: 'the nodes that may export',
-    text: 'id of a node that may read the entries of all indexes, as queries and unique keys need; * for all'
+    text: 'id of a node that may read all indexes, which is required for queries and unique keys; * allows every node'
   },
   placement: {
     flag: '--placement <name>',
     type: 'choice',
     choices: ['xor', 'ring'],
     default: 'xor',
-    text: 'how keys are assigned to nodes: by distance in an open overlay, or in a ring of known members; the same at all nodes'
+    text: 'how keys are assigned to nodes: by XOR distance in an open overlay, or by a ring of known members; must be the same on all nodes'
   },
   visitor: {
     flag: '--visitor',
     type: 'switch',
-    text: 'take part without storing: serve requests, but be the home of no object; not in a ring'
+    text: 'serve requests, but store no objects; not available in a ring'
   },
   leaveOnStop: {
     flag: '--leave-on-stop',
     type: 'switch',
-    text: 'leave for good when stopped: first hand over all copies and places in groups, also with a data folder; not in a ring'
+    text: 'leave the network permanently on shutdown, after handing all copies and Raft group memberships to other nodes, even if this node has a data folder; not available in a ring'
   },
   weight: {
     flag: '--weight <number>',
@@ -143,31 +143,36 @@ export const NODE_OPTIONS = {
     range: [1, MEMBER_WEIGHT],
     default: 1,
     ringOnly: true,
-    text: 'ring: share of the keys, relative to the weights of other members'
+    text: 'in a ring: this node’s share of the keys, relative to the weights of the other members'
   },
   zone: {
     flag: '--zone <name>',
     type: 'text',
     ringOnly: true,
-    text: 'ring: name of a group that fails together, such as a rack; copies go to distinct zones'
+    text: 'in a ring: this node’s failure zone, such as a rack; an object’s copies are placed in different zones'
   },
   strict: {
     flag: '--strict',
     type: 'switch',
     ringOnly: true,
-    text: "ring: fresh reads; refuse requests that reach fewer than R or W of an object's own nodes; the same at all nodes. Two conflicting writes can still both succeed"
+    text: 'in a ring: keep reads up to date by refusing requests that reach fewer than R or W of an object’s own nodes; must be the same on all nodes. Two conflicting writes can still both succeed'
   },
-  rejoin: { flag: '--rejoin', type: 'switch', ringOnly: true, text: 'ring: join again after having left' },
+  rejoin: {
+    flag: '--rejoin',
+    type: 'switch',
+    ringOnly: true,
+    text: 'in a ring: let a node that has left join again'
+  },
   ...QUORUM_OPTIONS,
   compact: {
     flag: '--compact',
     type: 'switch',
-    text: 'before the start, give the disk space of deleted objects back; that needs room for a copy of the others'
+    text: 'reclaim the disk space of deleted objects before starting; this needs enough free space for a copy of the remaining objects'
   },
   moved: {
     flag: '--moved',
     type: 'switch',
-    text: 'the data folder was copied from a stopped node that has not run since: objects keep their local state'
+    text: 'declare that the data folder was copied from a stopped node that has not run since, so that objects keep their local state'
   },
   refill: {
     flag: '--refill',
@@ -178,7 +183,7 @@ export const NODE_OPTIONS = {
     flag: '--operator-key <public>',
     type: 'list',
     default: 'none',
-    text: 'public key of an operator, as keygen prints it; objects with code that it signed may address other keys'
+    text: 'public key of a trusted operator, from halley keygen; code that is signed with this key may call other objects'
   },
   revokedKeys: {
     flag: '--revoke <public>',
@@ -190,17 +195,17 @@ export const NODE_OPTIONS = {
     flag: '--jwt-keys <url-or-file>',
     type: 'name',
     default: 'none',
-    text: 'public keys (JWKS) of the identity provider with whose JWTs users sign in'
+    text: 'public keys (JWKS) of the identity provider that issues your users’ JWTs'
   },
   jwtIssuer: {
     flag: '--jwt-issuer <issuer>',
     type: 'name',
-    text: 'with `jwtKeys`: the exact issuer (iss) of these JWTs'
+    text: 'with `jwtKeys`: the exact issuer (iss) that a JWT must have'
   },
   jwtAudience: {
     flag: '--jwt-audience <audience>',
     type: 'list',
-    text: 'with `jwtKeys`: the name of your application or API at the provider, which these JWTs have as their audience (aud)'
+    text: 'with `jwtKeys`: the audience (aud) that a JWT must have, which is the provider’s name for your application or API'
   },
   workers: {
     flag: '--workers <count>',
@@ -218,7 +223,7 @@ export const HTTP_OPTIONS = {
     type: 'number',
     range: [1, 1_000_000],
     default: 1_024,
-    text: 'HTTP clients that may be connected at once'
+    text: 'maximum number of simultaneous HTTP connections'
   }
 } as const satisfies OptionTable
 
@@ -230,18 +235,22 @@ function limit(name: keyof ObjectLimits, flag: string, text: string) {
 
 /** The `limits` of createNode, and flags of `halley try` and `dev` as well. */
 export const LIMIT_OPTIONS = {
-  instructions: limit('instructions', '--max-instructions <count>', 'instructions of a handler in one event'),
+  instructions: limit(
+    'instructions',
+    '--max-instructions <count>',
+    'maximum number of instructions that a handler may run per event; if this is not set, deployed code gets the highest allowed value'
+  ),
   memoryBytes: limit(
     'memoryBytes',
     '--max-memory <bytes>',
-    'memory that a handler may allocate in one event'
+    'maximum memory that a handler may allocate per event; if this is not set, deployed code gets the highest allowed value'
   ),
   stateBytes: limit(
     'stateBytes',
     '--max-state <bytes>',
-    'size of the state of an object with code, and of its `local`'
+    'maximum size of an active object’s state, and of its `local`; if this is not set, deployed code gets the highest allowed value'
   ),
-  codeBytes: limit('codeBytes', '--max-code <bytes>', 'size of the code of an object')
+  codeBytes: limit('codeBytes', '--max-code <bytes>', 'maximum size of an object’s code')
 } satisfies Record<keyof ObjectLimits, OptionRow>
 
 /** Milliseconds: at most the time of 64 cores. */
@@ -255,7 +264,7 @@ export const TUNING_OPTIONS = {
     type: 'number',
     range: [1, 1_024],
     default: 16,
-    text: 'Raft groups for ordered objects, about five for each node that the cluster may grow to; fixed by its first class or ordered object'
+    text: 'number of Raft groups for ordered objects; allow about five per node at the cluster’s largest size, because the number is fixed once the first class or ordered object is created'
   },
   handlerPercent: {
     flag: '--handler-percent <percent>',
@@ -263,33 +272,33 @@ export const TUNING_OPTIONS = {
     range: [1, 6_400],
     // The other half is for the node's own work on requests.
     default: 50,
-    text: 'CPU that handlers may use, in percent of one core; 200 is two cores'
+    text: 'CPU time that handlers may use, as a percentage of one core; 200 means two cores'
   },
   repairPercent: {
     flag: '--repair-percent <percent>',
     type: 'number',
     range: [1, 100],
     default: 25,
-    text: 'time for repair, in percent, while requests keep the node busy; otherwise repair takes what they leave'
+    text: 'percentage of time spent on repair while the node is busy with requests; otherwise repair uses any idle time'
   },
   checkEveryMs: {
     flag: '--check-every <duration>',
     type: 'duration',
     default: 7 * 24 * 3_600_000,
-    text: 'time in which each stored copy is read once, to find and replace damaged ones'
+    text: 'interval at which every stored copy is checked, and replaced if it is damaged'
   },
   standInAfterMs: {
     flag: '--stand-in-after <duration>',
     type: 'duration',
     default: STAND_IN_MS,
-    text: 'time for which a node may be down before all its objects are copied to others; without a secret, a minute at most; not in a ring; the same at all nodes'
+    text: 'how long a node may be down before its objects are copied to other nodes; capped at one minute without a secret, and not used in a ring; must be the same on all nodes'
   },
   outageMs: {
     flag: '--outage-wait <duration>',
     type: 'duration',
     mayBeZero: true,
     default: OUTAGE_MS,
-    text: 'time for which a key whose homes have all stopped is refused, and not reported as free; the same at all nodes'
+    text: 'how long requests for a key fail after all nodes that store it have stopped, before the key is treated as unused; must be the same on all nodes'
   },
   objectCpuMs: {
     flag: '--object-cpu <ms>',
@@ -327,14 +336,14 @@ export const TUNING_OPTIONS = {
     range: DISK_BYTES,
     // Ten million small objects.
     default: 10_000_000_000,
-    text: 'storage at this node for all objects that were put through the same node'
+    text: 'storage limit on this node for all objects that were put through the same node'
   },
   storageBytes: {
     flag: '--storage <bytes>',
     type: 'number',
     range: DISK_BYTES,
     default: 100_000_000_000,
-    text: 'storage at this node for all objects'
+    text: 'storage limit on this node for all objects together'
   },
   replicasAtMost: {
     flag: '--max-n <copies>',

@@ -7,33 +7,33 @@ import type { AnyClass, Receiver } from './remote.ts'
 import type { Rows } from './rows.ts'
 
 export interface Comet {
-  /** The sorted collection of an ordered object. `rows.within<Card>('card/')` gives a part of it a type. */
+  /** The rows of an ordered object, sorted by key. `rows.within<Card>('card/')` returns a typed view of some of them. */
   readonly rows: Rows
-  /** Milliseconds since 1970, by the clock of the node that runs the handler. */
+  /** Returns the time in milliseconds since 1970, by the clock of the node that runs the handler. */
   getSystemTime(): number
-  /** Another name for `getSystemTime`, which Comet's programs use. */
+  /** An alias of `getSystemTime`, for the programs of the Comet paper. */
   systemTime(): number
-  /** IP address of the node. */
+  /** Returns the IP address of the node that runs the handler. */
   getNodeIP(): string
-  /** libp2p peer id of the node. */
+  /** Returns the libp2p peer id of the node that runs the handler. */
   getNodeID(): string
-  /** Network coordinates of the node; undefined until it has measured a round trip. */
+  /** Returns the node's network coordinates, or undefined until the node has measured a round trip. */
   coordinates(): Coordinates | undefined
-  /** The key that the object is stored under. */
+  /** Returns the key under which the object is stored. */
   getASOKey(): string
   /**
-   * A value that stays in memory between the calls of an ordered instance, such as a parsed document. `load` builds it from the state and
-   * the rows whenever it is missing, which can be at any call. A call that fails leaves it as it was.
+   * Returns a value that stays in memory between the calls of an ordered instance, such as a parsed document. `load` builds it from the
+   * state and the rows whenever it is missing, which can happen in any call. If a call fails, its changes to the value are discarded.
    */
   cached<T>(name: string, load: () => T): T
   /** Makes the next `comet.cached` of this name load its value again. */
   dropCached(name: string): void
-  /** Number of bytecode instructions that this event may still use. */
+  /** Returns the number of bytecode instructions that this event may still use. */
   remaining(): number
-  /** SHA-256 of bytes, or of a string in UTF-8, in hex. `onMerge` may use it, because the result is the same at every node. */
+  /** Returns the SHA-256 hash of bytes or of a UTF-8 string, in hex. `onMerge` may use it, because the result is the same at every node. */
   hash(data: string | Uint8Array): string
   /**
-   * Checks an Ed25519 signature. Returns false also if the key or the signature is malformed.
+   * Checks an Ed25519 signature. Returns false if the signature is wrong, or if the key or the signature is malformed.
    * @param publicKey 32 bytes, or a string of them in base64url, as `halley keygen` prints it, or in hex
    * @param signature 64 bytes, or a string of them in base64url or hex
    */
@@ -57,50 +57,69 @@ export interface Comet {
    */
   webhook(destination: string, options?: WebhookOptions): void
   /**
-   * Gets this object from the copies at the given nodes. `key` has to be its own key.
+   * With `nodes`, runs `onGet` on this object's copies at those nodes. `key` must be the object's own key.
    * All promises of `comet` reject with an Error that has a `code`.
    */
   get(key: string, nodes: readonly (string | Neighbor)[], payload?: unknown): Promise<readonly NodeAnswer[]>
-  /** Gets another object, like a client; undefined if there is none. Only for code that an operator has signed. */
+  /**
+   * Without `nodes`, reads another object as a client would, and resolves to undefined if that object does not exist. This requires code
+   * that an operator has signed.
+   */
   get(key: string, nodes?: undefined, payload?: unknown): Promise<unknown>
-  /** `comet.put(this, nodes)` gives copies of this object to the nodes, under its own key. */
+  /** `put(this, nodes)` stores extra copies of this object on the given nodes. */
   put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
-  /** Puts a value over another object. Rejects with NOT_FOUND if there is none. Only for code that an operator has signed. */
+  /**
+   * `put(key, value)` sends a value to another object, and rejects with NOT_FOUND if that object does not exist. This requires code that an
+   * operator has signed.
+   */
   put(key: string, data: unknown): Promise<unknown>
   /**
-   * Gives copies of this object to the given nodes, in its state at the end of the event. `key` has to be its own key, and `data` has to be
-   * `this`. Each node keeps its copy for half an hour after the last such call. The homes of the object always keep theirs.
+   * `put(key, this, nodes)` is the long form of `put(this, nodes)`, in which `key` must be the object's own key. The copies have the state
+   * at the end of the event. Each node keeps its copy for half an hour after the last such call. The homes of the object always keep
+   * theirs.
    */
   put(key: string, data: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
-  /** Deletes another object, unless its `onDelete` refuses; false if there is none. Only for code that an operator has signed. */
+  /**
+   * Deletes another object, unless its `onDelete` refuses. Resolves to false if that object does not exist. This requires code that an
+   * operator has signed.
+   */
   delete(key: string, payload?: unknown): Promise<boolean>
-  /** The nodes that are responsible for a key. Default: the object's own key. With `unreachable`, also those that do not answer this node. */
+  /**
+   * Finds the nodes that are responsible for a key, by default the object's own. With `unreachable`, the result includes nodes that are not
+   * responding.
+   */
   lookup(key?: string, options?: { readonly unreachable?: boolean }): Promise<readonly Neighbor[]>
   /** Answers a waiting caller of this or an earlier event. Each capability can be used once. */
   reply(capability: string, data?: unknown): void
-  /** Answers all of these waiting callers, at most 1,024, with the same data. It is one action. */
+  /** Sends the same reply to up to 1,024 waiting callers. This counts as one action. */
   replyAll(capabilities: readonly string[], data?: unknown): void
-  /** Whether the caller with this capability may still be waiting. It turns false about a minute after the caller's deadline. */
+  /**
+   * Returns whether the caller with this capability may still be waiting. The result becomes false about a minute after the caller's
+   * deadline.
+   */
   isWaiting(capability: string): boolean
-  /** Sets the answer that the client gets once the event is durable. For a put, a delete, or a get whose `onGet` returns nothing. */
+  /**
+   * Sets the answer that the client gets once the event is durable. You can use it in a put, a delete, or a get whose `onGet` returns
+   * nothing.
+   */
   answer(value?: unknown): void
 }
 
 export interface SendOptions {
-  /** A value that `onAnswer` gets back. It is not sent. */
+  /** A value that Halley passes back to `onAnswer`. The receiver does not see it. */
   readonly context?: unknown
 }
 
 export interface WebhookOptions extends SendOptions {
-  /** Default: POST. */
+  /** The HTTP method. Default: POST. */
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Is appended to the destination's URL, and may have a query. */
+  /** A path to append to the destination's URL. It may include a query string. */
   readonly path?: string
   /** A string or bytes are sent as they are, `URLSearchParams` as a form, and any other value as JSON. */
   readonly body?: unknown
-  /** Default: by the type of the body. */
+  /** The Content-Type header. By default, it is derived from the type of the body. */
   readonly contentType?: string
-  /** The webhook is given up after this many attempts. Default: 440, which take three days. */
+  /** The webhook fails permanently after this many attempts. Default: 440, which take three days. */
   readonly attempts?: number
 }
 
@@ -110,11 +129,13 @@ export interface Message {
   readonly from: string
   /** The class of the sender, if it is an instance. */
   readonly class?: string
+  /** The name of the method that the sender called. */
   readonly method: string
+  /** The arguments of that call. */
   readonly args: readonly unknown[]
 }
 
-/** The argument of `onAnswer`: what became of a message or a webhook. */
+/** The argument of `onAnswer`: the outcome of a message or a webhook. */
 export type Answer<Context = unknown> = {
   /** For a webhook, its Idempotency-Key. */
   readonly id: string
@@ -146,13 +167,15 @@ export interface Neighbor {
   readonly id: string
   /** IP address of the node, if the node that runs the handler knows it. */
   readonly address?: string
-  /** The node does not answer the one that runs the handler. Only a lookup with the option `unreachable` tells. */
+  /** Whether this neighbor has stopped responding. It is set only by a lookup with the option `unreachable`. */
   readonly unreachable?: boolean
 }
 
 /** The result for one node that was given a copy. Without `error`, it keeps the copy. */
 export interface NodeTook {
+  /** The id of the node. */
   readonly node: string
+  /** The reason why the node did not take the copy. */
   readonly error?: { readonly code: string; readonly message: string }
 }
 
@@ -170,22 +193,25 @@ export type NodeAnswer =
  * heights.
  */
 export interface Coordinates {
-  /** Three numbers, in milliseconds. */
+  /** The node's position in three dimensions, in milliseconds. */
   readonly vector: readonly number[]
-  /** In milliseconds. */
+  /** The delay that the node's own link adds, in milliseconds. */
   readonly height: number
-  /** Usual error of the estimate, as a share of the round-trip time, 0 to 1. */
+  /** The typical error of an estimate, as a fraction of the round-trip time from 0 to 1. */
   readonly error: number
 }
 
 /** Milliseconds, or a string such as `500ms`, `90s`, `1h30m`, `8 hours`, `30d` or `2w`. */
 export type Duration = number | string
 
-/** The first tick is `after` a time, `at` a moment, or after one interval. With `every` the timer repeats. */
+/**
+ * The schedule of a timer. `after` or `at` sets the first tick, and `every` makes the timer repeat. With only `every`, the first tick comes
+ * after one interval.
+ */
 export interface TimerOptions {
-  /** Time until the first tick. Not together with `at`. */
+  /** Time until the first tick. It cannot be combined with `at`. */
   readonly after?: Duration
-  /** Moment of the first tick: a Date, or milliseconds since 1970. Not together with `after`. */
+  /** The time of the first tick: a Date, or milliseconds since 1970. It cannot be combined with `after`. */
   readonly at?: Date | number
   /** Interval between ticks. Without it the timer runs once. */
   readonly every?: Duration
@@ -201,5 +227,6 @@ export interface Tick {
   readonly due: number
   /** Number of further ticks that were missed. This event replaces them. */
   readonly missed: number
+  /** Whether the timer runs once for the object, or on each replica. */
   readonly on: 'primary' | 'replica'
 }

@@ -20,10 +20,11 @@ export type SourceErrorCode = keyof typeof SOURCE_ERRORS
 
 export class SourceError extends CodedError<SourceErrorCode> {
   override name = 'SourceError'
-  /** In a bundle, the file of the mistake, relative to the folder of the main file. */
+  /** In a bundle, the file that contains the error, relative to the folder of the main file. */
   readonly file: string | undefined
-  /** The line and the column begin at 1. */
+  /** The line of the error, counted from 1. */
   readonly line: number | undefined
+  /** The column of the error, counted from 1. */
   readonly column: number | undefined
 
   constructor(code: SourceErrorCode, message: string, place?: Place, cause?: unknown) {

@@ -6,11 +6,14 @@ import type { WorkflowComet } from './workflows/comet.ts'
 interface CometInClass extends Comet, WorkflowComet {
   /** The id of this instance or run: `plans` for `board/plans`. */
   readonly id: string
-  /** The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. In a workflow: who has started the run. */
+  /**
+   * The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. In a workflow, it is the
+   * client that started the run.
+   */
   readonly caller: Caller
 }
 
-/** The node that runs the object. Outside the sandbox it stands for `globalThis.comet`, which a unit test may set. */
+/** The API through which an object talks to its node. Outside the sandbox, it forwards to `globalThis.comet`, which a unit test may set. */
 export const comet = new Proxy({} as CometInClass, {
   get(_, name) {
     const { comet: actual } = globalThis as { comet?: object }

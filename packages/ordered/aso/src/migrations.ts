@@ -4,18 +4,21 @@ import type { Row, RowRange } from './rows.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: the rows have shapes that today's types no longer describe
 export interface Migration<Value = any, Instance = any> extends RowRange {
-  /** Is called for each row of the range, in the order of their keys. It may put and delete rows, and change the instance. */
+  /** Halley calls this function for each row in the range, in key order. It may put and delete rows, and change the instance. */
   each(row: Row<Value>, instance: Instance): void
-  /** The most rows of one batch. Default: 200, so `each` may put or delete five. */
+  /** The maximum number of rows per batch. With the default of 200, each call of `each` may put or delete five rows. */
   readonly batch?: number
 }
 
 export interface Migrations<Name extends string> {
-  /** The migrations that this instance has not finished. */
+  /** Returns the names of the migrations that this instance has not finished. */
   pending(instance: object): Name[]
 }
 
-/** Declares migrations, which run one after the other in each instance that is older: `static migrations = migrations({ cents: { … } })`. */
+/**
+ * Declares the migrations of a class. An older instance runs those that it has missed, in order: `static migrations = migrations({ cents: {
+ * … } })`.
+ */
 export function migrations<Name extends string>(_declared: Record<Name, Migration>): Migrations<Name> {
   return { pending: () => [] }
 }

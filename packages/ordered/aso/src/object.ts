@@ -22,7 +22,7 @@ import type { Answer, Coordinates, Message, Neighbor, Tick } from './comet.ts'
 import type { Storable, Unstorable } from './storable.ts'
 
 /**
- * An object: its state, functions of its own, and its handlers.
+ * The type of a single object, with its state, its helper methods and its handlers.
  *
  * @typeParam Own the properties of the state, and functions that handlers call as `this.name()`
  * @typeParam Payload the payload of a get or a delete. Clients can send anything, so a type other than `unknown` is only an expectation
@@ -35,7 +35,7 @@ export type ActiveObject<Own extends object, Payload = unknown, Incoming = unkno
 
 /** The client whose request caused the event. */
 export interface Caller<Payload = unknown> {
-  /** libp2p peer id of the node that took the request. */
+  /** The libp2p peer id of the node that received the request. */
   readonly id: string
   /** IP address of the client, if it is known. */
   readonly address?: string
@@ -56,16 +56,17 @@ export interface Caller<Payload = unknown> {
   readonly object?: string
   /** Set if the client is watching the object and has already had an answer. `onGet` runs, but its changes are discarded. */
   readonly watching?: true
-  /** For a get that waits: `comet.reply` can answer it later with this, once. */
+  /** A token that is set if the client waits for a deferred reply. You can pass it to `comet.reply` once. */
   readonly capability?: string
 }
 
 /** One of the concurrent versions that `onMerge` combines. */
 export interface Sibling<Own extends object> {
+  /** The state of this version. */
   readonly state: Data<Own>
-  /** Name of the version. The last one in the list stands for the object. */
+  /** The id of the version. In `onMerge`, `this` is the state of the last sibling in the list. */
   readonly version: string
-  /** Milliseconds since 1970, by the clock of the node that wrote it. */
+  /** The time of the write in milliseconds since 1970, by the clock of the node that made it. */
   readonly writtenAt: number
   /** On an open network: the version belongs to another object, which was created under this key in a partition. Anybody may have written it. */
   readonly rival?: true
@@ -75,29 +76,33 @@ export interface Sibling<Own extends object> {
 export type Local<Own extends object> = { [Name in keyof Own]?: Storable<Own[Name]> }
 
 interface Handlers<Own extends object, Payload, Incoming> {
-  /** Runs on a put under a key without an object. Return `this` or nothing to store the object, or `null` to refuse. */
+  /** Runs when the object is created under an unused key. Return `this` or nothing to store the object, or `null` to refuse. */
   onPut?(caller: Caller<never>): Awaitable<Stored<Own> | null>
   /**
-   * Runs on a put over this object. Return `incoming` to replace the object with its code, `this` or nothing to keep this one with its
-   * changes, or `null` to refuse.
+   * Runs when a client puts something under this object's key. Return `incoming` to replace the object with its code, `this` or nothing to
+   * keep this one with its changes, or `null` to refuse.
    */
   onUpdate?(incoming: Incoming, caller: Caller<never>): Awaitable<Incoming | Stored<Own> | null>
   /**
    * Runs when this code is deployed over former code. `this` is the data of this module, and `previous` the state that the object had.
-   * Return `this` or nothing to store it, or `null` to refuse. Without this handler, the former state replaces properties of the new one.
+   * Return `this` or nothing to store it, or `null` to refuse. Without this handler, the old state's properties override the module's
+   * initial values.
    */
   onUpgrade?(previous: unknown, caller: Caller<never>): Awaitable<Stored<Own> | null>
   /** Runs on each get, and returns the reply. Without this handler, the reply is the state. */
   onGet?(caller: Caller<Payload>): unknown
   /** Runs when a timer of the object is due. If onPut sets no timer, the object has one named `tick`, every ten minutes. */
   onTimer?(timer: Tick): unknown
-  /** Runs for a message from another ordered object, and returns its answer. Throw to refuse it. Without this handler, all are refused. */
+  /**
+   * Runs for a message from another ordered object, and returns its answer. Throw to refuse it. Without this handler, all messages are
+   * refused.
+   */
   onMessage?(message: Message, caller: Caller<never>): unknown
-  /** Runs once for each message and webhook that this object has sent, with what became of it. */
+  /** Runs once for each message and webhook that this object has sent, and receives the outcome. */
   onAnswer?(answer: Answer): unknown
   /**
    * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies besides the homes: elements of
-   * `neighbors`, or their ids. Changes of `this` are dropped.
+   * `neighbors`, or their ids. Changes to `this` are discarded.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
   selectReplicas?(neighbors: readonly Neighbor[]): Awaitable<readonly (string | Neighbor)[] | null | void>

@@ -3,13 +3,13 @@
 
 export interface IndexDeclaration {
   /**
-   * The fields by which the entries are sorted. A dot leads into an object, as in `address.city`. One field may be an array or a Set, which
+   * The fields by which the entries are sorted. Use a dot for a nested field, as in `address.city`. One field may be an array or a Set, which
    * gives an entry for each item.
    */
   readonly key: readonly [string, ...string[]]
-  /** Only instances in which this field is truthy, or in which all these fields have these values. */
+  /** Restricts the index to instances in which this field is truthy, or in which all these fields have these values. */
   readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
-  /** Further fields that a query returns. */
+  /** Additional fields that a query returns. */
   readonly with?: readonly string[]
   /** A call fails with `UNIQUE_TAKEN` if it would give its instance a key that another has. Keys with a null are exempt. */
   readonly unique?: boolean
@@ -22,7 +22,7 @@ export function indexes<const Declared extends Record<string, IndexDeclaration>>
   return declared
 }
 
-/** One page of an index, for a query function of the class: `await query(Player, 'best', { reverse: true, limit: 10 })`. */
+/** Reads one page of an index. Call it from a query function of the class: `await query(Player, 'best', { reverse: true, limit: 10 })`. */
 export async function query<Class extends IndexedClass, Name extends IndexName<Class>>(
   _class: Class,
   _index: Name,
@@ -31,7 +31,7 @@ export async function query<Class extends IndexedClass, Name extends IndexName<C
   throw new TypeError(`query() ${ONLY_IN_SANDBOX}`)
 }
 
-/** The number of an index's entries that match. */
+/** Counts the entries of an index that match the conditions. */
 export async function count<Class extends IndexedClass, Name extends IndexName<Class>>(
   _class: Class,
   _index: Name,
@@ -60,24 +60,25 @@ type IndexName<Class extends IndexedClass> = keyof Class['indexes'] & string
 export interface Query<Class extends IndexedClass, Name extends IndexName<Class>> {
   /** Values or lists of values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
   readonly where?: Where<Class['prototype'], Class['indexes'][Name]['key']> | undefined
-  /** Conditions for any fields of `key` and `with`, which apply before the page is cut: `{ status: { not: 'closed' } }`. */
+  /** Conditions for any fields of `key` and `with`, which are applied before `limit`: `{ status: { not: 'closed' } }`. */
   readonly filter?: Filter<Class['prototype'], Class['indexes'][Name]> | undefined
-  /** From the highest key to the lowest. */
+  /** If true, the results are in descending key order. */
   readonly reverse?: boolean | undefined
-  /** At most 1,000. Default: 100. */
+  /** The size of a page, at most 1,000. Default: 100. */
   readonly limit?: number | undefined
-  /** `next` of the page before. */
+  /** To continue a query, pass the `next` of the previous page. */
   readonly after?: string | undefined
 }
 
 export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Class>> {
+  /** The matching entries, each with the id of its instance. */
   readonly items: {
     /** The id of the instance. */
     readonly id: string
     /** The fields of `key` and `with`. A list in the key is represented by the entry's item, and a missing field by null. */
     readonly fields: Fields<Class['prototype'], Class['indexes'][Name]>
   }[]
-  /** Absent on the last page. */
+  /** The cursor for the next page. It is absent on the last page. */
   readonly next?: string
   /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
   readonly isPartial?: true

@@ -1,40 +1,49 @@
 // The type of `comet.rows`: the sorted collection that an ordered object has beside `this`.
 
-/** Changes commit with the event, or not at all. Values are copied: after changing one, put it again. */
+/**
+ * The rows of an ordered object, sorted by key. Changes are committed together with the event. Reading a row returns a copy, so call `put`
+ * to save a change.
+ */
 export interface Rows<T = unknown> {
-  /** A copy of the value of the row. */
+  /** Returns a copy of the row's value, or undefined if the row does not exist. */
   get(key: string): T | undefined
-  /** A key has at most 1,024 bytes, and a value 64 KiB. */
+  /** Creates or replaces a row. The key may have up to 1,024 bytes, and the value up to 64 KiB. */
   put(key: string, value: T): void
   /** Removes the row, if there is one. */
   delete(key: string): void
-  /** One page of rows, in the order of their keys. */
+  /** Returns one page of rows, in key order. */
   list(page?: RowPage): Row<T>[]
-  /** Counting all rows of the object takes constant time. A range, also that of `within`, is read. */
+  /** Counts rows. Counting all of an object's rows takes constant time, but counting a range or a view from `within` scans it. */
   count(range?: RowRange): number
-  /** The rows whose keys begin with a prefix, under the rest of their keys. It may be called while the module loads. */
+  /**
+   * Returns a view of the rows whose keys begin with a prefix. Keys in the view omit the prefix. You may call this at the top level of the
+   * module.
+   */
   within<Part = T>(prefix: string): Rows<Part>
 }
 
 export interface Row<T = unknown> {
+  /** The row's key. */
   readonly key: string
+  /** A copy of the row's value. */
   readonly value: T
 }
 
-/** Keys are compared by their UTF-8 bytes. */
+/** A range of rows. Keys are compared by their UTF-8 bytes. */
 export interface RowRange {
+  /** Restricts the range to keys that begin with this text. */
   readonly prefix?: string | null | undefined
-  /** The lowest key, included. */
+  /** The inclusive lower bound of the keys. */
   readonly start?: string | null | undefined
-  /** The highest key, excluded. */
+  /** The exclusive upper bound of the keys. */
   readonly end?: string | null | undefined
 }
 
 export interface RowPage extends RowRange {
-  /** The last key of the page before. */
+  /** To continue a listing, pass the last key of the previous page. */
   readonly after?: string | null | undefined
-  /** From the highest key to the lowest. */
+  /** If true, the results are in descending key order. */
   readonly reverse?: boolean | null | undefined
-  /** At most 1,000. Default: 100. */
+  /** The size of a page, at most 1,000. Default: 100. */
   readonly limit?: number | null | undefined
 }

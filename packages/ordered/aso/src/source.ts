@@ -14,8 +14,8 @@ export interface ReadOptions {
 }
 
 /**
- * Reads the code to put from a file of JavaScript or TypeScript (`.ts`, `.mts`, in any letter case). Imported files and npm packages are
- * bundled, and a class is compiled to an object.
+ * Reads a JavaScript or TypeScript file (`.ts` or `.mts`, in any letter case), and returns code that you can put or deploy. Imported files
+ * and npm packages are bundled, and a class is compiled to an object.
  * @throws SourceError
  */
 export async function readObject(file: string | URL, options: ReadOptions = {}): Promise<string> {
@@ -31,8 +31,8 @@ const MAY_NEED_BUNDLING =
   /\b(?:import(?!\s+type\s*\{)|class|async)\b|\bexport\s*[{*]|Intl|subtle|toLocale|localeCompare/
 
 /**
- * The JavaScript of a file's text.
- * @param name of the file; its extension shows the language
+ * Converts the text of a source file into JavaScript.
+ * @param name the file's name, whose extension determines the language
  * @throws SourceError CODE_INVALID
  */
 export function scriptOf(text: string, name: string): string {

@@ -132,7 +132,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
     .addHelpText(
       'after',
       (): string =>
-        `\nEnvironment:\n${program.createHelp().list(Object.entries(ENVIRONMENT))}\n\nBegin with:\n  $ halley demo`
+        `\nEnvironment:\n${program.createHelp().list(Object.entries(ENVIRONMENT))}\n\nTo get started:\n  $ halley demo`
     )
     .exitOverride()
     .configureOutput({

@@ -125,6 +125,11 @@ test('the help lists all commands, and all flags of start, in groups', async () 
   assert.deepEqual(flags.get('Options'), ['-h'], 'FLAG_GROUPS in start.ts lacks a flag')
 })
 
+test('the list of commands has one sentence for each, and the help of a command has all', async () => {
+  assert.doesNotMatch((await captured('--help')).out, /exit\s+code/)
+  assert.match((await captured('call', '--help')).out, /exit\s+code/)
+})
+
 const FAILING: readonly (readonly [args: string[], code: string])[] = [
   [['get', 'a', '--node', 'http://127.0.0.1:1'], 'NODE_UNREACHABLE'],
   [['put', 'a', '--code', '/nowhere'], 'FILE_UNREADABLE'],

@@ -30,7 +30,7 @@ export const application = defineApplication(
       name: {
         type: 'string',
         value: 'HOST',
-        about: 'name or address under which phones reach this machine (default: that of --address)'
+        about: 'name or address under which phones reach this machine (default: the host in --address)'
       },
       redirect: { type: 'boolean', about: 'redirect callers to the phones, instead of proxying calls' }
     }

@@ -70,11 +70,11 @@ export const application = defineApplication(
         value: 'NAME=URL',
         about: 'a site and its origin server; required, and repeatable'
       },
-      dns: { type: 'string', value: 'HOST:PORT', about: 'serve DNS here, naming the nearest proxies' },
+      dns: { type: 'string', value: 'HOST:PORT', about: 'answer DNS queries here with the nearest proxies' },
       megabytes: {
         type: 'string',
         value: 'COUNT',
-        about: `room for the pages that all proxies share (default: ${MEGABYTES})`
+        about: `size of the cache that all proxies share (default: ${MEGABYTES})`
       },
       'purge-seconds': {
         type: 'string',
@@ -84,7 +84,7 @@ export const application = defineApplication(
       'timeout-seconds': {
         type: 'string',
         value: 'COUNT',
-        about: `how long a site may be silent before its response (default: ${TIMEOUT_MS / 1_000})`
+        about: `how long to wait for a site to start responding (default: ${TIMEOUT_MS / 1_000})`
       }
     }
   }

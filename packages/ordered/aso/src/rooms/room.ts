@@ -3,8 +3,9 @@ import type { Caller } from '../object.ts'
 
 /** One client that has joined the instance. A user with two tabs has two connections, and a client that joins again gets a new one. */
 export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claims' | 'address'> {
+  /** The id of the connection. */
   readonly id: string
-  /** What `onJoin` has returned. All who have joined see it. It is absent during `onJoin`. */
+  /** The value that `onJoin` returned. Every client in the room can see it. It is absent during `onJoin`. */
   readonly info?: Info
 }
 
@@ -21,36 +22,40 @@ export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'
 type Audience = string | Connection | readonly (string | Connection)[]
 
 export interface BroadcastOptions {
-  /** Only these get the event, and nobody if the value is `undefined`. Without this option, all do. */
+  /** The connections that receive the event. If you omit the option, all receive it. If you pass `undefined`, none does. */
   readonly to?: Audience | undefined
-  /** These do not get it. Default: none. */
+  /** The connections that do not receive the event. Default: none. */
   readonly except?: Audience | undefined
 }
 
-/** `this.room`. */
+/** The type of `this.room`, through which a class reaches the clients that have joined it. */
 export interface RoomContext<Events, Info = unknown> {
   /** The connection that has made this call, or that joins or leaves. Undefined in any other call. */
   readonly connection: Connection<Info> | undefined
   /** The number of connections. */
   readonly size: number
-  /** All connections, in no particular order. */
+  /** Returns all connections, in no particular order. */
   connections(): Connection<Info>[]
+  /** Returns the connection with this id, or undefined if there is none. */
   get(id: string): Connection<Info> | undefined
-  /** Sends an event to those who have joined, once the call is committed. */
+  /** Sends an event to the connected clients, once the call is committed. */
   broadcast<Name extends keyof Events & string>(
     name: Name,
     value: Events[Name],
     options?: BroadcastOptions
   ): void
-  /** Ends a connection. `onLeave` runs after this call. Returns false if there is no such connection. @param message for the client */
+  /**
+   * Ends a connection. `onLeave` runs after this call. Returns false if there is no such connection. @param message an explanation that the
+   * client receives
+   */
   disconnect(connection: string | Connection, message?: string): boolean
 }
 
-/** `static roomOptions`. */
+/** The settings of a room, which its class declares as `static roomOptions`. */
 export interface RoomSettings {
-  /** Further joins fail with ROOM_FULL. Default and maximum: 20,000, or 1,000 with a grace period. */
+  /** The number of connections beyond which a join fails with ROOM_FULL. Default and maximum: 20,000, or 1,000 with a grace period. */
   readonly maxConnections?: number
-  /** False: clients do not see each other. Default: true. */
+  /** Whether clients can see who else is in the room. Default: true. */
   readonly presence?: boolean
   /** How long `onLeave` waits for the return of a client that has not left on purpose. Default: 0. Maximum: 600,000. */
   readonly graceMs?: number
@@ -59,7 +64,7 @@ export interface RoomSettings {
 declare const TYPES: unique symbol
 
 /**
- * A class that extends this one can be joined. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason, successor)`.
+ * Extend this class to let clients join its instances. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason, successor)`.
  *
  * @typeParam Events the value of each event that it broadcasts, by name
  * @typeParam Presence the value that each client shows to the others. Clients can send anything, so the type is only an expectation

@@ -8,56 +8,62 @@ import type { AnyWorkflow, RunCommands, Workflow } from './run.ts'
 /** All but `workflow`, `object` and `queries` exist only in a workflow. */
 export interface WorkflowComet {
   /**
-   * A run of a workflow. A method can `start`, `signal` and `cancel` it: these are messages, which commit with the call, and return nothing.
-   * A workflow can await all of its commands.
+   * Returns a handle to a workflow run. A method can `start`, `signal` and `cancel` it: these are messages, which commit with the call, and
+   * return nothing. A workflow can await all of its commands.
    */
   workflow<W extends Workflow = AnyWorkflow>(name: string, id: string): RunCommands<W>
   /**
-   * An instance of an ordered class. In a workflow, each call of a method is a step, and takes effect exactly once. A method or a query
-   * function can await the methods that only read: `await comet.object<Org>('org', id).isMember(user)`.
+   * Returns a handle to an instance of an ordered class. In a workflow, each call of a method is a step, and takes effect exactly once. A
+   * method or a query function can await the methods that only read: `await comet.object<Org>('org', id).isMember(user)`.
    */
   object<T = AnyClass>(name: string, id: string): Called<Remote<T>>
-  /** The query functions of a class, for a workflow or a query function. In a workflow each call is a step, so a replay sees the same result. */
+  /**
+   * Returns the query functions of a class, for use in a workflow or a query function. In a workflow each call is a step, so a replay sees
+   * the same result.
+   */
   queries<Class = AnyQueries>(name: string): Called<RemoteQueries<Class>>
-  /** Waits for a time such as `3d`, or until a date, and rejects when the `signal` aborts. */
+  /** Waits for a duration such as `3d`, or until a date. The promise rejects if `options.signal` aborts. */
   sleep(time: Duration | Date, options?: Abortable): Promise<void>
   // With a second parameter here, `times.map(comet.sleep)` would not compile.
-  /** Waits for a time such as `3d`, or until a date. */
+  /** Without options, it simply waits for the duration or until the date. */
   sleep(time: Duration | Date): Promise<void>
-  /** The oldest signal that has one of these names. `Signals` gives the type of the value for each name. */
+  /** Given a list of names, waits for a signal with any of them, and returns the oldest. `Signals` gives the type of the value for each name. */
   receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[]
   ): Promise<Received<Signals, Name>>
-  /** The oldest signal that has one of these names, or undefined if no signal comes in time. */
+  /** Given a list and a `timeout`, returns undefined if no such signal arrives in time. */
   receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[],
     options: Abortable & { readonly timeout?: Duration }
   ): Promise<Received<Signals, Name> | undefined>
-  /** The value of the oldest signal of this name. If none has come, it waits for one. */
+  /** Given one name, waits for a signal with that name, and returns the value of the oldest. */
   receive<T = unknown>(name: string): Promise<T>
   // `Parameters<typeof comet.receive>` is that of the last overload, so this one stays last. A constraint on `Signals` would reject `receive<T>`.
-  /** The value of the oldest signal of this name, or undefined if no signal comes in time. */
+  /** Given one name and a `timeout`, returns undefined if no such signal arrives in time. */
   receive<T = unknown>(
     name: string,
     options: Abortable & { readonly timeout?: Duration }
   ): Promise<T | undefined>
   /**
-   * Runs the task, and returns its result. The steps that it begins, also after an `await` and in timers, continue when the run is
-   * cancelled, and the run does not end before it. Needs `export const rules = '0.5'`.
+   * Runs the task, and returns its result. Cancelling the run does not stop the task's steps, including those that it starts after an
+   * `await` or in a timer. The run does not end until the task has finished. This requires `export const rules = '0.5'`.
    */
   cleanup<T>(task: () => T): Promise<Awaited<T>>
-  /** Aborts when the run is cancelled. Inside a cleanup it is another signal, which never aborts. Needs `export const rules = '0.5'`. */
+  /**
+   * This signal aborts when the run is cancelled. Cleanup code sees a different signal, which never aborts. This requires `export const
+   * rules = '0.5'`.
+   */
   readonly signal: AbortSignal
   /** Sets the `progress` in the run's status. */
   progress(value: unknown): void
-  /** Begins the function again with these arguments, an empty journal and the latest code: `return comet.restart(n + 1)`. */
+  /** Restarts the workflow with these arguments, an empty journal and the latest code: `return comet.restart(n + 1)`. */
   restart(...args: unknown[]): Promise<never>
   /** The id under which the run was started. */
   readonly runId: string
 }
 
 interface Abortable {
-  /** Ends the wait, which rejects with its reason. Needs `export const rules = '0.5'`. */
+  /** Ends the wait, which rejects with its reason. This requires `export const rules = '0.5'`. */
   readonly signal?: AbortSignal
 }
 
@@ -78,18 +84,21 @@ type Called<T> = {
 
 type Client = Pick<Caller, 'user' | 'claims' | 'address' | 'object'>
 
-/** What a workflow's `allow` is asked. */
+/** The argument of a workflow's `allow` function, which describes the request to be authorized. */
 export interface RunAccess {
+  /** What the client wants to do. */
   readonly action: 'start' | 'signal' | 'follow' | 'cancel'
+  /** The client that makes the request. */
   readonly caller: Client
   /** The id of the run. */
   readonly id: string
-  /** Who has started the run. Absent if nobody has. */
+  /** The client that started the run. It is absent if the run has not been started. */
   readonly starter?: Client
   /** The arguments of a start. */
   readonly args?: readonly unknown[]
-  /** The name and the value of a signal. */
+  /** The name of the signal that the client wants to send. */
   readonly signal?: string
+  /** The value of that signal. */
   readonly value?: unknown
   /** Whether a cancellation may cut the cleanup short, because it is forced or the run is being cancelled already. */
   readonly force?: boolean

@@ -69,21 +69,21 @@ export class Command extends BaseCommand {
 
   /** Adds `--n`, `--r` and `--w`, for commands that write through a node. */
   withQuorum(): this {
-    return this.withFlags(QUORUM_OPTIONS, 'that of the node')
+    return this.withFlags(QUORUM_OPTIONS, 'the node’s setting')
   }
 
   withJson(): this {
-    return this.option('--json', 'print JSON, for programs')
+    return this.option('--json', 'print the output as JSON')
   }
 
   /** Adds `--ordered`, for commands that name a key. */
-  withOrdered(text = 'the key is that of an ordered object'): this {
+  withOrdered(text = 'look the key up among the ordered objects'): this {
     return this.option('--ordered', text)
   }
 
   /** Adds `--node`, `--token` and `--json`, for commands that ask a running node. */
   withNode(): this {
-    const node = new Option('--node <url>', 'HTTP address of the node to ask')
+    const node = new Option('--node <url>', 'HTTP address of the node to connect to')
     this.#withTarget(node.argParser(nodeArgument).default(DEFAULT_NODE))
     return this.hook('preAction', () => {
       // The settings file has been read by now, and may have listed several.
@@ -111,7 +111,7 @@ export class Command extends BaseCommand {
 
   /** Like `withNode`, for commands that ask several nodes. @param unset the value without the option */
   withNodes(unset: Nodes = []): this {
-    const node = new Option('--node <url>', 'HTTP address of a node to ask; repeatable')
+    const node = new Option('--node <url>', 'HTTP address of a node to connect to; repeatable')
     const collect = (text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)]
     return this.#withTarget(node.argParser(collect).default(unset, DEFAULT_NODE))
   }
@@ -120,15 +120,15 @@ export class Command extends BaseCommand {
   #withTarget(node: Option): this {
     const token = new Option(
       '--token <token>',
-      'token for the node, if it wants one; @FILE reads it from a file'
+      'access token, if the node requires one; @FILE reads it from a file'
     )
-    const file = new Option(
-      '--config <file>',
-      'JSON file with the settings node, token and ca (default: none)'
-    )
+    const file = new Option('--config <file>', 'JSON file that sets "node", "token" and "ca" (default: none)')
     this.addOption(node.env('HALLEY_NODE'))
       .addOption(token.argParser((text) => text.trim() || undefined).env('HALLEY_TOKEN'))
-      .option('--ca <file>', 'certificates in PEM to trust besides the public authorities (default: none)')
+      .option(
+        '--ca <file>',
+        'PEM file with certificates to trust in addition to the public authorities (default: none)'
+      )
     withSettings(this, file.env('HALLEY_CLIENT_CONFIG'), ['node', 'token', 'ca'])
     return this.withJson()
   }
@@ -139,7 +139,7 @@ export class Command extends BaseCommand {
     return this.option('--user <id>', text, tokenArgument)
       .option(
         '--claims <json>',
-        'with --user: what handlers see as caller.claims (default: none)',
+        'with --user: the claims that handlers see as caller.claims (default: none)',
         claimsArgument
       )
       .hook('preAction', () => {
@@ -150,14 +150,14 @@ export class Command extends BaseCommand {
 
   /** Adds the same and `--jwt`, for commands that ask a running node. `ask` sends them. */
   withSignIn(): this {
-    const text = 'sign in with this JWT of the identity provider; @FILE reads it from a file'
+    const text = 'sign in with this JWT from your identity provider; @FILE reads it from a file'
     const jwt = new Option('--jwt <jwt>', text).argParser(tokenArgument).conflicts('user')
     return this.withUser('; needs the scope operate').addOption(jwt)
   }
 
   /** Adds `--owner-key` (../gateway/owner.ts). @param placeOf a file or folder of the project, if the command names one */
   withOwnerKey(placeOf?: () => string | undefined): this {
-    const text = `private key of the owner, as keygen made it (default: the project's ${OWNER_FILE})`
+    const text = `file with the owner’s private key, created by halley keygen (default: the project's ${OWNER_FILE})`
     const option = new Option('--owner-key <file>', text).env('HALLEY_OWNER_KEY')
     return this.addOption(option).hook('preAction', () => {
       if (!this.opts().ownerKey) this.setOptionValue('ownerKey', findOwnerKey(placeOf?.()))

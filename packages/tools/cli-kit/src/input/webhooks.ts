@@ -9,7 +9,7 @@ import { readText } from './files.ts'
 export function webhooksOption(): Option {
   return new Option(
     '--webhooks <file>',
-    'JSON file with the destinations to which objects may send HTTP requests; the same at all nodes (default: none)'
+    'JSON file that lists the destinations to which objects may send HTTP requests; must be the same on all nodes (default: none)'
   ).env('HALLEY_WEBHOOKS')
 }
 

@@ -9,6 +9,11 @@ export class FittedHelp extends Help {
     return this.#termWidth(super.padWidth(command, helper))
   }
 
+  /** A list of commands shows the first sentence of each description. The command's own help has the rest. */
+  override subcommandDescription(command: Command): string {
+    return super.subcommandDescription(command).replace(/(?<=\.) .*/s, '')
+  }
+
   /** A term that is wider than its column gets a line of its own. */
   override formatItem(term: string, termWidth: number, description: string, helper: Help): string {
     return term.length > termWidth && description !== ''

@@ -41,7 +41,7 @@ export function fileSettings(command: Command): Readonly<Record<string, unknown>
 export function nodeSettingsOption(): Option {
   return new Option(
     '--config <file>',
-    'JSON file with settings, which have the names of these flags; flags and variables override it (default: none)'
+    'JSON file of settings named after these flags; flags and environment variables override it (default: none)'
   ).env('HALLEY_CONFIG')
 }
 

@@ -7,7 +7,7 @@ import type { Command, Option } from 'commander'
 /** Environment variables, besides those that replace a flag. */
 export const ENVIRONMENT = {
   HALLEY_COMMIT: 'commit of this build, for the metric halley_build_info',
-  HALLEY_DEBUG: 'if set, errors are shown with their stack',
+  HALLEY_DEBUG: 'if set, errors include a stack trace',
   NO_COLOR: 'if set, the output has no colours',
   NODE_COMPILE_CACHE: 'folder for compiled code, which makes commands start faster'
 }

@@ -5,9 +5,12 @@ import { type BackupOptions, backUp } from '../backup/backup.ts'
 export function addBackup(program: Command, terminal: Terminal): void {
   const command = program
     .command('backup')
-    .description('Copy the databases of running nodes.')
-    .argument('<folder>', 'where the copies go; they replace an earlier backup there once they are complete')
-    .option('--resume', 'continue a backup that failed: keep the copies that are whole')
+    .description('Back up the databases of running nodes.')
+    .argument(
+      '<folder>',
+      'folder for the backup; an earlier backup in it is replaced once the new one is complete'
+    )
+    .option('--resume', 'resume a failed backup, and keep the copies that are already complete')
     .withNodes()
     .examples(
       'halley backup monday',

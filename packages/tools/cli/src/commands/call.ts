@@ -29,17 +29,23 @@ export function addCall(program: Command, terminal: Terminal): void {
   const command = program
     .command('call')
     .description(
-      'Call a method of an instance of a class, and print its result. The exit code is 3 if the class refuses: the method throws, is unknown, or has other parameters.'
+      'Call a method of an instance, and print the result. The exit code is 3 if the method throws, does not exist, or does not accept these arguments.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .argument('<id>', 'name of the instance', keyArgument)
     .argument('<method>', 'name of a public method')
-    .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
-    .option('--watch', 'print the result, and each later one, until interrupted; the method may only read')
+    .argument(
+      '[arguments...]',
+      'arguments, each parsed as JSON if possible, and otherwise a string; write \'"12"\' for the string 12'
+    )
+    .option(
+      '--watch',
+      'print the result again whenever it changes, until interrupted; the method must be read-only'
+    )
     .addOption(
       new Option(
         '--each <file>',
-        'load in bulk: call the method for each record of a CSV, JSON or JSON Lines file. {name} in the id, or as an argument, is that field; without arguments, the method gets the record (default: none)'
+        'call the method once for each record of a CSV, JSON or JSON Lines file. In the id or as an argument, {name} stands for that field of the record. If you give no arguments, the method receives the whole record (default: none)'
       ).conflicts('watch')
     )
     .option(
@@ -49,11 +55,11 @@ export function addCall(program: Command, terminal: Terminal): void {
     )
     .option(
       '--progress <file>',
-      'with --each: where to note the calls that have been made, so that none is made twice (default: beside the file)'
+      'with --each: file that records the completed calls, so that none is repeated (default: next to the input file)'
     )
     .option(
       '--repeat-unknown',
-      'with --each: repeat the calls of which an earlier load could not tell whether they ran'
+      'with --each: repeat the calls whose outcome was unknown in an earlier attempt'
     )
     .withSignIn()
     .withNode()

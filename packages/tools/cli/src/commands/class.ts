@@ -49,7 +49,9 @@ const POLL_MS = 500
 export function addClass(program: Command, terminal: Terminal): void {
   const parent = program
     .command('class')
-    .description('Manage classes: their versions, rollouts and instances. "halley deploy FILE" deploys one.')
+    .description(
+      'Manage the versions, rollouts and instances of classes. To deploy a class, use "halley deploy FILE".'
+    )
   for (const add of [addList, addStatus, addInstances, addPause, addResume, addRollback, addRemove])
     add(parent, terminal).withNode()
   parent.examples('halley class list', 'halley class status seats')
@@ -74,12 +76,12 @@ function addStatus(parent: Command, terminal: Terminal): Command {
   return parent
     .command('status')
     .description(
-      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its migrations and indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
+      'Show the progress of a class’s rollout, migrations and indexes. This counts the instances by version, and lists those whose upgrades or timers fail. The exit code is 1 if an upgrade failed or some nodes did not respond. On an open network, the result may be marked as partial instead.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .option(
       '--wait',
-      'first wait until the idle instances have been upgraded, their migrations have ended, and the indexes are built; the exit code is 1 if a migration fails'
+      'wait until idle instances are upgraded, migrations have finished and indexes are built; the exit code is 1 if a migration fails'
     )
     .examples('halley class status seats', 'halley deploy seats.ts && halley class status seats --wait')
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
@@ -108,10 +110,10 @@ function addInstances(parent: Command, terminal: Terminal): Command {
   return parent
     .command('instances')
     .description(
-      'List the instances of a class in the whole cluster, with their versions. With --json, each is a line of JSON.'
+      'List all instances of a class in the cluster, with their versions. With --json, the output has one line per instance.'
     )
     .argument('<class>', 'name of the class', classArgument)
-    .option('--outdated', 'only those that do not have the version that they should have')
+    .option('--outdated', 'list only the instances that still need an upgrade')
     .examples('halley class instances seats', 'halley class instances seats --outdated --json')
     .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
       const pages = instancePages(new Retries(options, terminal), name, { outdated: options.outdated })
@@ -132,7 +134,7 @@ function addPause(parent: Command, terminal: Terminal): Command {
   return parent
     .command('pause')
     .description(
-      'Stop a rollout where it is. Instances that have the new version keep it, and no other gets it.'
+      'Pause a rollout. Instances that already have the new version keep it, and no others are upgraded.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .withOwnerKey()
@@ -153,7 +155,7 @@ function addPause(parent: Command, terminal: Terminal): Command {
 function addResume(parent: Command, terminal: Terminal): Command {
   return parent
     .command('resume')
-    .description('Continue a rollout that was paused.')
+    .description('Resume a paused rollout.')
     .argument('<class>', 'name of the class', classArgument)
     .withOwnerKey()
     .examples('halley class resume seats')
@@ -169,9 +171,11 @@ function addResume(parent: Command, terminal: Terminal): Command {
 function addRollback(parent: Command, terminal: Terminal): Command {
   return parent
     .command('rollback')
-    .description('Deploy earlier code again, as a new version for all instances. They keep their state.')
+    .description(
+      'Roll a class back to earlier code. That code is deployed to all instances as a new version, and they keep their state.'
+    )
     .argument('<class>', 'name of the class', classArgument)
-    .integer('--to <version>', 'version whose code is deployed', [1, 1e9], 'the one before the rollout')
+    .integer('--to <version>', 'version to roll back to', [1, 1e9], 'the one before the rollout')
     .withOwnerKey()
     .examples('halley class rollback seats', 'halley class rollback seats --to 3')
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
@@ -191,10 +195,10 @@ function addRemove(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('remove')
     .description(
-      'Delete a class with all its instances and their state. They are saved first, for halley undo.'
+      'Delete a class and all its instances. Their state is saved first, so that halley undo can restore it.'
     )
     .argument('<class>', 'name of the class', classArgument)
-    .option('--dry-run', 'change nothing, and show what would be deleted')
+    .option('--dry-run', 'show what would be deleted, without changing anything')
     .option('--yes', 'do not ask for confirmation')
     .action(async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean }) => {
       const { json, dryRun } = options

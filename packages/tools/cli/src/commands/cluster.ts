@@ -40,29 +40,34 @@ export function addCluster(program: Command, terminal: Terminal): void {
   const command = parent
     .command('init')
     .description(
-      'Write the files of a guarded cluster: for each node a folder with its settings, the secret, tokens and a certificate, and the settings of your commands.'
+      'Generate the configuration of a secure cluster. Each node gets a folder with its settings, the cluster secret, access tokens and a certificate. A separate file configures your halley commands.'
     )
     .argument(
       '[hosts...]',
-      'name or IP address of the machine of each node (default: three nodes on this machine)',
+      'host name or IP address of each node (default: three nodes on this machine)',
       eachArgument(hostArgument)
     )
-    .option('--out <folder>', 'new folder for the files', 'cluster')
+    .option('--out <folder>', 'folder to create for the files', 'cluster')
     .integer(
       '--port <port>',
-      'HTTP port of a node; further nodes of one machine take the next ones',
+      'HTTP port of each node; nodes on the same machine use consecutive ports',
       PORTS,
       7070
     )
-    .integer('--peer-port <port>', 'the same for the port at which nodes reach each other', PORTS, 4001)
-    .integer('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
+    .integer('--peer-port <port>', 'port for connections between nodes, assigned like --port', PORTS, 4001)
+    .integer(
+      '--page-port <port>',
+      'port for the project’s web page, if it has one, assigned like --port',
+      PORTS,
+      7080
+    )
     .integer(
       '--grow-to <nodes>',
-      'nodes that the cluster may grow to; this decides its number of Raft groups, which cannot change later',
+      'number of nodes that the cluster may grow to; this sets the number of Raft groups, which cannot be changed later',
       [1, 100_000],
       'the number of hosts'
     )
-    .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
+    .option('--no-tls', 'serve plain HTTP on loopback, for use behind a TLS proxy')
     .action((hosts: readonly string[], options: InitCommand) => {
       const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
       if (provider.some(Boolean) && !provider.every(Boolean))
@@ -141,22 +146,22 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   )
 }
 
-const NEXT_FREE = 'that of the other nodes, or the next free one'
+const NEXT_FREE = 'the same as the other nodes, or the next free port'
 
 function addClusterAdd(parent: Command, terminal: Terminal): void {
   parent
     .command('add')
     .description(
-      'Prepare a further node: write its folder, and add it to the files of the other nodes, of your commands and of your page.'
+      'Generate the configuration of an additional node. This creates the node’s folder, and adds its address to the files for the other nodes, your commands and your web page.'
     )
     .argument(
       '[host]',
-      'name or IP address of its machine (default: this one, if all nodes are here)',
+      'host name or IP address of the new node (default: this machine, if all nodes run on it)',
       hostArgument
     )
-    .option('--folder <folder>', 'folder that halley cluster init has made', 'cluster')
+    .option('--folder <folder>', 'folder created by halley cluster init', 'cluster')
     .integer('--port <port>', 'HTTP port of the node', PORTS, NEXT_FREE)
-    .integer('--peer-port <port>', 'port at which other nodes reach it', PORTS, NEXT_FREE)
+    .integer('--peer-port <port>', 'port on which other nodes connect to the new node', PORTS, NEXT_FREE)
     .integer('--page-port <port>', 'port of the page, if the nodes serve one', PORTS, NEXT_FREE)
     .examples('halley cluster add', 'halley cluster add d.example.org')
     .action(async (host: string | undefined, { folder, ...ports }: { folder: string } & Partial<Ports>) => {

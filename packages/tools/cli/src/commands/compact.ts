@@ -9,7 +9,7 @@ const TIMEOUT_MS = 24 * 3_600_000
 export function addCompact(program: Command, terminal: Terminal): void {
   program
     .command('compact')
-    .description('Release the disk space of deleted objects, while the node keeps serving.')
+    .description('Reclaim the disk space of deleted objects. The node keeps serving requests meanwhile.')
     .withNode()
     .examples('halley compact --node http://127.0.0.1:7070')
     .action(async ({ json, ...target }: NodeOptions) => {

@@ -19,7 +19,9 @@ interface DemoCommand {
 export function addDemo(program: Command, terminal: Terminal): void {
   program
     .command('demo')
-    .description('Start a local network, and show how objects run in it and survive the loss of a node.')
+    .description(
+      'Run a demonstration on a local network. It shows how objects run, and how they survive the loss of a node.'
+    )
     .option('--nodes <count>', 'number of nodes (4 to 20)', (text) => integerArgument(text, 4, 20), 5)
     .option('--once', 'stop the network after the demonstration')
     .withFlags({ placement: NODE_OPTIONS.placement })

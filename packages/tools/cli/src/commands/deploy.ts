@@ -78,35 +78,51 @@ export function addDeploy(program: Command, terminal: Terminal): void {
     .command('deploy')
     .usage('[options] [key] [file] [more...]')
     .description(
-      'Deploy the classes, workflows and page of the project in this folder that have changed, or the classes in the named files. If one is faulty, none is deployed. With a key, give that single object new code, or create it. The state is kept.'
+      'Deploy a project, classes or a single object. Without arguments, this deploys the changed classes, workflows and page of the project in the current folder. With files, it deploys the classes in those files. If any of them has an error, nothing is deployed. With a key and a file, it creates that single object or replaces its code. Existing state is always kept.'
     )
     // Commander fills arguments from the left, so a lone file arrives as the key.
-    .argument('[key]', 'name of a single object, or folder of a project; left out for a class', keyArgument)
+    .argument(
+      '[key]',
+      'key of a single object, or folder of a project; omit it to deploy a class',
+      keyArgument
+    )
     .argument(
       '[file]',
       'JavaScript or TypeScript module whose default export is the class, the workflow or the object'
     )
-    .argument('[more...]', 'modules of further classes and workflows')
+    .argument('[more...]', 'additional class or workflow modules')
     .option(
       '--name <name>',
-      'name of the class (default: that of the file, without its extension)',
+      'name of the class (default: the file name without its extension)',
       classArgument
     )
-    .integer('--percent <share>', 'share of the instances that get this version', [1, 100], 100)
+    .integer('--percent <share>', 'percentage of instances that get this version', [1, 100], 100)
     .option(
       '--dry-run',
-      'change nothing, and show what the upgrade would do to the instances, or the state that a single object would have'
+      'show how the upgrade would affect the instances or the single object’s state, without changing anything'
     )
-    .integer('--sample <count>', 'with --dry-run: the most instances to try of each class', [1, 1e9], SAMPLE)
-    .option('--pin <hash>', 'with a key: deploy only over this code, as inspect shows it', pinArgument)
-    .option('--update', 'with a key: deploy only over an existing object')
+    .integer(
+      '--sample <count>',
+      'with --dry-run: maximum number of instances to try per class',
+      [1, 1e9],
+      SAMPLE
+    )
+    .option(
+      '--pin <hash>',
+      'with a key: fail unless the current code has this hash, which halley inspect shows',
+      pinArgument
+    )
+    .option('--update', 'with a key: fail unless the object exists')
     .withOwnedBy('with a key: deploy')
-    .option('--owned', 'with a key: deploy as the owner of the object; a new one belongs to the owner’s key')
-    .option('--adopt', 'as the owner: take an object that has no owner, or was handed to this key')
+    .option(
+      '--owned',
+      'with a key: deploy as the object’s owner; a new object gets the key in --owner-key as its owner'
+    )
+    .option('--adopt', 'become the owner of an object that has no owner, or that was transferred to you')
     .addOption(handToOption())
     .option(
       '--signature <text>',
-      'with a key: signature of the code by an operator, as sign prints it',
+      'with a key: an operator’s signature of the code, from halley sign',
       trimPasted
     )
     .action(async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {

@@ -54,20 +54,25 @@ export function addDev(program: Command, terminal: Terminal): void {
   const command = program
     .command('dev')
     .description(
-      'Serve an application on this machine: its classes in a local network of three nodes, and its page. A single object runs in a simulated network, with a prompt. Each save takes effect at once, and keeps the state.'
+      'Start a development server. For an application, it runs the classes on three local nodes, and serves the web page. For a single object, it starts a simulated network with an interactive prompt. Whenever you save a file, the code is reloaded and the state is kept.'
     )
     .argument(
       '[file]',
       'folder of an application, whose classes and workflows are deployed; or the module of a class, a workflow or a single object (default: this folder)'
     )
-    .argument('[more...]', 'modules of further classes and workflows')
-    .integer('--port <port>', 'port of the page; 0 takes a free one', [0, 65_535], '7080, if it is free')
+    .argument('[more...]', 'additional class or workflow modules')
+    .integer(
+      '--port <port>',
+      'port on which to serve the page; 0 picks a free port',
+      [0, 65_535],
+      '7080, if it is free'
+    )
     .integer('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
     .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
     .addOption(webhooksOption())
     .option('--json', 'for an application: print each event as a line of JSON')
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
-    .option('--signed', 'let the object address other keys, as if an operator had signed its code')
+    .option('--signed', 'let the object call other objects, as if an operator had signed its code')
     .action(async (file = '.', more: string[], options: DevCommand) => {
       const project = await projectOf(command, file, more)
       if (project !== undefined) {

@@ -12,16 +12,16 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
   program
     .command('downgrade')
     .description('Prepare the data folder of a stopped node for an earlier version.')
-    .argument('<folder>', 'data folder that no node uses')
+    .argument('<folder>', 'data folder of a stopped node')
     .addOption(
       program
-        .createOption('--to <version>', 'release to go back to; 0.3.0 also serves earlier ones')
+        .createOption('--to <version>', 'release to downgrade to; for releases before 0.3.0, choose 0.3.0')
         .choices(RELEASES)
         .default('0.3.0')
     )
     .option(
       '--force',
-      'continue although runs or classes may fail on the earlier release, or it may remove large objects'
+      'continue even if runs or classes may fail on the earlier release, or that release may delete large objects'
     )
     .examples('halley downgrade data --to 0.4.0', 'halley downgrade data')
     .action(async (folder: string, { force, to }: { force?: boolean; to: Release }) => {

@@ -29,11 +29,13 @@ interface ExportCommand extends ObjectOptions {
 export function addExport(program: Command, terminal: Terminal): void {
   const command = program
     .command('export')
-    .description('Write all objects of the network as JSON Lines. One node is asked, and asks the others.')
+    .description(
+      'Export all objects in the network as JSON Lines. The node to which you connect collects them from the other nodes.'
+    )
     .argument('[file]', 'file to write; default: the standard output')
-    .option('--resume', 'continue an export to this file that failed or was interrupted')
-    .withOrdered('only ordered objects (default: both kinds)')
-    .option('--no-ordered', 'only always-writable objects')
+    .option('--resume', 'resume a failed or interrupted export to this file')
+    .withOrdered('include only ordered objects (default: both kinds)')
+    .option('--no-ordered', 'include only always-writable objects')
     .withNode()
     .examples('halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
     .action(async (file = '-', options: ExportCommand) => {

@@ -37,17 +37,23 @@ const OWN_COPY = 'the node’s own copy, which may be stale'
 export function addGet(program: Command, terminal: Terminal): void {
   program
     .command('get')
-    .description('Get an object: the result of its onGet, or its state if it has none.')
-    .argument('<key>', 'name of the object', keyArgument)
+    .description(
+      'Read an object. This prints the result of its onGet handler, or its state if it has no such handler.'
+    )
+    .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option(
       '--wait <duration>',
-      'how long to wait if the object replies later, such as 60s; at most 10m',
+      'how long to wait for a deferred reply, such as 60s; at most 10m',
       durationArgument
     )
-    .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
+    .option(
+      '--pin <hash>',
+      'fail unless the object’s code has this hash, which halley inspect shows',
+      pinArgument
+    )
     .withOwnedBy('get')
-    .option('--own-copy', 'read only the copy of the node that is asked: needs no quorum, and may be stale')
+    .option('--own-copy', 'read only this node’s copy, which works without a quorum but may be stale')
     .withOrdered()
     .withSignIn()
     .withNode()
@@ -119,7 +125,7 @@ export function addSource(program: Command, terminal: Terminal): void {
   program
     .command('source')
     .description("Print the code of an object whose state has source: 'public'.")
-    .argument('<key>', 'name of the object', keyArgument)
+    .argument('<key>', 'key of the object', keyArgument)
     .withOrdered()
     .withNode()
     .examples('halley source greeting', 'halley source greeting > greeting.aso.js')

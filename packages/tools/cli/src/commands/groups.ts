@@ -14,7 +14,7 @@ import type { GroupMember, GroupView } from 'halley'
 export function addGroups(program: Command, terminal: Terminal): void {
   program
     .command('groups')
-    .description('Show the groups that hold ordered objects, with their leaders and members.')
+    .description('List the Raft groups that store ordered objects, with their leaders and members.')
     .withNode()
     .examples('halley groups')
     .prints(terminal, '/v1/groups', show)

@@ -21,9 +21,14 @@ interface HealthOptions extends NodeOptions {
 export function addHealth(program: Command, terminal: Terminal): void {
   program
     .command('health')
-    .description('Say whether objects lack copies, and whether another node may be stopped.')
-    .option('--check', 'for monitors: fail if requests with the default quorums would fail now')
-    .option('--before-stop', 'fail unless another node may be stopped now')
+    .description(
+      'Check the health of the cluster. This reports whether any objects are missing copies, and whether it is safe to stop a node.'
+    )
+    .option(
+      '--check',
+      'for monitoring: exit with an error if requests with the default quorums would currently fail'
+    )
+    .option('--before-stop', 'exit with an error unless it is safe to stop a node now')
     .withNode()
     .examples('halley health', 'halley health --check', 'until halley health --before-stop; do sleep 5; done')
     .action(async ({ json, check, beforeStop, ...target }: HealthOptions) => {

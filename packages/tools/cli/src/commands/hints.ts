@@ -8,7 +8,9 @@ import type { HintsView } from 'halley'
 export function addHints(program: Command, terminal: Terminal): void {
   program
     .command('hints')
-    .description('List the nodes for which a node keeps copies until they are back.')
+    .description(
+      'List pending hinted handoffs. These are copies that a node holds for unreachable nodes until they return.'
+    )
     .withOneNode(terminal)
     .examples('halley hints', 'halley hints --json --node http://127.0.0.1:7070')
     .prints(terminal, '/v1/hints', show)

@@ -28,9 +28,9 @@ import {
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program
     .command('import')
-    .description('Restore all or some objects of an export, replacing existing ones.')
-    .argument('<file>', 'file that halley export has written; - is the standard input')
-    .argument('[keys...]', 'only these objects', keysArgument)
+    .description('Restore objects from an export. Existing objects with the same keys are replaced.')
+    .argument('<file>', 'file written by halley export, or - for standard input')
+    .argument('[keys...]', 'keys of the objects to restore; by default, all are restored', keysArgument)
     .action(async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
       const selection = { keys, ordered: options.ordered }
       const read = (part: Selection = selection) => readExport(file, part, () => {})

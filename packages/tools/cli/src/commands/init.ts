@@ -24,11 +24,11 @@ export function addInit(program: Command, terminal: Terminal): void {
   program
     .command('init')
     .description(
-      'Create an application: a class, a page and a test. With a name but without --app, create a single object and its test.'
+      'Create a new project. By default, it is an application with a class, a web page and a test. If you give a name without --app, it is a single object with a test.'
     )
     .argument(
       '[name]',
-      `folder to create; its last part is also the name of a single object (default: ${APP})`,
+      `folder to create; a single object is named after it (default: ${APP})`,
       folderArgument
     )
     .option('--app', 'create an application in the named folder')

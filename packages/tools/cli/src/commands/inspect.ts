@@ -58,10 +58,10 @@ export function addInspect(program: Command, terminal: Terminal): void {
   program
     .command('inspect')
     .description(
-      'Show the versions of an object, its code hash, its owner, its size, why a timer has failed, and the nodes that hold it.'
+      'Show an object’s metadata. This includes its versions, code hash, owner and size, any timer failures, and the nodes that store it.'
     )
-    .argument('<key>', 'name of the object', keyArgument)
-    .option('--owned', 'ask as the owner, who sees the message of a failed timer')
+    .argument('<key>', 'key of the object', keyArgument)
+    .option('--owned', 'authenticate as the owner, to see the error messages of failed timers')
     .withOwnerKey()
     .withOrdered()
     .withNode()

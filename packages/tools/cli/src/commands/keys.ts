@@ -32,7 +32,7 @@ const DEFAULT_COUNT = 100
 export function addKeys(program: Command, terminal: Terminal): void {
   program
     .command('keys')
-    .description('List the objects that a node has copies of. Other nodes may have more.')
+    .description('List the keys that a node stores. Other nodes may store additional keys.')
     .argument('[prefix]', 'list only keys that begin with this text')
     .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
     .option('--all', `list all keys, not only the first ${DEFAULT_COUNT}`)
@@ -101,11 +101,11 @@ export function addRows(program: Command, terminal: Terminal): void {
   program
     .command('rows')
     .description('List the rows of an ordered object or an instance.')
-    .argument('<key>', 'name of the object; CLASS/ID for an instance', keyArgument)
-    .argument('[prefix]', 'only rows whose keys begin with this text')
-    .option('--after <key>', 'only the rows that follow this one')
-    .option('--reverse', 'from the highest key to the lowest')
-    .option('--all', 'all rows, not only the first page')
+    .argument('<key>', 'key of the object; CLASS/ID for an instance', keyArgument)
+    .argument('[prefix]', 'list only rows whose keys begin with this text')
+    .option('--after <key>', 'list only the rows after this key')
+    .option('--reverse', 'list in descending key order')
+    .option('--all', 'list all rows, not just the first page')
     .withNode()
     .examples('halley rows board/plans', 'halley rows board/plans card/ --all --json')
     .action(async (key: string, prefix = '', options: ListCommand & { readonly reverse?: boolean }) => {

@@ -40,9 +40,11 @@ const PHASES = {
 export function addLeave(program: Command, terminal: Terminal): void {
   const command = program
     .command('leave')
-    .description('Take a node out of the ring for good, or remove a member that will never come back.')
+    .description(
+      'Remove a node from the ring permanently. The node may be running, or be a failed member that will never return.'
+    )
     .argument('[member]', 'id of the member to remove', tokenArgument)
-    .option('--self', 'take the node that is asked out of the ring')
+    .option('--self', 'remove the node to which this command connects')
     .withNode()
     .examples('halley leave --self --node http://127.0.0.1:7070', 'halley leave 12D3KooW…')
     .action((member: string | undefined, options: LeaveCommand) => {

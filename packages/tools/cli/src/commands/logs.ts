@@ -40,7 +40,7 @@ export function addLogs(program: Command, terminal: Terminal): void {
   program
     .command('logs')
     .description(
-      'Show what the instances of a class logged at all nodes, and why they failed. For a single object, each node has only the lines of the handlers that it ran.'
+      'Show the log of a class or an object. For a class, the log lines and failures of its instances are collected from all nodes. For a single object, each node has only the lines from the handlers that it ran itself.'
     )
     .argument('<key>', 'name of a class, CLASS/ID for one instance, or the name of an object', keyArgument)
     .option('--follow', 'keep printing new lines until interrupted')

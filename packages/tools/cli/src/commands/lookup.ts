@@ -13,9 +13,9 @@ import {
 export function addLookup(program: Command, terminal: Terminal): void {
   program
     .command('lookup')
-    .description('List the nodes responsible for a key, nearest first.')
-    .argument('<key>', 'name of an object, which need not exist', keyArgument)
-    .withOrdered('list the members of the key’s group of ordered objects, its leader first')
+    .description('List the nodes responsible for a key, in order of preference.')
+    .argument('<key>', 'key of an object, which need not exist', keyArgument)
+    .withOrdered('list the members of the key’s Raft group, beginning with the leader')
     .withNode()
     .examples('halley lookup greeting')
     .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {

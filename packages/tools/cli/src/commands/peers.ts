@@ -6,7 +6,7 @@ import type { PeerView } from 'halley'
 export function addPeers(program: Command, terminal: Terminal): void {
   program
     .command('peers')
-    .description('List the other nodes that a node knows.')
+    .description('List a node’s known peers.')
     .withOneNode(terminal)
     .examples('halley peers')
     .prints(terminal, '/v1/peers', show)

@@ -34,12 +34,15 @@ export function addQuery(program: Command, terminal: Terminal): void {
   const command = program
     .command('query')
     .description(
-      'Call a query function of a class, and print its result. The exit code is 3 if the class refuses: the function throws, is unknown, or has other parameters.'
+      'Call a query function of a class, and print the result. The exit code is 3 if the function throws, does not exist, or does not accept these arguments.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .argument('<function>', 'name of a query function')
-    .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
-    .option('--watch', 'print the result, and each later one, until interrupted')
+    .argument(
+      '[arguments...]',
+      'arguments, each parsed as JSON if possible, and otherwise a string; write \'"12"\' for the string 12'
+    )
+    .option('--watch', 'print the result again whenever it changes, until interrupted')
     .withSignIn()
     .withNode()
     .examples('halley query lot endingSoon --watch', 'halley query lot myBids --user ann')
@@ -75,7 +78,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
   const command = program
     .command('index')
     .description(
-      'List the entries of an index, without running code of the class. With --json, each is a line of JSON. Without an index, show all indexes of the class and the progress of their builds.'
+      'List the entries of an index. This runs none of the class’s code. With --json, the output has one line per entry. If you name no index, the command lists the class’s indexes and their build progress.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .argument('[index]', 'name of the index')
@@ -84,14 +87,17 @@ export function addIndex(program: Command, terminal: Terminal): void {
       `values of the first fields of its key, or lists such as '{"in":[1,2]}'; a date is ISO text`
     )
   for (const [name, does] of Object.entries(BOUNDS))
-    command.option(`--${name} <value>`, `only entries whose next field ${does}`)
+    command.option(`--${name} <value>`, `list only entries whose next key field ${does}`)
   command
-    .option('--filter <json>', `only entries that meet these conditions, such as '{"price":{"lt":20}}'`)
-    .option('--reverse', 'from the highest key to the lowest')
-    .integer('--limit <entries>', 'entries of a page', [1, 1_000], '100')
+    .option(
+      '--filter <json>',
+      'list only entries that meet these conditions, such as \'{"price":{"lt":20}}\''
+    )
+    .option('--reverse', 'list in descending key order')
+    .integer('--limit <entries>', 'number of entries per page', [1, 1_000], '100')
     .option('--after <cursor>', 'continue after the page that printed this cursor')
-    .option('--all', 'all entries, not only the first page')
-    .option('--count', 'only count the entries')
+    .option('--all', 'list all entries, not just the first page')
+    .option('--count', 'print only the number of entries')
     .withNode()
     .examples(
       'halley index lot',

@@ -28,9 +28,9 @@ export function addRecover(program: Command, terminal: Terminal): void {
   const command = program
     .command('recover')
     .description(
-      'Continue without nodes that are gone for good: revive the groups that have lost their majority, and free the keys that have lost all homes. This may lose writes.'
+      'Recover from the permanent loss of nodes, at the risk of losing writes. This restarts the Raft groups that have lost their majority, and frees the keys that have lost all their copies.'
     )
-    .option('--dry-run', 'change nothing, and show what would be done')
+    .option('--dry-run', 'show what would be done, without changing anything')
     .option('--yes', 'do not ask for confirmation')
     // The node that has shown the plan has to carry it out.
     .withOneNode(terminal)

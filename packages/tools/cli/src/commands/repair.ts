@@ -25,10 +25,10 @@ const POLL_MS = 2_000
 export function addRepair(program: Command, terminal: Terminal): void {
   const command = program
     .command('repair')
-    .description('Repair the copies of an object now, or of all objects that a node holds.')
-    .argument('[key]', 'name of the object', keyArgument)
-    .option('--all', 'compare all copies at the node with those of the other homes')
-    .option('--wait', 'with --all: show the progress, and end when no object in the network lacks a copy')
+    .description('Repair the copies of one object, or of all objects on a node.')
+    .argument('[key]', 'key of the object', keyArgument)
+    .option('--all', 'compare every object on this node with its other replicas')
+    .option('--wait', 'with --all: show progress until no object in the network is missing a copy')
     .withNode()
     .examples('halley repair greeting', 'halley repair --all --wait')
     .action(async (key: string | undefined, options: RepairCommand) => {

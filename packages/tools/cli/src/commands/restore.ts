@@ -49,21 +49,21 @@ export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
     .command('restore')
     .description(
-      'Restore all or some objects of a backup, replacing existing ones. A class that has got an onUpgrade since gets its earlier code back.'
+      'Restore objects from a backup. Existing objects with the same keys are replaced. If a class was deployed with an onUpgrade after the backup, its earlier code is restored too.'
     )
     .argument(
       '<folder>',
-      'folder that halley backup has written, a data folder that no node uses, or the file of a scheduled backup or an export'
+      'folder written by halley backup, data folder of a stopped node, scheduled backup file, or export file'
     )
-    .argument('[keys...]', 'only these objects', keysArgument)
+    .argument('[keys...]', 'keys of the objects to restore; by default, all are restored', keysArgument)
     .option(
       '--class <name>',
-      'only this class, with its code, and delete its newer instances; repeatable',
+      'restore only this class and its code, and delete the instances created since the backup; repeatable',
       eachArgument(classArgument)
     )
     .option(
       '--keep-code',
-      'keep the present code of classes, whose onUpgrade then runs on the restored instances'
+      'keep the current code of each class, and run its onUpgrade on the restored instances'
     )
     .action(async (backup: string, keys: readonly string[] = [], options: RestoreCommand) => {
       const read = readerOf(backup)

@@ -8,7 +8,7 @@ export function addRing(program: Command, terminal: Terminal): void {
   program
     .command('ring')
     .description(
-      'List the members of the ring: whether the node sees them up, their weights, zones and shares.'
+      'List the members of the ring. For each, this shows whether the node can reach it, and its weight, zone and share of the keys.'
     )
     .withNode()
     .examples('halley ring', 'halley ring --json --node http://127.0.0.1:7070')

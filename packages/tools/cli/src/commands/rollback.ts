@@ -21,7 +21,7 @@ export function addRollback(program: Command, terminal: Terminal): void {
   program
     .command('rollback')
     .description(
-      'Take back the last deploy of the project: its classes and workflows get their earlier code, and the earlier page is served. The state stays as it is.'
+      'Roll back the project’s last deploy. Its classes, workflows and page return to their previous code. The state is not rolled back.'
     )
     .option('--list', 'show the last ten releases')
     .withOwnerKey()

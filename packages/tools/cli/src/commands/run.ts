@@ -46,7 +46,7 @@ import { changesAt } from './watch.ts'
 export function addRun(program: Command, terminal: Terminal): void {
   const parent = program
     .command('run')
-    .description('Start, follow and manage the runs of workflows. "halley deploy FILE" deploys a workflow.')
+    .description('Start, follow and manage workflow runs. To deploy a workflow, use "halley deploy FILE".')
   for (const add of [
     addStart,
     addFollow,
@@ -88,12 +88,12 @@ interface RunCommand extends NodeOptions {
   readonly journal?: string
 }
 
-const JSON_OR_TEXT = `JSON, or else text; '"12"' is the text 12`
+const JSON_OR_TEXT = 'parsed as JSON if possible, and otherwise a string; write \'"12"\' for the string 12'
 
 function addStart(parent: Command, terminal: Terminal): void {
-  const command = runCommand(parent, 'start', 'Start a run, unless this id has one already.')
-    .argument('[arguments...]', `each ${JSON_OR_TEXT}`)
-    .option('--follow', 'then follow the run, and print its result')
+  const command = runCommand(parent, 'start', 'Start a run, unless a run with this id already exists.')
+    .argument('[arguments...]', `arguments, each ${JSON_OR_TEXT}`)
+    .option('--follow', 'follow the run until it ends, and print its result')
     .withSignIn()
     .withNode()
     .examples(`halley run start fulfil order-7 '{"tea": 2}' --follow`)
@@ -151,10 +151,10 @@ function addSignal(parent: Command, terminal: Terminal): void {
   const command = runCommand(
     parent,
     'signal',
-    'Give a value to the comet.receive of a run. It waits there until it is received.'
+    'Send a signal to a run. The signal is queued until the run reads it with comet.receive.'
   )
     .argument('<signal>', 'name of the signal', keyArgument)
-    .argument('[value]', `${JSON_OR_TEXT} (default: null)`)
+    .argument('[value]', `value, ${JSON_OR_TEXT} (default: null)`)
     .withSignIn()
     .withNode()
     .examples('halley run signal fulfil order-7 rating 5')
@@ -169,10 +169,10 @@ function addCancel(parent: Command, terminal: Terminal): void {
   runCommand(
     parent,
     'cancel',
-    'Cancel a run: once its steps in flight have ended, every later step throws, except in its cleanup (comet.cleanup). Nothing else is undone. A second cancel ends the run once its cleanup has had ten seconds.'
+    'Cancel a run. Steps in flight finish first, and every later step throws, except inside comet.cleanup. Completed steps are not undone. If you cancel again, the run ends as soon as its cleanup has had ten seconds.'
   )
-    .option('--reason <text>', 'text for the message of the run’s error (default: none)')
-    .option('--force', 'end the run at once, without its cleanup')
+    .option('--reason <text>', 'reason to include in the run’s error message (default: none)')
+    .option('--force', 'end the run immediately, and skip its cleanup')
     .withSignIn()
     .withNode()
     .examples("halley run cancel fulfil order-7 --reason 'a duplicate'")
@@ -189,13 +189,13 @@ function addResume(parent: Command, terminal: Terminal): void {
   const command = parent
     .command('resume')
     .description(
-      'Continue failed runs, or the failed cleanups of cancelled ones, with the latest code of their workflow. A run stays as it is if that code does not repeat its steps. The exit code is 3 if a run does not continue.'
+      'Resume failed runs with the workflow’s latest code. This also resumes the failed cleanup of a cancelled run. A run is left unchanged if the new code does not replay its recorded steps. The exit code is 3 if a run cannot be resumed.'
     )
     .argument('<workflow>', 'name of the workflow', classArgument)
     .argument('[id]', 'name of the run', keyArgument)
-    .option('--all', 'all failed runs of the workflow')
-    .option('--cleanups', 'with --all: the runs whose cleanup has failed, instead')
-    .option('--retry', 'first perform the step again on whose outcome the run has failed, such as a request')
+    .option('--all', 'resume all failed runs of the workflow')
+    .option('--cleanups', 'with --all: resume the runs whose cleanup failed instead')
+    .option('--retry', 'first retry the step whose outcome made the run fail, such as an HTTP request')
     .withNode()
     .examples('halley run resume fulfil order-7', 'halley run resume fulfil --all')
     .action(async (name: string, id: string | undefined, options: RunCommand) => {
@@ -242,11 +242,11 @@ function addList(parent: Command, terminal: Terminal): void {
   const command = parent
     .command('list')
     .description(
-      'List the latest runs of a workflow, or count the runs of all workflows. With --json, each is a line of JSON.'
+      'List the latest runs of a workflow. If you name no workflow, the command counts the runs of each. With --json, the output has one line per item.'
     )
     .argument('[workflow]', 'name of the workflow', classArgument)
-    .addOption(new Option('--state <state>', 'only the runs in this state').choices(RUN_FILTERS))
-    .integer('--limit <count>', 'the most runs to list', [1, 1e9], LISTED)
+    .addOption(new Option('--state <state>', 'list only the runs in this state').choices(RUN_FILTERS))
+    .integer('--limit <count>', 'maximum number of runs to list', [1, 1e9], LISTED)
     .withNode()
     .examples('halley run list', 'halley run list fulfil --state failed --limit 100')
     .action(
@@ -309,7 +309,7 @@ function addShow(parent: Command, terminal: Terminal): void {
   runCommand(parent, 'show', 'Show a run as a timeline of its steps and signals.')
     .integer(
       '--last <count>',
-      'the most lines to show, besides the start and the pending steps',
+      'maximum number of lines to show, not counting the start and the pending steps',
       [1, 100_000],
       SHOWN
     )
@@ -349,10 +349,13 @@ function addReplay(parent: Command, terminal: Terminal): void {
   runCommand(
     parent,
     'replay',
-    'Run the code on this machine against the journal of a run, and print what it logs. Nothing is sent or stored. The exit code is 3 if the code differs from the journal, or throws.'
+    'Replay a run’s journal on this machine, and print what the code logs. Nothing is sent or stored. The exit code is 3 if the code throws, or takes different steps from those in the journal.'
   )
-    .argument('[file]', 'module of the workflow (default: the one with its name in this project)')
-    .option('--journal <file>', 'what "halley run journal" has printed (default: the node is asked)')
+    .argument('[file]', 'module of the workflow (default: the project’s module with that name)')
+    .option(
+      '--journal <file>',
+      'file with the output of "halley run journal" (default: fetched from the node)'
+    )
     .withNode()
     .examples(
       'halley run replay fulfil order-7',

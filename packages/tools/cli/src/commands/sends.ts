@@ -33,21 +33,23 @@ const PATH = '/v1/sends/failed'
 export function addFailed(program: Command, terminal: Terminal): void {
   const parent = program
     .command('failed')
-    .description('List, resend or discard the webhooks and messages that have failed for good.')
+    .description('List, resend or discard webhooks and messages that have failed permanently.')
   for (const add of [addList, addResend, addDiscard]) add(parent, terminal).withNode()
   parent.examples('halley failed list', 'halley failed resend --to payments')
 }
 
 function withFilter(command: Command): Command {
   return command
-    .argument('[key]', 'only those of this sender; CLASS/ID for an instance', keyArgument)
-    .option('--to <name>', 'only those to this destination or receiver')
-    .option('--id <id>', 'only this one')
+    .argument('[key]', 'select only what this object sent; CLASS/ID for an instance', keyArgument)
+    .option('--to <name>', 'select only webhooks to this destination, or messages to this receiver')
+    .option('--id <id>', 'select only the webhook or message with this id')
 }
 
 function addList(parent: Command, terminal: Terminal): Command {
   return withFilter(parent.command('list'))
-    .description('List the sends that have failed in the last seven days. With --id, show what was sent.')
+    .description(
+      'List the webhooks and messages that failed in the last seven days. With --id, the command shows what was sent.'
+    )
     .examples('halley failed list --to payments', 'halley failed list order/7')
     .action(async (key: string | undefined, { id, to, json, ...target }: FailedCommand) => {
       const sends: FailedSend[] = []
@@ -74,12 +76,15 @@ function show(sends: readonly FailedSend[]): string {
 
 function addResend(parent: Command, terminal: Terminal): Command {
   const command = withFilter(parent.command('resend'))
-    .description('Send failed webhooks again, and run an onAnswer again that has failed.')
-    .option('--all', 'all of them')
-    .option('--force', 'also messages, whose senders may have made up for the failure')
+    .description('Resend failed webhooks, and retry failed onAnswer handlers.')
+    .option('--all', 'select all failed webhooks and messages')
+    .option(
+      '--force',
+      'also resend messages, although their senders may already have compensated for the failure'
+    )
     .option(
       '--new-id',
-      'give webhooks a new Idempotency-Key, if the destination repeats its error for the old one'
+      'give webhooks a new Idempotency-Key, in case the destination has cached its error for the old key'
     )
     .examples('halley failed resend --to payments', 'halley failed resend account/ann --force')
     .action(async (key: string | undefined, options: FailedCommand) => {
@@ -98,8 +103,8 @@ function addResend(parent: Command, terminal: Terminal): Command {
 
 function addDiscard(parent: Command, terminal: Terminal): Command {
   const command = withFilter(parent.command('discard'))
-    .description('Remove failed sends, so that they can no longer be resent.')
-    .option('--all', 'all of them')
+    .description('Discard failed webhooks and messages, so that they can no longer be resent.')
+    .option('--all', 'select all failed webhooks and messages')
     .examples('halley failed discard order/7')
     .action(async (key: string | undefined, options: FailedCommand) => {
       const body = await change<{ discarded: number }>(command, key)
@@ -119,10 +124,10 @@ function change<Body>(command: Command, key: string | undefined, more = {}): Pro
 export function addCancel(program: Command, terminal: Terminal): void {
   program
     .command('cancel')
-    .description('Give up the webhooks and messages of an ordered object that wait.')
-    .argument('<key>', 'name of the sender; CLASS/ID for an instance', keyArgument)
-    .argument('[id]', 'only this one, as halley inspect names it')
-    .option('--force', 'also messages without an answer, which may have taken effect')
+    .description('Cancel an ordered object’s pending webhooks and messages.')
+    .argument('<key>', 'key of the sending object; CLASS/ID for an instance', keyArgument)
+    .argument('[id]', 'cancel only the webhook or message with this id, which halley inspect shows')
+    .option('--force', 'also cancel unanswered messages, which may already have taken effect')
     .withNode()
     .examples('halley cancel order/7', 'halley cancel account/ann --force')
     .action(async (key: string, id: string | undefined, options: NodeOptions & { force?: boolean }) => {

@@ -16,7 +16,7 @@ export function addServe(program: Command, terminal: Terminal): void {
   const command = program
     .command('serve')
     .description(
-      'Start a node with an application. It takes all options of halley start, and those that "halley serve NAME --help" lists.'
+      'Start a node that runs a built-in application. The command accepts all options of halley start. "halley serve NAME --help" lists the application’s own options.'
     )
     .addArgument(
       new Argument(
@@ -30,12 +30,12 @@ export function addServe(program: Command, terminal: Terminal): void {
   command
     .requiredOption(
       '--address <host:port>',
-      'where the application serves its clients; without --listen, other nodes reach this one at that host',
+      'address on which the application serves its clients; without --listen, the node also listens for other nodes on that host',
       hostPortArgument
     )
     .option(
       '--users <file>',
-      'who may use it: lines such as "write ann:PASSWORD" and "read *" (default: none, and everybody may)'
+      'file that lists the application’s users, with lines such as "write ann:PASSWORD" and "read *" (default: none, so everybody has access)'
     )
     .action((name: string, options: ServeCommand) => serve(command, name, options, terminal))
   // The help is printed before the action, and an application is loaded only when it is named.

@@ -22,7 +22,7 @@ export function addKeygen(program: Command, terminal: Terminal): void {
   program
     .command('keygen')
     .description(
-      'Make a key for signing code or texts, or for owning classes, and print the public key, which nodes and objects need to check signatures.'
+      'Generate a key pair. The private key is written to a file, and can sign code or text, or own classes and objects. The public key is printed; nodes and objects need it to verify signatures.'
     )
     .argument('<file>', 'new file for the private key; an existing file is not overwritten')
     .withJson()
@@ -48,11 +48,11 @@ export function addSign(program: Command, terminal: Terminal): void {
   const command = program
     .command('sign')
     .description(
-      'Sign the code of an object, so that nodes that know the operator let it address other keys. Or sign a text for an object.'
+      'Sign an object’s code, or a text. Signed code may call other objects on nodes that trust the key. An object can check a signed text with comet.verify.'
     )
     .argument('[file]', 'JavaScript or TypeScript module whose default export is the object')
     .option('--text <text>', 'sign this text instead of a file; an object checks it with comet.verify')
-    .requiredOption('--key <file>', 'file with the private key, as keygen made it')
+    .requiredOption('--key <file>', 'file with the private key, created by halley keygen')
     .withJson()
     .examples(
       'halley sign index.aso.js --key operator.pem',

@@ -106,7 +106,7 @@ function groupFlags(command: Command): void {
 export function addStart(program: Command, terminal: Terminal): void {
   const command = program
     .command('start')
-    .description('Start a node with its HTTP interface; Ctrl-C stops it.')
+    .description('Start a node and its HTTP interface. Press Ctrl-C to stop it.')
     .action((options: StartCommand) => start(command, options, terminal))
   groupFlags(withStartFlags(command))
   command.examples(
@@ -129,11 +129,15 @@ export function withStartFlags(command: Command): Command {
     DATA_FLAGS.set(command, listed(folder, DATA_FLAGS.get(command)))
   )
   command
-    .option('--data <folder>', 'folder for the identity and the objects of the node', './halley-data')
+    .option(
+      '--data <folder>',
+      'folder in which the node stores its identity and its objects',
+      './halley-data'
+    )
     .addOption(
       new Option(
         '--secret-file <file>',
-        'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)'
+        'file with the cluster secret, which every node must know; repeatable, so that you can rotate the secret (default: none)'
       )
         .argParser(listed)
         .env('HALLEY_SECRET_FILE')
@@ -141,7 +145,7 @@ export function withStartFlags(command: Command): Command {
     .withFlags(NODE_OPTIONS)
     .addOption(webhooksOption())
     .addOption(
-      new Option('--http <host:port>', 'address of the HTTP interface; port 0 takes a free one')
+      new Option('--http <host:port>', 'address of the HTTP interface; port 0 picks a free port')
         .argParser(hostPortArgument)
         .default(HTTP, '127.0.0.1:7070')
         .env('HALLEY_HTTP')
@@ -154,34 +158,37 @@ export function withStartFlags(command: Command): Command {
     .addOption(
       new Option(
         '--tokens <file>',
-        'file of the tokens that HTTP clients need: each line has a scope (monitor, read, write, operate, or for web pages owned or call:CLASS) and a token (default: none, and clients need no token)'
+        'file of access tokens for HTTP clients; each line holds a scope and a token. The scopes are monitor, read, write and operate, and for web pages, owned and call:CLASS (default: none, so clients need no token)'
       ).env('HALLEY_TOKENS')
     )
     .option(
       '--tls-cert <file>',
-      'certificate in PEM, with which the node serves HTTPS (default: none, and it serves HTTP)'
+      'serve HTTPS with the certificate in this PEM file (default: none, so the node serves plain HTTP)'
     )
-    .option('--tls-key <file>', 'private key of the certificate, in PEM (default: the file of --tls-cert)')
+    .option(
+      '--tls-key <file>',
+      'PEM file with the certificate’s private key (default: the file of --tls-cert)'
+    )
     .option(
       '--http-admin <host:port>',
-      'separate address for operators; --http then serves only objects and the health of the node (default: none)',
+      'serve the administration routes on this separate address; --http then serves only objects and health checks (default: none)',
       hostPortArgument
     )
     .option(
       '--http-page <host:port>',
-      'separate address that serves the page of the application, with the certificate of --http (default: none)',
+      'serve the application’s web page on this separate address, with the same certificate as --http (default: none)',
       hostPortArgument
     )
     .option(
       '--page-options <file>',
-      'with --http-page: JSON with the "nodes" and the "token" for the page, which gets it as /halley.json (default: none)'
+      'with --http-page: JSON file with the "nodes" and "token" that the page uses, served as /halley.json (default: none)'
     )
     .option(
       '--http-proxy <address>',
-      'proxy in front of the HTTP interface or the application of halley serve, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
+      'address or range, such as 10.0.0.0/8, of a proxy whose X-Forwarded-For header is trusted by the HTTP interface and by the application of halley serve; repeatable (default: none)',
       proxiesArgument
     )
-    .addOption(originOption(', or * for all if there are --tokens'))
+    .addOption(originOption(', or * for every origin if --tokens is set'))
     .addOption(
       new Option(
         '--log <form>',
@@ -190,21 +197,21 @@ export function withStartFlags(command: Command): Command {
     )
     .option(
       '--drain <duration>',
-      'when asked to stop, keep serving this long while /readyz fails, so that load balancers stop sending requests (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
+      'when asked to stop, keep serving this long while /readyz fails, so that load balancers stop sending requests (0s to 3650d; default: 10s if /readyz was requested in the last minute, otherwise 0s)',
       (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
     .option(
       '--backup-every <duration>',
-      'export the whole cluster to a file at this interval (1s to 3650d; default: never, or 1d with one of the next two)',
+      'export the whole cluster to a file at this interval (1s to 3650d; default: never, or 1d if --backup-folder or --backup-keep is set)',
       (text) => Math.max(1_000, millisArgument(text))
     )
     .option(
       '--backup-folder <folder>',
-      'folder for these files, best on another disk (default: backups in the data folder)'
+      'folder for scheduled backups, preferably on another disk (default: backups in the data folder)'
     )
     .option(
       '--backup-keep <duration>',
-      'age at which they are deleted; they thin out before that (1ms to 3650d; default: 30d)',
+      'age at which scheduled backups are deleted; until then, fewer are kept as they get older (1ms to 3650d; default: 30d)',
       keepArgument
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
@@ -224,7 +231,7 @@ export function withPageFlags(command: Command): Command {
 function originOption(note = ''): Option {
   return new Option(
     '--allow-origin <origin>',
-    `web pages that may send requests, such as https://app.example${note}; repeatable (default: none)`
+    `origin of web pages that may send requests, such as https://app.example${note}; repeatable (default: none)`
   ).argParser(originsArgument)
 }
 

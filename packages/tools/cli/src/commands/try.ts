@@ -55,15 +55,18 @@ interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
 export function addTry(program: Command, terminal: Terminal): void {
   const command = program
     .command('try')
-    .description('Run a method of a class or a handler of an object without a network, and show its result.')
+    .description('Run a method or handler without starting a node, and show the result.')
     .argument('<file>', 'JavaScript or TypeScript module whose default export is the class or the object')
     .argument(
       '[method]',
       'for a class: the method to call on a new instance; without one, the methods are listed'
     )
-    .argument('[arguments...]', 'of the method: each JSON, or else text')
-    .addOption(new Option('--event <name>', 'event whose handler is run').choices(EVENTS).default('get'))
-    .option('--state <json>', 'properties that replace those of the module’s state', objectArgument)
+    .argument(
+      '[arguments...]',
+      'arguments of the method; each is parsed as JSON if possible, and is otherwise a string'
+    )
+    .addOption(new Option('--event <name>', 'event to simulate').choices(EVENTS).default('get'))
+    .option('--state <json>', 'properties that override the initial state', objectArgument)
     .option(
       '--local <json>',
       'state of the replica, which handlers read as `local` (default: {})',
@@ -79,15 +82,19 @@ export function addTry(program: Command, terminal: Terminal): void {
       'argument for the handler: caller.payload, or the timer, message or answer',
       jsonArgument
     )
-    .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
+    .option(
+      '--incoming <json>',
+      'for the update event: the value that the client puts (default: the payload)',
+      jsonArgument
+    )
     .option(
       '--previous <json>',
-      'for upgrade: the state that the object had with its former code (default: {})',
+      'for the upgrade event: the state that the previous code left (default: {})',
       jsonArgument
     )
     .option(
       '--siblings <json>',
-      'for merge: JSON array with the state of each version, the latest last; each replaces properties as --state does',
+      'for the merge event: a JSON array of the versions’ states, oldest first; each overrides the initial state, like --state',
       siblingsArgument
     )
     .option(
@@ -95,11 +102,14 @@ export function addTry(program: Command, terminal: Terminal): void {
       'with a method: run it as a message from this instance, such as account/ann',
       keyArgument
     )
-    .option('--signed', 'let the object address other keys, as if an operator had signed its code')
-    .option('--deployed', 'give a single object the limits of deployed code, which a class always has')
+    .option('--signed', 'let the object call other objects, as if an operator had signed its code')
+    .option(
+      '--deployed',
+      'run a single object with the higher limits of deployed code; classes always have them'
+    )
     .option('--watch', 'run the handler again each time the file is saved, until interrupted')
     .withUser()
-    .withOrdered('run it as an ordered object, and show what such an object cannot do')
+    .withOrdered('run the code as an ordered object, and report anything that ordered objects do not support')
     .withFlags(LIMIT_OPTIONS)
     .withJson()
     .examples(

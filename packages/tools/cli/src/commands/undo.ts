@@ -16,10 +16,13 @@ export function addUndo(program: Command, terminal: Terminal): void {
   const command = program
     .command('undo')
     .description(
-      'Take back the last deploy with an onUpgrade, removal of a class, import or restore: code and objects become what they were just before it.'
+      'Undo the last command that changed stored data in bulk. This can be a deploy with an onUpgrade, the removal of a class, an import or a restore. Code and objects return to the state that was saved just before that command.'
     )
-    .argument('[save]', 'name of a save, as --list shows it (default: the latest that is not undone)')
-    .option('--list', 'show the saves of this cluster')
+    .argument(
+      '[save]',
+      'name of the saved state to restore, from --list (default: the latest that has not been undone)'
+    )
+    .option('--list', 'list the saved states of this cluster')
     .action(async (id: string | undefined, options: BringBackOptions & { readonly list?: boolean }) => {
       const saves = await savesOf(options, new Retries(options, terminal))
       if (options.list)

@@ -44,10 +44,16 @@ const LONGEST_FIRST_STATE_MS = 30_000
 export function addWatch(program: Command, terminal: Terminal): void {
   program
     .command('watch')
-    .description('Watch an object: print its state, and each later one, until interrupted.')
-    .argument('<key>', 'name of the object', keyArgument)
+    .description(
+      'Print an object’s state whenever it changes. The command starts with the current state, and runs until you interrupt it.'
+    )
+    .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
-    .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
+    .option(
+      '--pin <hash>',
+      'fail unless the object’s code has this hash, which halley inspect shows',
+      pinArgument
+    )
     .withOwnedBy('watch')
     .withOrdered()
     .withSignIn()

@@ -72,27 +72,37 @@ interface PutCommand extends WriteCommand, OwnedOptions {
 export function addPut(program: Command, terminal: Terminal): void {
   const command = program
     .command('put')
-    .description('Store a value, or an object with code, whose handlers run at the nodes that store it.')
-    .argument('<key>', 'name of the object', keyArgument)
+    .description(
+      'Store a value, or an object with code. The object’s handlers run on the nodes that store it.'
+    )
+    .argument('<key>', 'key of the object', keyArgument)
     .option('--code <file>', 'JavaScript or TypeScript module whose default export is the object')
-    .option('--value <json>', 'the value; with --code, properties of the object’s state', jsonArgument)
-    .addOption(new Option('--value-file <file>', 'the same, from a JSON file').conflicts('value'))
+    .option(
+      '--value <json>',
+      'value to store; with --code, properties of the object’s initial state',
+      jsonArgument
+    )
+    .addOption(new Option('--value-file <file>', 'read the value from this JSON file').conflicts('value'))
     .option(
       '--context <token>',
-      'context of an earlier get or put: this put supersedes the versions in it',
+      'replace the versions that an earlier get or put returned with this context',
       tokenArgument
     )
     .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
-    .option('--pin <hash>', 'put only over an object with this code hash, as inspect shows it', pinArgument)
-    .option('--update', 'put only over an existing object')
+    .option(
+      '--pin <hash>',
+      'fail unless the existing object’s code has this hash, which halley inspect shows',
+      pinArgument
+    )
+    .option('--update', 'fail unless the object exists')
     .option(
       '--if-absent',
-      'put only if there is no object; without --ordered, two such puts can both succeed while nodes fail'
+      'fail if the object exists; without --ordered, two such puts can both succeed during a node failure'
     )
-    .addOption(ifMatchOption('put only if the object is unchanged since this context'))
-    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
+    .addOption(ifMatchOption('fail if the object has changed since the request that returned this context'))
+    .option('--signature <text>', 'an operator’s signature of the code, from halley sign', trimPasted)
     .withOwnedBy('put')
-    .option('--owned', 'create an object that belongs to the owner’s key')
+    .option('--owned', 'create the object with the key in --owner-key as its owner')
     .addOption(handToOption())
     .withOwnerKey()
     .withQuorum()
@@ -141,7 +151,7 @@ export function warnOfSends(code: string | undefined, options: ObjectOptions, te
 }
 
 export function handToOption(): Option {
-  const text = 'as the owner: let only this public key deploy from now on, or "nobody" for good'
+  const text = 'transfer the owner’s right to deploy to this public key; "nobody" renounces it permanently'
   return new Option('--hand-to <key>', text).argParser(heirArgument)
 }
 
@@ -225,22 +235,24 @@ interface SetCommand extends WriteCommand {
 export function addSet(program: Command, terminal: Terminal): void {
   const command = program
     .command('set')
-    .description('Set a value, whatever value was there before. An object with code decides by its onUpdate.')
-    .argument('<key>', 'name of the value', keyArgument)
-    .argument('<value>', 'JSON, or else text')
-    .option('--text', 'store the value as text, even if it is JSON, such as 42')
+    .description(
+      'Store a value, replacing any previous one. If the key holds an object with code, its onUpdate handler decides what happens.'
+    )
+    .argument('<key>', 'key of the value', keyArgument)
+    .argument('<value>', 'value, parsed as JSON if possible, and otherwise a string')
+    .option('--text', 'store the value as a string, even if it is valid JSON, such as 42')
     .addOption(new Option('--json-value', 'refuse a value that is not JSON').conflicts('text'))
     .option(
       '--ttl <duration>',
-      'lifetime, such as 90s, 15m, 8h, 30d; or keep, for the one that the value has',
+      'lifetime, such as 90s, 15m, 8h or 30d; "keep" preserves the current lifetime',
       (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
     )
-    .option('--update', 'set only what exists')
+    .option('--update', 'fail unless the key exists')
     .option(
       '--if-absent',
-      'set only what does not exist; with --ordered, only one of several clients succeeds'
+      'fail if the key exists; with --ordered, only one of several concurrent clients can succeed'
     )
-    .addOption(ifMatchOption('set only if nothing has changed since this context'))
+    .addOption(ifMatchOption('fail if the value has changed since the request that returned this context'))
     .withOwnedBy('set')
     .withQuorum()
     .withOrdered()
@@ -285,12 +297,24 @@ interface DeleteCommand extends ObjectOptions {
 export function addDelete(program: Command, terminal: Terminal): void {
   const command = program
     .command('delete')
-    .description('Delete an object, unless its onDelete refuses.')
-    .argument('<key>', 'name of the object', keyArgument)
+    .description('Delete an object. Its onDelete handler can refuse the request.')
+    .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
-    .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
-    .option('--pin <hash>', 'delete only an object with this code hash, as inspect shows it', pinArgument)
-    .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
+    .option(
+      '--context <token>',
+      'delete only the versions that an earlier get returned with this context',
+      tokenArgument
+    )
+    .option(
+      '--pin <hash>',
+      'fail unless the object’s code has this hash, which halley inspect shows',
+      pinArgument
+    )
+    .option(
+      '--if-match <token>',
+      'fail if the object has changed since the request that returned this context',
+      tokenArgument
+    )
     .withOwnedBy('delete')
     .withOrdered()
     .withSignIn()

@@ -54,12 +54,12 @@ export interface StoreOptions extends ObjectOptions {
 /** Adds the options of `storeObjects`. */
 export function withStoreOptions(command: Command): Command {
   return command
-    .withOrdered('only ordered objects (default: both kinds, each to its own key space)')
+    .withOrdered('include only ordered objects (default: both kinds, each to its own key space)')
     .withOwnerKey()
     .option('--if-absent', 'skip objects that already exist')
     .option(
       '--after <key>',
-      'resume: skip the objects up to this key, which the error has named',
+      'resume after a failure, by skipping all objects up to the key that the error message names',
       keyArgument
     )
     .withNode()

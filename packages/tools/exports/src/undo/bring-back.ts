@@ -56,13 +56,16 @@ const ROOM_FACTOR = 3
 
 export function withQuestion(command: Command, note = ''): Command {
   return command
-    .option('--dry-run', `${note}change nothing, and show what would be brought back and lost`)
+    .option(
+      '--dry-run',
+      `${note}show what would be restored and what would be lost, without changing anything`
+    )
     .option('--yes', `${note}do not ask for confirmation`)
     .option(
       '--all',
-      `${note}take back all instances, and the classes with which they exchange messages, so that every transfer stays whole`
+      `${note}revert all instances, and the classes with which they exchange messages, so that no message is lost or repeated`
     )
-    .option('--force', `${note}with --yes, continue although a transfer may be lost or made twice`)
+    .option('--force', `${note}let --yes continue even if a message may be lost or repeated`)
 }
 
 /** Runs the steps in the header. Resolves to false after a dry run. @throws CliError */

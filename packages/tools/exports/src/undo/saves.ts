@@ -80,10 +80,13 @@ const KEPT = 10
 const FEW_KEYS = 1_000
 
 export function withSaveOptions(command: Command): Command {
-  const saves = new Option('--saves <folder>', 'folder of the saves for halley undo')
+  const saves = new Option('--saves <folder>', 'folder in which data is saved for halley undo')
   return command
     .addOption(saves.default('.halley/saves').env('HALLEY_SAVES'))
-    .option('--no-save', 'save nothing first, so that halley undo cannot take this back')
+    .option(
+      '--no-save',
+      'do not save the current data first; halley undo will not be able to revert this command'
+    )
 }
 
 export class Save {
