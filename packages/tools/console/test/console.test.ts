@@ -709,7 +709,7 @@ test('on an open network, the console marks what its node cannot see, and shows 
   }
   await marks('objects.class/player', 'all instances', 'the entries of', 'all ordered objects')
   await shoot(page, 'open-class')
-  await marks(`objects.ordered/player%2F${id}`, 'the state', 'this.')
+  await marks(`objects.ordered/player%2F${id}`, 'the state', 'this data.')
   await shoot(page, 'open-instance')
 })
 
