@@ -94,6 +94,15 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Round trips',
     load: () => import('./suites/round-trips.ts')
   },
+  'round-trips-nat': {
+    what: 'how many round trips two laptops behind NAT wait for each other, beside hyperswarm; needs nft and wirefilter',
+    takes: '2 min',
+    input:
+      'a round trip, by default 200ms, and the folder of another checkout, which is measured instead; the result is then not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'Round trips behind NAT',
+    load: () => import('./suites/round-trips-nat.ts')
+  },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
     takes: '4 min',

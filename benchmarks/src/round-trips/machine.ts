@@ -1,7 +1,8 @@
-// One system's process at a machine of the suite `round-trips`. It takes a call in each line of standard input, and answers with a line.
+// One system's process at a machine of the suites of round trips. It takes a call in each line of standard input, and answers with a line.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { eventually } from '../../../test/support/wait.ts'
+import { halleyLaptop, hyperswarmLaptop, type Laptop, type Steps } from './laptops.ts'
 import { type Endpoint, SYSTEMS, type Visitor } from './systems.ts'
 
 export type Verb = keyof Pick<Visitor, 'put' | 'putObject' | 'get' | 'announce' | 'find'>
@@ -9,9 +10,13 @@ export type Calls = typeof calls
 
 /** A program usually does something else between its start and its first request. */
 const IDLE_MS = 1_000
+/** A laptop that has no direct connection by then has failed. */
+const CALL_MS = 30_000
 
 const [name, first, from] = JSON.parse(process.argv[2]!) as [keyof typeof SYSTEMS, Endpoint, string]
 const system = await SYSTEMS[name](first, from)
+const startLaptop = name === 'halley' ? halleyLaptop : hyperswarmLaptop
+let laptop: Laptop | undefined
 
 const calls = {
   serve: async (at: Endpoint, isFirst: boolean) => void (await system.serve(at, isFirst)),
@@ -39,7 +44,32 @@ const calls = {
     } finally {
       await visitor?.stop()
     }
-  }
+  },
+
+  async offerEcho(topic: string): Promise<void> {
+    laptop = await startLaptop(first, from)
+    await laptop.offer(topic)
+    await setTimeout(IDLE_MS)
+  },
+
+  /** Resolves to null if the call has failed. */
+  async callEcho(topic: string): Promise<Steps | null> {
+    const startedAt = performance.now()
+    const steps: Steps = {}
+    const reached = (step: keyof Steps): void => {
+      steps[step] = Math.round(performance.now() - startedAt)
+    }
+    try {
+      laptop = await startLaptop(first, from)
+      await laptop.call(topic, reached, AbortSignal.timeout(CALL_MS))
+      return steps
+    } catch (error) {
+      process.stderr.write(`${name} has failed after ${JSON.stringify(steps)}: ${(error as Error).message}\n`)
+      return null
+    }
+  },
+
+  closeLaptop: async () => laptop?.stop()
 }
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -1,13 +1,9 @@
 // The program of the suite `round-trips`. It runs in a simulated Internet (test/nat/internet.ts), and prints its result as JSON.
-import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { enterInternet, Internet, isInside, type Machine } from '../../../test/nat/internet.ts'
 import { type Plan, ROUND_TRIP_MS, ROWS, type RoundTripsResult, type Row } from '../suites/round-trips.ts'
-import type { Calls, Verb } from './machine.ts'
-
-/** Each system has its own range of ports. */
-const PORTS = { halley: 4_000, hyperdht: 5_000, 'kad-dht': 6_000 }
-const ipOf = (server: number): string => `203.0.113.${11 + server}`
+import type { Verb } from './machine.ts'
+import { ipOf, PORTS, startAt } from './processes.ts'
 
 if (!isInside()) process.exit(enterInternet())
 const plan = JSON.parse(process.argv[2]!) as Plan
@@ -19,23 +15,8 @@ const rowsOfPlan = plan.rows.map((row): [string, Row] => [row, ROWS[row]])
 const samples = [...Array(plan.samples).keys()]
 const keyOf = (row: string, loss: number, sample: number): string => `${row}, ${loss}, ${sample}`
 
-function startAt(machine: Machine, system: keyof typeof PORTS) {
-  const settings = JSON.stringify([system, { host: ipOf(0), port: PORTS[system] }, plan.from])
-  const child = internet.start(machine, [`${import.meta.dirname}/machine.ts`, settings])
-  const lines = createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
-  return async <Name extends keyof Calls>(
-    name: Name,
-    ...args: Parameters<Calls[Name]>
-  ): Promise<Awaited<ReturnType<Calls[Name]>>> => {
-    child.stdin!.write(`${JSON.stringify([name, ...args])}\n`)
-    const { value, done } = await lines.next()
-    if (done) throw new Error(`${system} has ended at ${machine.name}`)
-    return JSON.parse(value)
-  }
-}
-
 async function startNetwork(system: keyof typeof PORTS) {
-  const processes = servers.map((server) => startAt(server, system))
+  const processes = servers.map((server) => startAt(internet, server, system, plan.from))
   for (let node = 0; node < plan.nodesEach; node++)
     for (const [at, call] of processes.entries())
       await call('serve', { host: ipOf(at), port: PORTS[system] + node }, node + at === 0)
@@ -48,8 +29,8 @@ async function startNetwork(system: keyof typeof PORTS) {
   for (const [row, { needs }] of rowsOfPlan)
     for (const loss of plan.losses)
       if (needs !== undefined) for (const sample of samples) requests.push([needs, keyOf(row, loss, sample)])
-  await startAt(author, system)('write', requests)
-  return { system, call: startAt(client, system) }
+  await startAt(internet, author, system, plan.from)('write', requests)
+  return { system, call: startAt(internet, client, system, plan.from) }
 }
 
 const networks = await Promise.all(plan.systems.map(startNetwork))

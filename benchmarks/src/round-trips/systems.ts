@@ -29,7 +29,7 @@ export interface System {
 const VALUE = 'value'
 const ANY_ADDRESS = '/ip4/0.0.0.0/tcp/0'
 
-const addressOf = ({ host, port }: Endpoint): string => `/ip4/${host}/tcp/${port}`
+export const addressOf = ({ host, port }: Endpoint): string => `/ip4/${host}/tcp/${port}`
 
 /** @param from the module of Halley */
 async function halley(first: Endpoint, from: string): Promise<System> {

@@ -46,10 +46,16 @@ export interface RoundTripsResult {
   }[]
 }
 
+/** The module of Halley in a checkout, by default in this one. */
+export function moduleOf(checkout: string | undefined): string {
+  if (checkout === undefined) return 'halley'
+  const from = resolve(checkout, 'dist/index.js')
+  if (!existsSync(from)) throw new RangeError(`${checkout} is no installed checkout`)
+  return from
+}
+
 export async function bench(checkout?: string, isShort = false): Promise<RoundTripsResult> {
-  const from = checkout === undefined ? 'halley' : resolve(checkout, 'dist/index.js')
-  if (checkout !== undefined && !existsSync(from))
-    throw new RangeError(`${checkout} is no installed checkout`)
+  const from = moduleOf(checkout)
   const plan = isShort ? SHORT : FULL
   const run = (part: Partial<Plan>): Promise<RoundTripsResult['columns']> =>
     runIsolated('round-trips/main.ts', [JSON.stringify({ ...plan, from, ...part })])

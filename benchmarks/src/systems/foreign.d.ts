@@ -29,6 +29,19 @@ declare module 'hyperdht' {
   }
 }
 
+declare module 'hyperswarm' {
+  import { EventEmitter } from 'node:events'
+
+  export default class Hyperswarm extends EventEmitter {
+    constructor(options: { readonly bootstrap: readonly { readonly host: string; readonly port: number }[] })
+    join(
+      topic: Uint8Array,
+      roles: { readonly server: boolean; readonly client: boolean }
+    ): { flushed(): Promise<unknown> }
+    destroy(): Promise<void>
+  }
+}
+
 declare module 'bittorrent-dht' {
   import type { EventEmitter } from 'node:events'
 
