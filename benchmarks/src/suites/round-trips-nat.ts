@@ -35,7 +35,9 @@ export async function bench(input?: string, isShort = false): Promise<NatResult>
 
 export function show({ plan, samples }: NatResult): string {
   const cell = (step: keyof Steps, ofSystem: readonly (Steps | null)[]): string => {
-    const times = ofSystem.map((steps) => steps && steps[step]).filter((ms) => ms !== undefined)
+    const times = ofSystem
+      .map((steps) => (steps === null ? null : steps[step]))
+      .filter((ms) => ms !== undefined)
     if (times.length === 0) return ''
     return showTrips(times.map((ms) => ms && Number((ms / plan.roundTripMs).toFixed(1))))
   }

@@ -305,8 +305,10 @@ class Libp2pNetwork implements Network {
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
       const delayed = (): void => events.onDelayed?.(peer)
-      if (!connection.direct) onBytesOf(connection, delayed)
-      else if (this.#presence.hasParted(peer)) {
+      if (!connection.direct) {
+        onBytesOf(connection, delayed)
+        void this.#punch.prepare(connection)
+      } else if (this.#presence.hasParted(peer)) {
         // A request waits for this connection, which on a long route takes more time than a peer has for an answer.
         delayed()
         setTimeout(onBytesOf(connection, delayed), tuning.dialTimeoutMs).unref()

@@ -207,9 +207,7 @@ export class Gate {
       else await resumed
       next(stream, connection)
     })
-    this.#host.addEventListener('peer:identify', ({ detail: { connection, listenAddrs } }) => {
-      if (!this.#isExposed) this.#stateOf(connection).addresses = listenAddrs.map(String)
-    })
+    this.#host.addEventListener('peer:identify', ({ detail }) => this.#noteAddresses(detail))
     const few = streamLimit(STREAMS_PER_CONNECTION)
     await this.#host.handle(HANDSHAKE_PROTOCOL, (stream, from) => this.#handshake(stream, from, 1), few)
     const introduction = async (stream: Stream, connection: Connection): Promise<void> =>
@@ -226,8 +224,8 @@ export class Gate {
     return this.#stateOf(connection).allowsEarlyData
   }
 
-  /** Resolves to what a new peer says of itself in its introduction, or to undefined if identify has to ask it. */
-  async introduce(connection: Connection): Promise<IdentifyResult | undefined> {
+  /** Resolves to a new peer's introduction, or to undefined if it makes none. */
+  async introduce(connection: Connection): Promise<Introduced | undefined> {
     const peerState = this.#stateOf(connection)
     const greet = (stream: Stream, exchange: Exchange): void => {
       peerState.early = this.#handshake(stream, connection, 0, exchange, true)
@@ -237,7 +235,12 @@ export class Gate {
     const isEarly = peerState.allowsEarlyData && !peerState.hasHandshake
     const introduced = await this.#introductions.begin(connection, isEarly ? greet : undefined)
     if (connection.direction === 'outbound' && !isEarly) peerState.introduced = introduced
-    return introduced?.identified
+    if (introduced !== undefined) this.#noteAddresses(introduced.told)
+    return introduced
+  }
+
+  #noteAddresses({ connection, listenAddrs }: IdentifyResult): void {
+    if (!this.#isExposed) this.#stateOf(connection).addresses = listenAddrs.map(String)
   }
 
   #guards({ protocol, direction }: Stream): boolean {

@@ -5,7 +5,7 @@
 //   A ◄─────────────────────── introduction ──── B        the greetings follow on the same stream
 //
 // Identify is still used with a peer that lacks this protocol, and if the embedding program of either node runs protocols or listens for
-// `peer:identify`. It may need all that identify tells.
+// `peer:identify`. It may need all that identify tells. The handshake does not wait for that.
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
@@ -27,8 +27,9 @@ const PROTOCOL_VERSION = 'ipfs/0.1.0'
 export interface Introduced {
   readonly stream: Stream
   readonly exchange: Exchange
-  /** Undefined if identify has to run as well. */
-  readonly identified: IdentifyResult | undefined
+  readonly told: IdentifyResult
+  /** Whether identify has to run as well. */
+  readonly hasMore: boolean
 }
 
 type OnSent = (stream: Stream, exchange: Exchange) => void
@@ -117,8 +118,14 @@ export class Introductions {
       onSent?.(stream, exchange)
       await acceptance(stream)
       const other = await exchange.receive(readIntroduction)
-      if (hasMore || other.hasMore) return { stream, exchange, identified: undefined }
-      return { stream, exchange, identified: await this.#report(other.told, connection) }
+      if (hasMore || other.hasMore)
+        return {
+          stream,
+          exchange,
+          hasMore: true,
+          told: { ...other.told, peerId: connection.remotePeer, connection }
+        }
+      return { stream, exchange, hasMore: false, told: await this.#report(other.told, connection) }
     } finally {
       cancel()
     }

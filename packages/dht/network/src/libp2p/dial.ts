@@ -33,6 +33,11 @@ export function openStream(connection: Connection, protocol: string, ms: number)
   return withPatience(ms, (signal) => connection.newStream(protocol, { signal }))
 }
 
+/** Opens a stream without waiting for the peer to accept it, which saves a round trip. Its reader has to wait instead (optimistic.ts). */
+export function proposeStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
+  return withPatience(ms, (signal) => connection.newStream(protocol, { signal, negotiateFully: false }))
+}
+
 /** Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within `ms`. */
 export async function speaks(connection: Connection, protocol: string, ms: number): Promise<boolean> {
   try {

@@ -276,8 +276,11 @@ export class Presence {
     const ips = lookUp(connection.remoteAddr.toString())
     const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
     let tries = 0
-    const identified =
-      introduced ?? (await this.#retry(connection, () => this.#identify(connection, ++tries)))
+    const needsIdentify = introduced?.hasMore ?? true
+    const identifying = needsIdentify
+      ? this.#retry(connection, () => this.#identify(connection, ++tries))
+      : undefined
+    const identified = introduced?.told ?? (await identifying)
     if (identified === undefined) return
     noteFarEnd(connection, await ips, identified)
     const { protocols, agentVersion = '' } = identified
@@ -289,8 +292,10 @@ export class Presence {
     }
     this.#parent.onAdmitted(connection, { ...identified, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
-    if (introduced === undefined && protocols.includes(HALLEY_PROTOCOL))
+    if (needsIdentify && protocols.includes(HALLEY_PROTOCOL))
       this.#parent.events.onProbing?.(remotePeer.toString(), agent)
+    // Identify has yet to store the peer's addresses, and to tell the program's topologies.
+    if (needsIdentify) await identifying
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
       (introduced !== undefined || (await this.#retry(connection, () => this.#requireProbe(connection))))

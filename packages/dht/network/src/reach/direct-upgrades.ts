@@ -2,6 +2,7 @@
 // reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
+import { isPrivate } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hangUp } from '../faults.ts'
 import { isOpenAndDirect } from '../libp2p/dial.ts'
@@ -16,6 +17,8 @@ import { isRelayed } from './relayed-transport.ts'
 /** How often a replaced connection is checked. It is closed once no stream there carries data. */
 const CLOSE_MS = 2_000
 const DIAL_MS = 5_000
+/** How long a punch waits for the dial of private addresses. They answer at once or never, because many LANs have the same ones. */
+const LAN_MS = 100
 /** A router or a busy machine may lose the first packets. */
 const TRIES = 3
 const RETRY_MS = 60_000
@@ -30,7 +33,8 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   async function tryDirect(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
-      if (await dial(host, addresses)) return
+      const waitMs = addresses.every(isPrivate) ? LAN_MS : DIAL_MS
+      if (await Promise.race([dial(host, addresses), pause(waitMs, false, { ref: false })])) return
       if (isLeader(relayed) && (await punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || hasDirect(relayed)) return

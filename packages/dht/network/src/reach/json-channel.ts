@@ -1,35 +1,42 @@
 // The transport of the NAT traversal protocols in this folder: a short exchange of JSON messages at the start of a stream, after which the
 // stream may carry other bytes. No message is read without a parser (messages.ts). An invalid one aborts the stream as a fault of the peer
-// (faults.ts).
+// (faults.ts). The first message may follow the proposal of the stream's protocol at once (libp2p/optimistic.ts).
 import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf } from '../errors.ts'
 import { violation } from '../faults.ts'
+import { acceptance } from '../libp2p/optimistic.ts'
+import { withLength } from '../overlay/kad-messages.ts'
 import { type Fields, type Parser, readRefusal } from './messages.ts'
 
 const MESSAGE_BYTES = 4_096
 /** The maximum number of bytes that a peer may send ahead of what is read. */
 const BUFFER_BYTES = 4 * MESSAGE_BYTES
+const LIMITS = { maxDataLength: MESSAGE_BYTES, maxBufferSize: BUFFER_BYTES }
 
 export class JsonChannel {
   readonly #stream: Stream
-  readonly #messages: LengthPrefixedStream<Stream>
+  /** Undefined until the peer has accepted the protocol. */
+  #messages: LengthPrefixedStream<Stream> | undefined
   readonly #signal: AbortSignal
 
   /** @param ms the time for the whole exchange */
   constructor(stream: Stream, ms: number) {
     this.#stream = stream
-    this.#messages = lpStream(stream, { maxDataLength: MESSAGE_BYTES, maxBufferSize: BUFFER_BYTES })
+    if (acceptance(stream) === undefined) this.#messages = lpStream(stream, LIMITS)
     this.#signal = AbortSignal.timeout(ms)
   }
 
-  send(message: object): Promise<void> {
-    return this.#messages.write(Buffer.from(JSON.stringify(message)), { signal: this.#signal })
+  /** An exchange has only a few small messages, so this does not wait for room. */
+  async send(message: object): Promise<void> {
+    this.#stream.send(new Uint8ArrayList(...withLength(Buffer.from(JSON.stringify(message)))))
   }
 
   /** @throws Error if the peer sends no valid message in time; the stream is aborted then */
   async receive<Message>(parse: Parser<Message>): Promise<Message> {
     try {
+      this.#messages ??= await this.#onceAccepted()
       const bytes = await this.#messages.read({ signal: this.#signal })
       return parsed(Buffer.from(bytes.subarray()).toString(), parse)
     } catch (error) {
@@ -46,7 +53,16 @@ export class JsonChannel {
 
   /** The stream, for what follows the exchange. */
   end(): Stream {
-    return this.#messages.unwrap()
+    this.#messages?.unwrap()
+    return this.#stream
+  }
+
+  async #onceAccepted(): Promise<LengthPrefixedStream<Stream>> {
+    this.#signal.throwIfAborted()
+    const giveUp = (): void => this.#stream.abort(this.#signal.reason)
+    this.#signal.addEventListener('abort', giveUp)
+    await acceptance(this.#stream)?.finally(() => this.#signal.removeEventListener('abort', giveUp))
+    return lpStream(this.#stream, LIMITS)
   }
 }
 

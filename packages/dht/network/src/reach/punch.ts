@@ -1,7 +1,7 @@
 // UDP hole punching: opens a direct connection between two nodes behind NAT. They coordinate over their relayed connection:
 //
 //     A ◄── { token, id, at } ──► B      at: the public addresses of the node's UDP socket
-//     A ◄── {} ──► B                     A measures the round-trip time
+//     A ◄── {} ──► B                     A sends this with its offer, and B echoes it; earlier releases time that, instead of a ping
 //     A ── {} ──► B                      both send probes to each other's addresses (udp-socket.ts), at the same moment
 //     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an ordinary connection
 //
@@ -12,7 +12,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { openStream } from '../libp2p/dial.ts'
+import { proposeStream } from '../libp2p/dial.ts'
+import { checkAlive } from '../libp2p/heartbeats.ts'
 import type { Host } from '../libp2p/host.ts'
 import { PUNCH_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
@@ -36,7 +37,8 @@ export class Punch {
   readonly #shares = new Shares(MAX_PUNCHES)
   /** The node's first address beyond loopback, if it listens on one. */
   readonly #listenIp: string | undefined
-  /** Opened by the first punch. */
+  readonly #prepared = new WeakMap<Connection, Promise<Endpoint[]>>()
+  /** Opened for the first punch. */
   #socket: Promise<UdpSocket | undefined> | undefined
 
   /** @param observers nodes that can report this node's public address */
@@ -44,6 +46,13 @@ export class Punch {
     this.#host = host
     this.#listenIp = listen.map(ipOf).find((ip) => ip !== undefined && !isLoopbackIp(ip))
     this.#observers = observers
+  }
+
+  /** Asks for this node's public address while the two ends of a new relayed connection meet, which saves its first punch a round trip. */
+  async prepare(relayed: Connection): Promise<void> {
+    if (relayed.limits !== undefined || this.#observers().length === 0) return
+    const socket = await this.#socketFor(relayed)
+    if (socket !== undefined) this.#prepared.set(relayed, this.#addresses(socket))
   }
 
   /** Handles a punch that the peer has begun. */
@@ -65,7 +74,7 @@ export class Punch {
     const socket = await this.#socketFor(relayed)
     if (socket === undefined) return false
     try {
-      const stream = await openStream(relayed, PUNCH_PROTOCOL, PUNCH_TIMEOUT_MS)
+      const stream = await proposeStream(relayed, PUNCH_PROTOCOL, PUNCH_TIMEOUT_MS)
       return await this.#punch(socket, stream, relayed, true)
     } catch {
       // The peer is busy, or the relayed connection is gone.
@@ -84,7 +93,7 @@ export class Punch {
   async #punch(
     socket: UdpSocket,
     stream: Stream,
-    { remotePeer }: Connection,
+    relayed: Connection,
     isInitiator: boolean
   ): Promise<boolean> {
     const channel = new JsonChannel(stream, PUNCH_TIMEOUT_MS)
@@ -94,10 +103,20 @@ export class Punch {
     let direct: UdxStream | undefined
     let isConnected = false
     try {
-      await channel.send({ token, id, at: await this.#addresses(socket) })
+      const roundTrip = isInitiator ? roundTripOf(relayed) : undefined
+      const at = await (this.#prepared.get(relayed) ?? this.#addresses(socket))
+      // By the time of another try, the NAT may have forgotten these.
+      this.#prepared.delete(relayed)
+      await channel.send({ token, id, at })
+      if (isInitiator) await channel.send({})
       const other = await channel.receive(readPunchOffer)
       peerToken = other.token
-      await this.#synchronise(channel, isInitiator)
+      await channel.receive(readSignal)
+      const roundTripMs = await roundTrip
+      // Both begin when the initiator's last signal arrives, so that each NAT sees an outgoing packet before the first incoming one.
+      await channel.send({})
+      if (roundTripMs === undefined) await channel.receive(readSignal)
+      else await pause(roundTripMs / 2)
       const endpoint = await socket.probe(other.at, { token, peerToken }, PROBE_TIMEOUT_MS)
       // The stream must exist before the peer sends data.
       direct = endpoint && socket.connect(id, other.id, endpoint)
@@ -105,7 +124,7 @@ export class Punch {
       const isFound = await channel.receive(readPunchResult)
       if (endpoint === undefined || direct === undefined || !isFound) return false
       const { host, port } = endpoint
-      const address = multiaddr(`/ip${isIP(host)}/${host}/udp/${port}/p2p/${remotePeer}`)
+      const address = multiaddr(`/ip${isIP(host)}/${host}/udp/${port}/p2p/${relayed.remotePeer}`)
       const log = this.#host.logger.forComponent('halley:punch')
       const connection = new UdxConnection(direct, address, isInitiator ? 'outbound' : 'inbound', log)
       const signal = AbortSignal.timeout(PUNCH_TIMEOUT_MS)
@@ -121,29 +140,20 @@ export class Punch {
     }
   }
 
-  /** Synchronises the two nodes, so that each NAT sees an outgoing packet before the first incoming one. */
-  async #synchronise(channel: JsonChannel, isInitiator: boolean): Promise<void> {
-    if (isInitiator) {
-      const from = steadyMs()
-      await channel.send({})
-      await channel.receive(readSignal)
-      const roundTripMs = steadyMs() - from
-      await channel.send({})
-      await pause(roundTripMs / 2)
-    } else {
-      await channel.receive(readSignal)
-      await channel.send({})
-      await channel.receive(readSignal)
-    }
-  }
-
   /** The socket's public and local addresses. */
   async #addresses(socket: UdpSocket): Promise<Endpoint[]> {
+    const { port } = socket
     const seen = await Promise.all(
       this.#observers().map((node) => socket.seenBy(node, randomBytes(8).toString('hex'), ADDRESS_TIMEOUT_MS))
     )
-    const own = new OwnNetworks().addresses.map((host) => ({ host, port: socket.port }))
+    const own = new OwnNetworks().addresses.map((host) => ({ host, port }))
     const all = [...seen.filter((one) => one !== undefined), ...own]
     return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, PUNCH_ADDRESSES)
   }
+}
+
+async function roundTripOf(connection: Connection): Promise<number> {
+  const from = steadyMs()
+  await checkAlive(connection, PUNCH_TIMEOUT_MS)
+  return steadyMs() - from
 }

@@ -13,7 +13,7 @@ import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { webSocketOf, withPeerId } from '../addresses.ts'
-import { openStream } from '../libp2p/dial.ts'
+import { proposeStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
@@ -376,7 +376,7 @@ export class Reachability {
   /** Undefined if the peer has not answered. If it is merely busy, it is asked again at the next check. */
   async #becomeClient(connection: Connection): Promise<boolean | undefined> {
     try {
-      const stream = await openStream(connection, RELAY_PROTOCOL, RELAY_ANSWER_MS)
+      const stream = await proposeStream(connection, RELAY_PROTOCOL, RELAY_ANSWER_MS)
       const refusal = await new JsonChannel(stream, RELAY_ANSWER_MS).request({})
       await stream.close()
       if (refusal !== undefined) return false

@@ -3,6 +3,7 @@
 //     A ── { to: B } ──► relay ── { from: A } ──► B        then the two streams carry one connection between A and B
 //
 // That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
+// A sends the first message of Noise without waiting for the answer, and the relay passes it on with its own request.
 //
 // Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node with both IPv4 and IPv6 also relays to
 // other nodes (bridges.ts). `connections` limits the relayed connections, and one peer or address gets only a share of them (shares.ts).
@@ -16,16 +17,16 @@
 
 import { steadyMs } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection, Stream, StreamMessageEvent } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'
-import { openStream } from '../libp2p/dial.ts'
+import { proposeStream } from '../libp2p/dial.ts'
 import { cut, PIECE_BYTES } from '../links/link.ts'
 import type { NodeId, RelayView } from '../port.ts'
 import { RELAYED_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares, sourceOf } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
-import { readRelayRequest } from './messages.ts'
+import { readRefusal, readRelayRequest } from './messages.ts'
 import { onRoom } from './stream-connection.ts'
 
 /** With 0 connections the node does not relay. */
@@ -34,7 +35,10 @@ type RelayLimits = Pick<RelayView, 'connections' | 'bytesPerSecond'>
 /** How long the relay and both nodes may take until a relayed connection begins, in milliseconds. */
 export const RELAY_ANSWER_MS = 5_000
 
-/** The refusal of a relay without room. */
+/** The most that a dialler may send before its answer. The proposal of Noise and its first message have 62 bytes. */
+const EARLY_BYTES = 1_024
+
+/** The refusal of a relay that carries as many connections as it may. */
 export const RELAY_FULL = 'full'
 
 /** Resolves to a direct connection to a node that is no client, if this node relays to it for the asker. */
@@ -80,6 +84,7 @@ export class Relay {
     // `#connect` has answered already, and the relayed connection is over.
     if (to !== undefined && refusal === undefined) return
     await channel.send(refusal === undefined ? {} : { refusal })
+    await stream.closeRead()
     await stream.close()
   }
 
@@ -106,7 +111,7 @@ export class Relay {
     if (release === undefined) return RELAY_FULL
     let onward: Stream | undefined
     try {
-      onward = await handOver(client, from.remotePeer.toString())
+      onward = await handOver(client, from.remotePeer.toString(), channel)
       if (onward === undefined) return 'that node does not take the connection'
       await channel.send({})
       const inward = channel.end()
@@ -180,19 +185,40 @@ export class Relay {
   }
 }
 
-/** Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses it, or does not answer. */
-async function handOver(client: Connection, from: NodeId): Promise<Stream | undefined> {
+/**
+ * Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses it, or does not answer.
+ * @param request that peer's channel, whose further bytes are passed on meanwhile
+ */
+async function handOver(client: Connection, from: NodeId, request: JsonChannel): Promise<Stream | undefined> {
   let stream: Stream | undefined
   try {
-    stream = await openStream(client, RELAYED_PROTOCOL, RELAY_ANSWER_MS)
+    stream = await proposeStream(client, RELAYED_PROTOCOL, RELAY_ANSWER_MS)
     const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-    const refusal = await channel.request({ from })
+    await channel.send({ from })
+    const stopPassing = passEarlyBytes(request.end(), stream)
+    const refusal = await channel.receive(readRefusal).finally(stopPassing)
     if (refusal !== undefined) throw new Error(refusal)
     return channel.end()
   } catch (error) {
     stream?.abort(error as Error)
     return undefined
   }
+}
+
+/** These bytes are not throttled, and so have a limit. Returns a function that stops passing them on. */
+function passEarlyBytes(from: Stream, to: Stream): () => void {
+  let bytes = 0
+  const pass = ({ data }: StreamMessageEvent): void => {
+    bytes += data.byteLength
+    try {
+      if (bytes > EARLY_BYTES) throw new Error('the dialler has not waited for its answer')
+      to.send(data)
+    } catch (error) {
+      to.abort(forwardedError(error))
+    }
+  }
+  from.addEventListener('message', pass)
+  return () => from.removeEventListener('message', pass)
 }
 
 /** A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is repaid. */

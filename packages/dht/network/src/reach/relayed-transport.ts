@@ -107,12 +107,24 @@ async function dial(
   const connection =
     manager.getConnections(peerIdFromString(idIn(relay))).find(isOpenAndDirect) ??
     (await manager.openConnection(relay as Multiaddr, { signal }))
-  const stream = await connection.newStream(RELAY_PROTOCOL, { signal, maxOutboundStreams })
+  const stream = await connection.newStream(RELAY_PROTOCOL, {
+    signal,
+    maxOutboundStreams,
+    negotiateFully: false
+  })
   try {
     const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
-    const refusal = await channel.request({ to })
-    if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
-    return await upgrader.upgradeOutbound(new StreamConnection(channel.end(), address, 'outbound'), options)
+    const answered = channel.request({ to }).then((refusal) => {
+      if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
+      channel.end()
+    })
+    // The handshake begins at once, so its first message travels with the request.
+    const upgraded = upgrader.upgradeOutbound(
+      new StreamConnection(stream, address, 'outbound', answered),
+      options
+    )
+    await Promise.all([answered, upgraded])
+    return await upgraded
   } catch (error) {
     stream.abort(forwardedError(error))
     throw error

@@ -17,13 +17,30 @@ export function onRoom(stream: Stream, listener: () => void): void {
 export class StreamConnection extends AbstractMultiaddrConnection {
   readonly #stream: Stream
 
-  constructor(stream: Stream, remoteAddr: Multiaddr, direction: 'inbound' | 'outbound') {
+  /** @param answered resolves when the relay's answer is read from the stream. Until then, the connection only writes */
+  constructor(
+    stream: Stream,
+    remoteAddr: Multiaddr,
+    direction: 'inbound' | 'outbound',
+    answered?: Promise<void>
+  ) {
     super({ remoteAddr, direction, log: stream.log })
     this.#stream = stream
-    stream.addEventListener('message', ({ data }) => this.onData(data))
     onRoom(stream, () => this.safeDispatchEvent('drain'))
-    stream.addEventListener('remoteCloseWrite', () => this.close().catch((error: Error) => this.abort(error)))
     stream.addEventListener('close', ({ error }) => this.onTransportClosed(error && forwardedError(error)))
+    if (answered === undefined) this.#read()
+    else
+      answered.then(
+        () => this.#read(),
+        (error: Error) => this.abort(error)
+      )
+  }
+
+  #read(): void {
+    this.#stream.addEventListener('message', ({ data }) => this.onData(data))
+    this.#stream.addEventListener('remoteCloseWrite', () =>
+      this.close().catch((error: Error) => this.abort(error))
+    )
   }
 
   sendData(data: Uint8ArrayList): SendResult {
