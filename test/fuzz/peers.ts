@@ -1,7 +1,7 @@
 // The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and listen on the same ports throughout.
 // Strangers have a new identity each, and last for one turn.
 import { noise } from '@chainsafe/libp2p-noise'
-import { formatPeerVersion, ownPeerVersion, type Prng } from '@halley/model'
+import { formatPeerVersion, OWN_FORMS, type Prng } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Connection, Libp2p, PrivateKey, Stream, Upgrader } from '@libp2p/interface'
@@ -77,11 +77,12 @@ export class Peers {
   }
 
   /** A host that does not listen. */
-  async stranger(turn: Turn, key?: PrivateKey): Promise<Host> {
+  async stranger(turn: Turn, key?: PrivateKey, forms?: number): Promise<Host> {
     const host = await this.#host(
       key ?? (await keyFrom(turn.random)),
       turn.place.hostOf(turn.random.below(200)),
-      false
+      false,
+      forms
     )
     turn.atEnd(() => void host.stop())
     for (const protocol of this.#answers.keys()) await this.#handle(host, protocol)
@@ -143,7 +144,7 @@ export class Peers {
     )
   }
 
-  #host(privateKey: PrivateKey, localAddress: string, listens: boolean): Promise<Host> {
+  #host(privateKey: PrivateKey, localAddress: string, listens: boolean, forms = OWN_FORMS): Promise<Host> {
     // The types of libp2p lack this option of `net.connect`.
     const dialOpts = { localAddress, noDelay: true }
     return createLibp2p({
@@ -158,7 +159,7 @@ export class Peers {
       },
       connectionManager: { inboundConnectionThreshold: 1_000 },
       connectionMonitor: { enabled: false },
-      nodeInfo: { userAgent: formatPeerVersion(ownPeerVersion('0.0.0')) },
+      nodeInfo: { userAgent: formatPeerVersion({ version: '0.0.0', forms }) },
       services: {
         identify: identify({ runOnConnectionOpen: false }),
         ping: ping(),

@@ -1,6 +1,7 @@
 // The steps between two nodes behind NAT that do not wait for each other. Each test withholds an answer, and expects the next step all the same.
 import assert from 'node:assert/strict'
 import { afterEach, describe, it, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
@@ -124,6 +125,24 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
       assert.equal((await channel.receive(readPunchOffer)).at[0]?.port, expected)
       await channel.receive(readSignal)
     }
+  })
+
+  it('the dialler begins the punch, but with an earlier release the node with the smaller id does', async () => {
+    const punched: string[] = []
+    for (const level of [39, 40])
+      for (const [remotePeer, direction] of [
+        ['a', 'outbound'],
+        ['c', 'inbound']
+      ]) {
+        const relayed = { remotePeer, direction, status: 'open' }
+        const host = { peerId: 'b', getConnections: () => [relayed] }
+        const punch = { through: async () => punched.push(`${level} ${direction}`) > 0 }
+        const identified = { protocols: [], listenAddrs: [], agentVersion: `halley/x forms/${level}` }
+        directUpgrader(host as never, {} as never, punch as never)(relayed as never, identified)
+        relayed.status = 'closed'
+      }
+    await setImmediate()
+    assert.deepEqual(punched, ['39 inbound', '40 outbound'])
   })
 
   it('a punch does not wait for the dial of a private address, but for that of a public one', async () => {

@@ -1,6 +1,7 @@
 // Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
 // reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
+import { FORMS, parsePeerVersion } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
 import { isPrivate } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -25,17 +26,20 @@ const RETRY_MS = 60_000
 
 /** Returns the function to call when a peer of the same cluster is connected. */
 export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
-  // Only the node with the smaller id opens the direct connection and moves the traffic, so that the two do not race.
+  // Only the node with the smaller id moves the traffic, so that the two do not race.
   const isLeader = ({ remotePeer }: Connection): boolean => host.peerId.toString() < remotePeer.toString()
+  // The dialler is the first to finish the meeting. Releases before 0.8.0 leave the punch to the leader.
+  const beginsPunch = (relayed: Connection, agent = ''): boolean =>
+    parsePeerVersion(agent).forms >= FORMS.release08 ? relayed.direction === 'outbound' : isLeader(relayed)
   const hasDirect = ({ remotePeer }: Connection): boolean =>
     host.getConnections(remotePeer).some(isOpenAndDirect)
 
-  async function tryDirect(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
+  async function tryDirect(relayed: Connection, { listenAddrs, agentVersion }: IdentifyInfo): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
       const waitMs = addresses.every(isPrivate) ? LAN_MS : DIAL_MS
       if (await Promise.race([dial(host, addresses), pause(waitMs, false, { ref: false })])) return
-      if (isLeader(relayed) && (await punch.through(relayed))) return
+      if (beginsPunch(relayed, agentVersion) && (await punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || hasDirect(relayed)) return
     }
@@ -50,11 +54,11 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
     }, CLOSE_MS).unref()
   }
 
-  return (connection: Connection, { listenAddrs }: IdentifyInfo): void => {
+  return (connection: Connection, identified: IdentifyInfo): void => {
     const open = host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return
-    if (relayed.length === open.length) void tryDirect(connection, listenAddrs)
+    if (relayed.length === open.length) void tryDirect(connection, identified)
     else if (isLeader(connection)) for (const one of relayed) replace(one)
   }
 }

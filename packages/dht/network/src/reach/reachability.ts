@@ -46,7 +46,7 @@ export interface DialBackResult {
 }
 
 /** What a peer reports in identify. */
-export type IdentifyInfo = Pick<IdentifyResult, 'protocols' | 'listenAddrs' | 'observedAddr'>
+export type IdentifyInfo = Pick<IdentifyResult, 'protocols' | 'listenAddrs' | 'observedAddr' | 'agentVersion'>
 
 /**
  * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
