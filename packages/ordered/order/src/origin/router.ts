@@ -338,11 +338,23 @@ export class Router {
       this.#use(route, relay.node, false)
     }
     if (now >= route.findAt) {
+      this.#seekLeader(route)
       route.findAt = now + route.findMs
       route.findMs = Math.min(2 * route.findMs, FIND_MS.longest)
-      this.find(route.group, { creates: true })
     }
     this.#checkBy(route.findAt)
+  }
+
+  /**
+   * Every node with a query seeks a silent leader several times a second, which would flood the group's whole preference list. So the first attempts
+   * ask only the known members, and so do the later ones while a majority of those answers.
+   */
+  #seekLeader({ group, epoch, members, voters, answeredAt, findMs }: Route): void {
+    const { now, send } = this.#init
+    const hasAnswered = (voter: MemberId): boolean => now() - (answeredAt.get(voter) ?? 0) < 2 * SILENCE_MS
+    const knowsWhomToAsk = members.length > 0 && (findMs < FIND_MS.longest || isMajority(voters, hasAnswered))
+    if (!knowsWhomToAsk) return this.find(group, { creates: true })
+    for (const node of members) send(node, { type: 'find', group, epoch, creates: true })
   }
 
   #isExtended(pending: Pending): boolean {
