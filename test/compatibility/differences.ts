@@ -25,6 +25,15 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'It expects `libp2p` and `copy` of a test node to throw, which broke programs of 0.6.0 that check for them.'
   },
+  {
+    file: 'packages/interfaces/library/test/alarm.test.ts',
+    reason: 'It expects a private class to detect stalls, which the load meter does now.'
+  },
+  {
+    file: 'packages/interfaces/library/test/ordered-monitoring.test.ts',
+    test: 'without groups, a node among many polls',
+    reason: 'It expects a private class to start the status polls that made one pause overload a cluster.'
+  },
   ...['a failed cleanup outlasts the retention', 'later runs under the same id report'].map((test) => ({
     file: 'packages/measuring/testing/test/workflow-cleanups.test.ts',
     test,

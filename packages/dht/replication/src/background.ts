@@ -288,6 +288,11 @@ export class Background {
     this.#serving.queue.requestBegan()
   }
 
+  /** Whether a request has begun lately. */
+  get isServing(): boolean {
+    return this.#init.throttle.isServing
+  }
+
   /** A message arrived. Returns false if it is not an RPC about this node's copies. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
@@ -339,6 +344,10 @@ export class Background {
   }
 
   // ── time ──
+
+  lostTime(ms: Millis): void {
+    this.#vigil.lostTime(ms)
+  }
 
   deadline(): Deadline | undefined {
     return earliestOf(this.#withDeadlines)

@@ -34,6 +34,8 @@ export interface Parts {
   readonly isStalled?: ((node: NodeId) => boolean) | undefined
   /** Whether the record's tombstones may be purged (replica/grace.ts). */
   readonly isPurgeable: (record: ObjectRecord) => boolean
+  /** The node's load: how long work waits for its CPU. */
+  readonly waitMs: () => Millis
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly send: (to: NodeId, message: Message) => void

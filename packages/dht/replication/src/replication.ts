@@ -107,6 +107,7 @@ export class Replication {
   readonly #watchedKeys: WatchedKeys
   /** The time of the current input. The parts read it through `now()`, so methods that hand out a part, such as `background`, take the time too. */
   #now: Millis = 0
+  #waitMs: Millis = 0
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
   constructor(init: ReplicationInit) {
@@ -178,6 +179,7 @@ export class Replication {
       isDown,
       isStalled: init.isStalled,
       isPurgeable,
+      waitMs: () => this.#waitMs,
       now,
       wall,
       send,
@@ -318,8 +320,8 @@ export class Replication {
     this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
   }
 
-  /** The answers of a node, or of all, are delayed through no fault of theirs. Their RPCs are extended, for as long as a request may take. */
-  delayed(node: NodeId | undefined, now: Millis): void {
+  /** The answers of a node are delayed through no fault of its own. Its RPCs are extended, for as long as a request may take. */
+  delayed(node: NodeId, now: Millis): void {
     this.#now = now
     this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs, this.#options.requestTimeoutMs)
   }
@@ -413,6 +415,15 @@ export class Replication {
 
   deadline(): Deadline | undefined {
     return earliestOf(this.#withDeadlines)
+  }
+
+  /** A new measure of this node's load. The time that the node has lost does not count against the peers whose answers it awaits. */
+  loadMeasured(waitMs: Millis, lostMs: Millis, now: Millis): void {
+    this.#now = now
+    this.#waitMs = waitMs
+    if (lostMs === 0) return
+    this.shared.rpcs.lostTime(lostMs, this.#options.requestTimeoutMs)
+    this.#background.lostTime(lostMs)
   }
 
   /** Fails the RPCs that have timed out. */

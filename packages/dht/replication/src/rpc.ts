@@ -45,6 +45,8 @@ interface PendingRpc {
   readonly isRequest: boolean
   /** No other node can answer instead of `to`, because it holds or grants the permission to write. Suspecting it does not end the wait. */
   isIrreplaceable: boolean
+  /** How much of the wait so far was this node's own fault. */
+  lostMs: Millis
   until: Millis
   cancel: Cancel
 }
@@ -103,6 +105,7 @@ export class Rpcs {
       to,
       askedAt: this.#init.now(),
       caller,
+      lostMs: 0,
       until,
       cancel,
       isRequest: rpc.type === 'request',
@@ -144,19 +147,33 @@ export class Rpcs {
   }
 
   /**
-   * Extends the deadlines of the pending RPCs to a node, or to all nodes, to at least `to`.
+   * Extends the deadlines of the pending RPCs to a node to at least `to`.
    * @param longestMs no RPC is extended beyond this age
    */
-  postpone(node: NodeId | undefined, to: Millis, longestMs = Number.POSITIVE_INFINITY): void {
-    const byNode = node === undefined ? this.#byNode.values() : [this.#byNode.get(node) ?? []]
-    for (const id of [...byNode].flatMap((ids) => [...ids])) {
-      const rpc = this.#pending.get(id) as PendingRpc
-      const until = Math.min(to, rpc.askedAt + longestMs)
-      if (rpc.until >= until) continue
-      rpc.cancel()
-      rpc.until = until
-      rpc.cancel = this.#deadlines.set(until, 'a delayed answer times out', id)
+  postpone(node: NodeId, to: Millis, longestMs = Number.POSITIVE_INFINITY): void {
+    for (const id of this.#byNode.get(node) ?? [])
+      this.#extend(this.#pending.get(id) as PendingRpc, to, longestMs)
+  }
+
+  /**
+   * This node has lost time, in which it could neither send nor read. The pending RPCs get that time back.
+   * @param longestMs an RPC still fails at this age, because its request cannot wait any longer
+   */
+  lostTime(ms: Millis, longestMs: Millis): void {
+    const now = this.#init.now()
+    for (const rpc of this.#pending.values()) {
+      const lostMs = Math.min(ms, now - rpc.askedAt)
+      rpc.lostMs += lostMs
+      this.#extend(rpc, rpc.until + lostMs, longestMs)
     }
+  }
+
+  #extend(rpc: PendingRpc, to: Millis, longestMs: Millis): void {
+    const until = Math.min(to, rpc.askedAt + longestMs)
+    if (rpc.until >= until) return
+    rpc.cancel()
+    rpc.until = until
+    rpc.cancel = this.#deadlines.set(until, 'a delayed answer times out', rpc.id)
   }
 
   /** The channel to the node broke: all RPCs to it fail. */
@@ -196,7 +213,8 @@ export class Rpcs {
     this.#failed.set(id, { to: rpc.to, askedAt: rpc.askedAt, isRequest: rpc.isRequest, late })
     if (late !== undefined) this.#deadlines.set(now() + LATE_FACTOR * slowMs, 'a late answer is given up', id)
     rpc.caller.unanswered()
-    return rpc.isRequest ? [] : [rpc.to]
+    const isOwnFault = rpc.lostMs > 0 && now() - rpc.askedAt - rpc.lostMs < slowMs
+    return rpc.isRequest || isOwnFault ? [] : [rpc.to]
   }
 
   #takeLate(id: MessageId): RpcCaller['late'] {

@@ -4,6 +4,7 @@
 import {
   CountMap,
   type Deadline,
+  earliest,
   type Failure,
   type Message,
   type MessageId,
@@ -21,44 +22,38 @@ export function jittered(ms: Millis, prng: Prng): Millis {
 
 export interface ThrottleInit {
   readonly options: Pick<ReplicationOptions, 'transfersAtOnce' | 'repairPercent'>
-  /** Reads and writes of requests in flight. */
-  readonly inFlight: () => number
+  /** The node's load: how long work waits for its CPU. */
+  readonly waitMs: () => Millis
   readonly now: () => Millis
   /** Called when a piece of work has ended, if `begin` returned false since the last call. */
   readonly free: () => void
 }
 
-/** A node with more operations than this in flight is busy. */
-const FEW_OPERATIONS = 4
+/** A node is busy if it serves requests, and work waits this long for its CPU. */
+const BUSY_MS = 4
 
-/** A node is busy, too, if this many requests start per second, here or at other nodes that read or write a copy here. */
-const MANY_REQUESTS = 1_000
+/** A node serves requests if one has begun within this time, here or at another node that reads or writes a copy here. */
+const SERVING_MS = 1_000
 
-/** The request rate is an exponential moving average with this time constant. */
-const RATE_WINDOW_MS = 250
+/** The longest time from the beginning of one piece to that of the next, so that background work always advances. */
+const LONGEST_INTERVAL_MS = 1_000
 
-/** The longest time from the beginning of one piece to that of the next. */
-const MAX_INTERVAL_MS = 100
-
-/** The minimum duration of a piece when the pause after it is computed, because clocks count whole milliseconds. */
-const MIN_PIECE_MS = 1.25
+/** A piece waits for a CPU about this often, here and at the other node. */
+const WAITS_OF_A_PIECE = 4
 
 /**
  * Background work is counted in pieces: one RPC to another node, one copy in flight, one answer to another node's background work.
  *
  *   no requests        `transfersAtOnce` pieces at a time
- *   some requests      fewer pieces as the request rate grows
- *   busy               one piece at a time, and a pause after each
+ *   some requests      fewer pieces, the longer work waits for the CPU
+ *   busy               one piece at a time, at intervals that grow with that wait
  *
- * The pause is proportional to the time that the piece took. Pieces take longer under load, so a busier node starts fewer of them.
+ * The pieces add to the wait themselves. So they settle at the rate that the requests leave room for, however fast the node is.
  */
 export class Throttle {
   readonly #init: ThrottleInit
-  /** The request rate per second when the last request began. */
-  #requestRate = 0
   #requestAt = Number.NEGATIVE_INFINITY
-  #begunAt: Millis = 0
-  #resumeAt = Number.NEGATIVE_INFINITY
+  #begunAt = Number.NEGATIVE_INFINITY
   #running = 0
   /** Work was told to wait until `resumeAt`. */
   #isPausing = false
@@ -71,19 +66,14 @@ export class Throttle {
 
   /** A request has begun, here or at another node that needs this one. */
   requestBegan(): void {
-    const now = this.#init.now()
-    // Each request adds 1 / RATE_WINDOW_MS, converted to a rate per second.
-    this.#requestRate = this.#rate(now) + 1_000 / RATE_WINDOW_MS
-    this.#requestAt = now
+    this.#requestAt = this.#init.now()
   }
 
   /** Whether another piece of work may begin now. If so, it counts as begun, and `ended` has to follow. */
   begin(): boolean {
     const now = this.#init.now()
-    const rate = this.#rate(now)
-    const isBusy = this.#init.inFlight() > FEW_OPERATIONS || rate >= MANY_REQUESTS
-    const atOnce = isBusy ? 1 : Math.ceil(this.#init.options.transfersAtOnce * (1 - rate / MANY_REQUESTS))
-    if (isBusy && this.#running === 0 && now < this.#resumeAt) this.#isPausing = true
+    const atOnce = Math.max(1, this.#init.options.transfersAtOnce * (1 - this.#waitMs / BUSY_MS))
+    if (this.#running === 0 && now < this.#resumeAt) this.#isPausing = true
     else if (this.#running < atOnce) {
       this.#begunAt = now
       this.#running++
@@ -95,9 +85,6 @@ export class Throttle {
 
   ended(): void {
     this.#running--
-    const took = Math.max(MIN_PIECE_MS, this.#init.now() - this.#begunAt)
-    const share = this.#init.options.repairPercent / 100
-    this.#resumeAt = this.#begunAt + Math.min(MAX_INTERVAL_MS, took / share)
     if (!this.#hasRefused) return
     this.#hasRefused = false
     this.#init.free()
@@ -120,10 +107,25 @@ export class Throttle {
     return this.#running
   }
 
-  #rate(now: Millis): number {
-    return this.#requestRate * Math.exp((this.#requestAt - now) / RATE_WINDOW_MS)
+  get isServing(): boolean {
+    return this.#init.now() - this.#requestAt < SERVING_MS
+  }
+
+  /** How long requests wait for the CPU. */
+  get #waitMs(): Millis {
+    return this.isServing ? this.#init.waitMs() : 0
+  }
+
+  /** When the next piece may begin, so that pieces are in progress for `repairPercent` of the time. */
+  get #resumeAt(): Millis {
+    const pieceMs = WAITS_OF_A_PIECE * Math.max(0, this.#waitMs - BUSY_MS / 2)
+    const intervalMs = Math.ceil(pieceMs / (this.#init.options.repairPercent / 100))
+    return this.#begunAt + Math.min(LONGEST_INTERVAL_MS, intervalMs)
   }
 }
+
+/** The longest time between two RPCs that are served. */
+const MAX_INTERVAL_MS = 100
 
 /** Maximum number of queued RPCs. At least ten a second are served, so none waits for more than 3 s. */
 const QUEUE_LENGTH = 32
@@ -191,7 +193,7 @@ export class BackgroundQueue {
   deadline(): Deadline | undefined {
     if (this.#queue.length === 0) return undefined
     const at = this.#servedAt + MAX_INTERVAL_MS
-    return this.#throttle.deadline() ?? { at, reason: 'the next background RPC is served' }
+    return earliest(this.#throttle.deadline(), { at, reason: 'the next background RPC is served' })
   }
 
   tick(now: Millis): void {

@@ -85,9 +85,9 @@ describe('an exchange', () => {
     assert.ok(moved <= 600 - before + 32, `${moved} copies were read again`)
   })
 
-  for (const [what, requests, min, max] of [
-    ['gives way to many requests', 400, 1, 2 * 2 * (1_000 / 25)],
-    ['continues beside a few', 1, 400, 500]
+  for (const [what, waitMs, min, max] of [
+    ['gives way to requests that wait for the CPU, but still advances', 20, 1, 20],
+    ['continues beside requests that do not', 0, 400, 500]
   ] as const)
     it(what, () => {
       const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 } })
@@ -95,9 +95,10 @@ describe('an exchange', () => {
       homes.start()
       homes.pass(MINUTE, () => homes.keys('B').length > 0)
       const before = homes.keys('B').length
+      for (const home of 'AB') homes.core(home).loadMeasured(waitMs, 0, homes.now)
       for (let step = 0; step < 20; step++) {
         for (const home of 'AB')
-          for (let at = 0; at < requests; at++)
+          for (let at = 0; at < 10; at++)
             homes
               .core(home)
               .read(1_000 * step + at, `other ${step}`, { everyone: false, maybeNew: false }, homes.now)

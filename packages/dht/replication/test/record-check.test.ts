@@ -53,6 +53,7 @@ describe('the check of stored copies', () => {
       const homes = homesWithCopies(1)
       homes.start()
       const before = counted(homes, 'copiesChecked')
+      homes.core('A').loadMeasured(5, 0, homes.now)
       for (let passed = 0; passed < 200; passed += 10) {
         for (let at = 0; at < requests; at++) homes.core('A').background(homes.now).requestBegan()
         homes.pass(10)

@@ -71,14 +71,31 @@ describe('rpcs', () => {
     assert.equal(rpcs.deadline(), undefined)
   })
 
-  it('are extended for one node or for all, but not beyond the given age', () => {
+  it('are extended for one node, but not beyond the given age', () => {
     const { rpcs, ask } = setUp()
     ask('B', 'k', 9)
     ask('C', 'k', 9)
-    rpcs.postpone(undefined, 50, 20)
+    rpcs.postpone('B', 50, 20)
     rpcs.postpone('C', 30)
     assert.deepEqual([rpcs.expire(19), rpcs.expire(20), rpcs.expire(30)], [[], ['B'], ['C']])
   })
+
+  for (const [lostMs, failsAt, suspects] of [
+    [0, 1_000, ['B']],
+    [3_000, 4_000, ['B']],
+    [7_500, 8_000, []]
+  ] as const)
+    it(`give a peer its whole time before it is suspected, if this node has lost ${lostMs} ms`, () => {
+      let now = 0
+      const rpcs = new Rpcs({ boot: 0, slowMs: 1_000, now: () => now, send() {} })
+      rpcs.query('B', 1_000, { type: 'ping' }, () => {}, false)
+      now = lostMs
+      // What was lost before the RPC began does not count.
+      rpcs.lostTime(lostMs + 500, 8_000)
+      assert.equal(rpcs.deadline()?.at, failsAt)
+      now = failsAt
+      assert.deepEqual([rpcs.expire(now), rpcs.size], [suspects, 0])
+    })
 
   it('can only be answered by the node that was asked', () => {
     const { rpcs, heard, ask } = setUp()

@@ -7,14 +7,11 @@ import { BackgroundQueue, Throttle } from '../src/throttle.ts'
 
 class Clock {
   now = 1_000
-  inFlight = 0
-  work(operations: number): void {
-    this.inFlight = operations
-  }
+  waitMs = 5
 
   readonly init = {
     options: { transfersAtOnce: 3, repairPercent: 25 },
-    inFlight: (): number => this.inFlight,
+    waitMs: (): number => this.waitMs,
     now: (): number => this.now
   }
 }
@@ -24,10 +21,6 @@ function throttled(): { clock: Clock; throttle: Throttle; freed: () => number } 
   let freed = 0
   const throttle = new Throttle({ ...clock.init, free: () => freed++ })
   return { clock, throttle, freed: () => freed }
-}
-
-function requests(to: { requestBegan(): void }, count: number): void {
-  for (let at = 0; at < count; at++) to.requestBegan()
 }
 
 describe('the throttle of background work', () => {
@@ -42,75 +35,49 @@ describe('the throttle of background work', () => {
     assert.equal(throttle.begin(), true)
   })
 
-  for (const [what, busy] of [
-    ['a thousand requests a second begin', ({ throttle }) => requests(throttle, 2_000)],
-    ['more than a few operations are in flight', ({ clock }) => clock.work(5)]
-  ] as [string, (of: ReturnType<typeof throttled>) => void][]) {
-    it(`one piece at a time while ${what}`, () => {
-      const all = throttled()
-      busy(all)
-      assert.equal(all.throttle.begin(), true)
-      assert.equal(all.throttle.begin(), false)
-    })
-  }
-
-  const pauses: [number, number][] = [
-    [0, 5],
-    [1, 5],
-    [4, 16],
-    [20, 80],
-    [400, 500]
-  ]
-  for (const [took, resumes] of pauses) {
-    it(`after a piece of ${took} ms the next one may begin ${resumes} ms after it began`, () => {
+  it('lets fewer pieces run at a time, the longer requests wait for the CPU, however many requests there are', () => {
+    const atOnce = (waitMs: number): number => {
       const { clock, throttle } = throttled()
-      clock.inFlight = 5
-      throttle.begin()
-      clock.now += took
-      throttle.ended()
-      const resumesAt = 1_000 + Math.max(took, Math.min(resumes, 100))
-      if (clock.now < resumesAt) {
-        assert.equal(throttle.begin(), false)
-        assert.equal(throttle.deadline()?.at, resumesAt)
-        assert.equal(throttle.tick(resumesAt - 1), false)
-        assert.equal(throttle.tick(resumesAt), true)
-      }
-      clock.now = resumesAt
-      assert.equal(throttle.begin(), true)
-    })
-  }
-
-  it('lets fewer pieces run at a time, the more requests there are', () => {
-    const atOnce = (count: number): number => {
-      const { throttle } = throttled()
-      requests(throttle, count)
+      clock.waitMs = waitMs
+      for (let count = 0; count < 2_000; count++) throttle.requestBegan()
       let begun = 0
       while (throttle.begin()) begun++
       return begun
     }
-    assert.deepEqual([0, 20, 100, 200, 2_000].map(atOnce), [3, 3, 2, 1, 1])
+    assert.deepEqual([0, 2, 4, 500].map(atOnce), [3, 2, 1, 1])
   })
+
+  for (const [waitMs, repairPercent, intervalMs] of [
+    [4, 25, 32],
+    [4, 50, 16],
+    [22, 25, 320],
+    [5_000, 25, 1_000]
+  ] as const)
+    it(`with a wait of ${waitMs} ms and ${repairPercent} %, a piece begins every ${intervalMs} ms`, () => {
+      const clock = new Clock()
+      const throttle = new Throttle({
+        ...clock.init,
+        options: { transfersAtOnce: 3, repairPercent },
+        free() {}
+      })
+      const resumesAt = clock.now + intervalMs
+      clock.waitMs = waitMs
+      throttle.begin()
+      throttle.ended()
+      clock.now = resumesAt - 1
+      throttle.requestBegan()
+      assert.equal(throttle.begin(), false)
+      assert.equal(throttle.deadline()?.at, resumesAt)
+      assert.equal(throttle.tick(clock.now), false)
+      assert.equal(throttle.tick(++clock.now), true)
+      assert.equal(throttle.begin(), true)
+    })
 
   it('is open again soon after the last request', () => {
     const { clock, throttle } = throttled()
-    requests(throttle, 2_000)
-    clock.now += 3_000
+    throttle.requestBegan()
+    clock.now += 1_000
     assert.deepEqual([throttle.begin(), throttle.begin(), throttle.begin()], [true, true, true])
-  })
-
-  it('gives background work the share of the time that an operator wants', () => {
-    const { clock } = throttled()
-    const throttle = new Throttle({
-      ...clock.init,
-      options: { transfersAtOnce: 3, repairPercent: 50 },
-      free: () => {}
-    })
-    requests(throttle, 2_000)
-    throttle.begin()
-    clock.now += 10
-    throttle.ended()
-    throttle.begin()
-    assert.equal(throttle.deadline()?.at, 1_020)
   })
 })
 
@@ -143,7 +110,7 @@ describe('background RPCs of other nodes', () => {
 
   it('wait in a queue while there are requests, and are served in order', () => {
     const { clock, queue, said, ask } = answering()
-    requests(queue, 2_000)
+    queue.requestBegan()
     ask('A', 1)
     ask('B', 1)
     ask('A', 2)
@@ -161,7 +128,7 @@ describe('background RPCs of other nodes', () => {
 
   it('are not ended by other answers', () => {
     const { queue, said, ask } = answering()
-    requests(queue, 2_000)
+    queue.requestBegan()
     ask('A', 1)
     ask('B', 2)
     queue.answered('B', 1)
@@ -171,7 +138,7 @@ describe('background RPCs of other nodes', () => {
 
   it('are served ten a second while an earlier one stays unanswered', () => {
     const { clock, queue, said, ask } = answering()
-    requests(queue, 2_000)
+    queue.requestBegan()
     for (const id of [1, 2, 3]) ask('A', id)
     for (const at of [1_100, 1_200]) {
       assert.equal(queue.deadline()?.at, at)
@@ -191,14 +158,14 @@ describe('background RPCs of other nodes', () => {
     ask('A', 1)
     for (const _ of said) queue.answered('A', 1)
     clock.now += 100
-    requests(queue, 2_000)
+    queue.requestBegan()
     ask('A', 2)
     assert.deepEqual(said, ['serves A1', 'serves A1', 'serves A2'])
   })
 
   it('are refused if the queue is full', () => {
     const { queue, said, ask } = answering()
-    requests(queue, 2_000)
+    queue.requestBegan()
     for (let id = 0; id < 40; id++) ask('A', id)
     assert.equal(said[0], 'serves A0')
     assert.deepEqual(said.slice(1), [

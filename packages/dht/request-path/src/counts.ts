@@ -8,7 +8,7 @@ import { REPLICATION_COUNTS } from '@halley/replication'
 
 export const ADMISSION_COUNTS = {
   busyClients:
-    'requests of its own clients that this node refused with BUSY because it had too many in flight: clients get 429. Add nodes',
+    'requests of its own clients that this node refused with BUSY because it had too many in flight, or too little CPU: clients get 429. Add nodes',
   busyPeers:
     'requests that other nodes handed to this one, refused with BUSY because it had too many in flight: these nodes ask another one. Add nodes'
 } as const

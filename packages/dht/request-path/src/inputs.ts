@@ -69,8 +69,10 @@ export type Input =
   | { readonly type: 'peer.sighted'; readonly peer: NodeId; readonly version: PeerVersion }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
-  /** Answers may be late although the peer is well: they queue at a relay, or behind a handshake. Without a peer, this node itself is too slow to read them. */
-  | { readonly type: 'peer.delayed'; readonly peer?: NodeId }
+  /** Answers may be late although the peer is well: they queue at a relay, or behind a handshake. */
+  | { readonly type: 'peer.delayed'; readonly peer: NodeId }
+  /** Work now waits `waitMs` for this node's CPU (dht/clock/src/load.ts). Since the last such input, the node has fallen `lostMs` behind. */
+  | { readonly type: 'node.load'; readonly waitMs: Millis; readonly lostMs: Millis }
   /** For this `reason`, other nodes would not see this node's writes; undefined if that is over. `outvotedBy`: the quorum settings that most homes have. */
   | {
       readonly type: 'cluster.misfit'

@@ -425,6 +425,11 @@ export class Node {
     return { ...this.#replication.load, routes, turns: this.#objects.size }
   }
 
+  /** Whether this node has lately worked for a request. */
+  get isServing(): boolean {
+    return this.#replication.background(this.#now).isServing
+  }
+
   /** The groups for which this node has data but hears from no leader. */
   get leaderless(): number {
     return this.#ordered.order.leaderless
@@ -483,6 +488,11 @@ export class Node {
     return sums
   }
 
+  /** Counts a request that was refused with BUSY before it reached the cores. */
+  countRefusal(): void {
+    this.#intake.counts.add('busyClients')
+  }
+
   /** Cheaper than `counts`, because it skips those that are 0. */
   addCountsTo(sums: Partial<Record<NodeCount, number>>): void {
     const { liveness, coordinates } = this.peers
@@ -538,6 +548,8 @@ export class Node {
         return replication.transferring(input.peer, now)
       case 'peer.delayed':
         return replication.delayed(input.peer, now)
+      case 'node.load':
+        return replication.loadMeasured(input.waitMs, input.lostMs, now)
       case 'cluster.misfit':
         this.#clusterMismatch = input.reason
         return this.standing?.outvoted(input.outvotedBy)

@@ -48,7 +48,7 @@ export interface OrderedInit
   readonly secret: string
   readonly options: NodeOptions
   readonly disk: OrderDisk
-  readonly replication: Pick<Replication, 'nodesOf'>
+  readonly replication: Pick<Replication, 'nodesOf' | 'background'>
   readonly membership: () => Membership | undefined
   readonly versions: PeerVersions
   /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
@@ -125,6 +125,7 @@ export class Ordered {
           this.counts.add('ticksBegun')
           this.#uncommittedTicks.add(turn)
         }
+        replication.background(now()).requestBegan()
         objects.arrive(turn, event.request, event.caller, now())
       }
     })

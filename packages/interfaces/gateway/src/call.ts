@@ -55,6 +55,8 @@ export interface Call {
   readonly requireRight: (right: Right) => void
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
+  /** Whether the client has disconnected, or has cancelled the request. Absent for a request of this process. */
+  readonly isGone?: () => boolean
   /** Tells the client that a method has run, and will reply later. Absent unless the client has asked for such messages (adapters/socket-frames.ts). */
   readonly onWaiting?: (() => void) | undefined
 }

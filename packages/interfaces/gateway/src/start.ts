@@ -10,6 +10,7 @@
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { guarded } from '@halley/clock'
+import { LoadMeter, meterOf } from '@halley/clock/load'
 import { defined, Quota } from '@halley/model'
 import type { OptionNames } from '@halley/model/spelling'
 import type { FastifyInstance } from 'fastify'
@@ -21,6 +22,7 @@ import { Sockets } from './adapters/sockets.ts'
 import { parseCertificate } from './admission/certificate.ts'
 import { pageChecker } from './admission/foreign-pages.ts'
 import { limited } from './admission/limited.ts'
+import { Overload } from './admission/overload.ts'
 import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
@@ -35,6 +37,7 @@ import { type Address, answerClientErrors, createServer, listen } from './connec
 import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { checkOptions } from './mistakes.ts'
+import { LOAD_METRICS } from './monitoring/lag.ts'
 import { LastHour } from './monitoring/last-hour.ts'
 import { type ExternalMetric, Metrics } from './monitoring/metrics.ts'
 import { BACKUP_METRICS, type BackupState, CERTIFICATE_METRICS, Warnings } from './monitoring/warnings.ts'
@@ -112,6 +115,10 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const watches = new AbortController()
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
+  const load = meterOf(node) ?? new LoadMeter()
+  const overload = new Overload(load, http)
+  const meterings = [overload.begin(), load.onSample((lateMs) => metrics.lag.record(lateMs))]
+  metrics.add(LOAD_METRICS, () => load)
   const visits = new Visits(node.id)
   metrics.add(VISIT_METRICS, () => visits.counts)
   metrics.add(CONNECTION_METRICS, () => ({ counts: http, ...incidents }))
@@ -122,7 +129,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const parsed = new ParsedValues()
   const routes = new RouteTable(
     allRoutes(node, { metrics, hour, warnings, http }, watches.signal, () => tracker).map((route) =>
-      limited(route, parsed, visits)
+      limited(overload.guard(route), parsed, visits)
     )
   )
   const failed = (error: unknown) => {
@@ -133,11 +140,13 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
 
   const connected: Connections[] = []
   const sockets: Sockets[] = []
-  const close = () => {
+  const close = async () => {
     isStopping = true
     for (const each of sockets) each.finish()
     watches.abort()
-    return Promise.all(apps.map((app) => app.close()))
+    await Promise.all(apps.map((app) => app.close()))
+    for (const end of meterings) end()
+    if (load !== meterOf(node)) load.stop()
   }
 
   // Each address has a server of its own. Status and metrics show the counts of the main one (`http`), so the others get a copy.
@@ -172,6 +181,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   // `isPublic`: operators have to use the `admin` address instead.
   const createApi = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const { app, connections } = createApp(counts, tokens !== undefined)
+    overload.acceptQueue.watch(app.server)
     const endpoint: Endpoint = {
       isStopping: () => isStopping,
       checkPage: pageChecker({
@@ -220,7 +230,6 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   http.open = openApp !== undefined
 
   const endHour = hour.begin()
-  const endLag = metrics.lag.begin()
   const endVisits = tokens && visits.begin()
   const reload = async () => {
     if (await tokens?.reload()) for (const connections of connected) connections.recheck()
@@ -236,7 +245,6 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     : undefined
   const stop = async () => {
     endHour()
-    endLag()
     endVisits?.()
     clearInterval(reloading)
     const grace = setTimeout(() => {

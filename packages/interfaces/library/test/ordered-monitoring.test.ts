@@ -38,16 +38,22 @@ test('groups in good order are not surveyed, so that they can rest', () => {
   assert.equal(surveys(1_200_000, false), 2, 'after a node has gone')
 })
 
-test('without groups, a node among many polls when one goes, but not when it joins or another does', () => {
-  const monitor = new GroupsMonitor()
-  const polls = (count: number, now: number): boolean => {
-    const peers = Array.from({ length: count }, (_, at) => ({ id: `${at}`, up: true, connected: true }))
-    return monitor.begins({ peers }, false, now)
+test('among many nodes, a change starts a poll only if it can have cost a group its majority', () => {
+  const pollsAfter = (hasGroups: boolean, count: number, down: number): boolean => {
+    const monitor = new GroupsMonitor()
+    const polls = (length: number, failed: number, now: number): boolean => {
+      const peers = Array.from({ length }, (_, at) => ({ id: `${at}`, up: at >= failed, connected: true }))
+      return monitor.begins({ peers, quorum: { n: 3, r: 2, w: 2 } }, hasGroups, now)
+    }
+    monitor.polled([{ group: 0, state: 'serving', members: [], revision: 1, era: 0 }])
+    assert.equal(polls(20, 0, 0), false)
+    return polls(count, down, 10_000)
   }
-  assert.deepEqual(
-    [polls(20, 0), polls(20, 4_000), polls(21, 8_000), polls(22, 70_000), polls(21, 74_000)],
-    [false, false, false, false, true]
-  )
+  assert.equal(pollsAfter(true, 21, 0), false, 'one has joined')
+  assert.equal(pollsAfter(true, 20, 1), false, 'one is down')
+  assert.equal(pollsAfter(true, 20, 2), true, 'two are down')
+  assert.equal(pollsAfter(true, 19, 1), true, 'one is down, and one has left')
+  assert.equal(pollsAfter(false, 20, 2), false, 'there are no groups')
 })
 
 for (const [limit, counter] of [

@@ -103,7 +103,7 @@ export class Reads {
 
   constructor(init: ReadsInit) {
     this.#init = init
-    this.#hedging = new Hedging(init.options.hedgeLeastMs)
+    this.#hedging = new Hedging(init.options.hedgeLeastMs, init.waitMs)
   }
 
   /** Reads the object from a quorum. Answered by the effect `reconciled` or `unread`. */
@@ -173,6 +173,8 @@ export class Reads {
     for (const read of this.#deadlines.due(now)) {
       // If this node itself was paused, the request has no time left for another replica.
       if (read.quorumRead?.phase !== 'reading' || now >= read.until) continue
+      for (const [node, answer] of read.quorumRead.answers)
+        if (answer === undefined) this.#responseTimes.overdue(node)
       if (!this.#hedging.hedge()) continue
       this.#init.counts.add('readsHedged')
       this.#ask(read, read.quorumRead.late())

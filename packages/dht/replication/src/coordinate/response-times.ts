@@ -16,18 +16,20 @@ const HEDGE_BURST = 10
 
 /**
  * When to hedge a request, that is, to ask a second node because the first is late: after the 95th percentile of recent answers
- * (Dean and Barroso, "The Tail at Scale", 2013). Under overload everything is late, and hedging must not add to the load. So hedges are
- * rate-limited.
+ * (Dean and Barroso, "The Tail at Scale", 2013). Under overload everything is late, and hedging must not add to the load. So the time
+ * for which an answer may wait for this node's own CPU is added, and hedges are rate-limited.
  */
 export class Hedging {
   readonly #minMs: Millis
+  readonly #waitMs: () => Millis
   readonly #recent: Millis[] = []
   #answers = 0
   #p95: Millis | undefined
   #hedgeTokens = HEDGE_BURST
 
-  /** @param minMs an answer that takes no longer than this is never late */
-  constructor(minMs: Millis) {
+  /** @param minMs an answer that takes no longer than this is never late @param waitMs the node's load */
+  constructor(minMs: Millis, waitMs = (): Millis => 0) {
+    this.#waitMs = waitMs
     this.#minMs = minMs
   }
 
@@ -42,7 +44,7 @@ export class Hedging {
   /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
   begin(): Millis | undefined {
     this.#hedgeTokens = Math.min(HEDGE_BURST, this.#hedgeTokens + 1 / REQUESTS_PER_HEDGE)
-    return this.#p95 === undefined ? undefined : Math.max(this.#minMs, this.#p95)
+    return this.#p95 === undefined ? undefined : Math.max(this.#minMs, this.#p95) + this.#waitMs()
   }
 
   /** Whether one more request may be hedged now. If so, the hedge is charged to the rate limit. */
@@ -67,9 +69,16 @@ const NODES_REMEMBERED = 1_024
  */
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)
+  readonly #overdue = new LruMap<NodeId, true>(NODES_REMEMBERED)
+
+  /** An answer of the node is late. The node is asked last until it answers, so reads avoid a paused node long before it counts as down. */
+  overdue(node: NodeId): void {
+    this.#overdue.set(node, true)
+  }
 
   /** The node answered after `ms`, or timed out then. */
   answered(node: NodeId, ms: Millis): void {
+    this.#overdue.delete(node)
     const known = this.#smoothed.get(node)
     this.#smoothed.set(node, known === undefined ? ms : known + LATEST_WEIGHT * (ms - known))
   }
@@ -85,6 +94,7 @@ export class ResponseTimes {
 
   // A higher rank means about twice the response time.
   #rank(node: NodeId): number {
+    if (this.#overdue.peek(node)) return Number.MAX_SAFE_INTEGER
     const ms = this.#smoothed.get(node) ?? 0
     return Math.floor(Math.log2(NOISE_MS + ms))
   }

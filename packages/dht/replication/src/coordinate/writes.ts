@@ -85,7 +85,7 @@ export class Writes {
   constructor(init: WritesInit) {
     this.#init = init
     this.lateCopies = new LateCopies(init)
-    this.#hedging = new Hedging(init.options.hedgeLeastMs)
+    this.#hedging = new Hedging(init.options.hedgeLeastMs, init.waitMs)
   }
 
   /** Writes to a quorum. Answered by the effect `committed` or `uncommitted`. */

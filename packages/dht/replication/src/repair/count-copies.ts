@@ -13,7 +13,7 @@
 // lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
 import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
-import { partsOf, type Sum, sameSum } from '../replica/hash-tree.ts'
+import { type Sum, sameSum } from '../replica/hash-tree.ts'
 import { countStuck, listBusyCells } from './busy-cells.ts'
 import type { Cell, CopyCount, ShortCell } from './copy-count.ts'
 import { compareSums } from './queries.ts'
@@ -23,14 +23,15 @@ const CELL_BITS = 12
 
 /** Other nodes are asked about regions of 16 cells, because the answer has the sums of a region's 16 parts. */
 const QUERY_BITS = 8
+const CELLS_OF_REGION = 2 ** (CELL_BITS - QUERY_BITS)
 
 /** A key range with its homes, for the objects with N = `n`. */
 interface RangeForN extends Range {
   readonly n: number
 }
 
-/** The sums of one node for one N, by region, where they differ from those of this node. */
-type Sums = ReadonlyMap<Region, Sum>
+/** The sums of one node's cells for one N, in each region that differs from this node's. */
+type Sums = ReadonlyMap<Region, readonly Sum[]>
 const NO_DIFFERENCES: Sums = new Map()
 
 /** @param before the cells of the last count */
@@ -56,7 +57,7 @@ export function countCopies(
     const { found, ...totals } = compareCells(init, parts, answers, down)
     const busy = found.filter((cell) => hasMovedOn(cell, before?.get(cellName(cell))))
     listBusyCells(init, busy, (listed) => {
-      const cells = found.map((cell) => ({ ...cell, differing: listed.get(cell) }))
+      const cells = found.map((cell) => (listed.has(cell) ? { ...cell, differing: listed.get(cell) } : cell))
       done({ ...totals, ...tallyMissing(before === undefined ? cells : stillShort(cells, before)) })
     })
   }
@@ -93,7 +94,7 @@ function sumsAt(
   regions: readonly Region[],
   done: (sums: Sums | undefined) => void
 ): void {
-  const sums = new Map<Region, Sum>()
+  const sums = new Map<Region, readonly Sum[]>()
   const askFrom = (at: number): void => {
     const batch = regions.slice(at, at + COMPARED_REGIONS)
     if (batch.length === 0) return done(sums)
@@ -103,7 +104,7 @@ function sumsAt(
         const theirs = parts[index] as Sum[]
         // No sums means that they equal this node's.
         if (theirs.length === 0) continue
-        for (const [part, cell] of partsOf(region).entries()) sums.set(cell, theirs[part] as Sum)
+        sums.set(region, theirs)
       }
       askFrom(at + COMPARED_REGIONS)
     })
@@ -126,18 +127,21 @@ function compareCells(
     theirs: readonly (Sums | undefined)[]
   ): void => {
     const here = trees.tree(n).sum(region)
-    const sums = theirs.map((sums) => sums && (sums.get(region) ?? here))
+    const queried = Math.floor(region / CELLS_OF_REGION)
+    const sums = theirs.map((sums) => sums && (sums.get(queried)?.[region % CELLS_OF_REGION] ?? here))
     const fullest = fullestOf(sums)
     const isSilent = homes.some((home, at) => sums[at] === undefined && !down.has(home))
     if (fullest === undefined || isSilent) unknown++
     if (fullest === undefined || fullest.count === 0) return
     objects += fullest.count
-    const gaps = Array.from({ length: n }, (_, at) => {
-      const [sum, home] = [sums[at], homes[at]]
-      if (sum !== undefined) return missingCopies(sum, fullest)
+    const gaps: number[] = []
+    for (let at = 0; at < n; at++) {
+      const sum = sums[at]
+      const home = homes[at]
+      if (sum !== undefined) gaps.push(missingCopies(sum, fullest))
       // A home that is up but did not answer counts as complete.
-      return home === undefined || down.has(home) ? fullest.count : 0
-    })
+      else gaps.push(home === undefined || down.has(home) ? fullest.count : 0)
+    }
     if (gaps.some((gap) => gap > 0)) found.push({ region, n, homes, objects: fullest.count, sums, gaps })
   }
   for (const part of parts) {
@@ -203,6 +207,7 @@ function tallyMissing(cells: readonly ShortCell[]): Omit<CopyCount, 'objects' | 
 /** The sum with the most copies. On a tie, the one that most homes have. */
 function fullestOf(sums: readonly (Sum | undefined)[]): Sum | undefined {
   const known = sums.filter((sum) => sum !== undefined)
+  if (known.every((sum) => sameSum(sum, known[0] as Sum))) return known[0]
   const max = Math.max(...known.map(({ count }) => count))
   const full = known.filter(({ count }) => count === max)
   const votes = full.map((sum) => full.filter((other) => sameSum(sum, other)).length)

@@ -45,6 +45,11 @@ export class Vigil {
     if (this.#silent.delete(node)) this.#init.homeRanges.up(node, now)
   }
 
+  /** This node has fallen behind, so answers may be waiting unread. */
+  lostTime(ms: Millis): void {
+    if (this.#isAwaiting) this.#nextAt += ms
+  }
+
   deadline(): Deadline | undefined {
     return this.#watched.length === 0 ? undefined : { at: this.#nextAt, reason: 'watch the neighbours' }
   }

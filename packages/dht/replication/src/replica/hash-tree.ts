@@ -67,7 +67,9 @@ export class HashTree {
       if (group === 0) return { high: 0, low: 0, count: 0 }
     }
     const slab = this.#slab(group)
-    let [high, low, count] = [0, 0, 0]
+    let high = 0
+    let low = 0
+    let count = 0
     for (let child = from; child < from + width; child++) {
       const word = wordOf(group, child)
       high ^= slab[word] as number
@@ -110,7 +112,9 @@ export function partsOf(region: Region): Region[] {
   const bits = regionBits(region)
   if (bits >= REGION_BITS) return []
   const length = 1 << (LEVEL_BITS - (bits % LEVEL_BITS))
-  return Array.from({ length }, (_, part) => region * length + part)
+  const parts: Region[] = []
+  for (let part = 0; part < length; part++) parts.push(region * length + part)
+  return parts
 }
 
 export function sameSum(a: Sum, b: Sum): boolean {

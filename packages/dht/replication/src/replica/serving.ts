@@ -18,13 +18,13 @@ import {
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
 import { HOMES_MISSING, homesMissing, type MissingHomes } from '../repair/missing-homes.ts'
-import { BackgroundQueue, type ThrottleInit } from '../throttle.ts'
+import { BackgroundQueue } from '../throttle.ts'
 import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
 import type { Roles } from './roles.ts'
 import type { Senders } from './senders.ts'
 
-export interface ServingInit extends BackgroundParts, Pick<ThrottleInit, 'inFlight'> {
+export interface ServingInit extends BackgroundParts {
   readonly roles: Roles
   readonly senders: Senders
   readonly handoff: Handoff

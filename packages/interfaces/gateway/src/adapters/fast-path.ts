@@ -166,6 +166,7 @@ async function serve(
         connection: socket,
         isVisitor: credential.isVisitor,
         requireRight: credential.requireRight,
+        isGone: () => isGone(socket),
         signal
       }
       send(endpoint, response, id, await route.answer(call))

@@ -122,6 +122,7 @@ function toCall(reply: FastifyReply, about: RouteDescription, { tokens }: Endpoi
     connection: request.socket,
     isVisitor,
     requireRight,
+    isGone: () => isGone(request.socket),
     signal: () => disconnectSignal(reply.raw)
   }
 }

@@ -231,7 +231,8 @@ export class Session {
     checkPublic(endpoint, right)
   }
 
-  #toCall({ id, signal }: Pending, match: Match, query: string, message: Message): Call {
+  #toCall(pending: Pending, match: Match, query: string, message: Message): Call {
+    const { id, signal } = pending
     const { about } = match.route
     const { method = 'GET', body, envelope } = message
     const { bytes } = bodyLimitOf(match.route)
@@ -252,6 +253,7 @@ export class Session {
       body,
       address: this.#opening.address,
       connection: this,
+      isGone: () => pending.isCancelled || !this.#outbox.isOpen,
       pauseReading: this.#pauseReading,
       socket: { request: id, rooms: this.#rooms },
       isVisitor: this.#isVisitor,

@@ -1,10 +1,15 @@
-// Measures the lag of the event loop: how late a timer fires. Node's own monitor reports the whole time between two samples, so an idle
-// process would show the sampling interval as its lag.
+// The metrics of the node's load meter (dht/clock/src/load.ts). Node's own monitor of the event loop is not used: it reports the whole time between two
+// samples, so an idle process would show the sampling interval as its lag.
 import { createHistogram } from 'node:perf_hooks'
-import { steadyMs } from '@halley/clock'
+import type { LoadMeter } from '@halley/clock/load'
+import type { MetricTable } from './metrics.ts'
 
-/** Node's default of 10 ms would cost an idle node 0.25 % of a core. */
-const SAMPLE_MS = 200
+export const LOAD_METRICS: MetricTable<LoadMeter> = {
+  halley_cpu_wait_seconds: {
+    help: 'How long work waits for the CPU of this node, including queued requests and connections that it has yet to accept.',
+    read: ({ waitMs }) => waitMs / 1_000
+  }
+}
 
 /** In seconds. */
 export type LagSummary = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p50' | 'p90' | 'p99', number>>
@@ -12,16 +17,9 @@ export type LagSummary = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p5
 export class Lag {
   readonly #micros = createHistogram()
 
-  /** @returns a function that stops the sampling */
-  begin(): () => void {
-    let dueMs = steadyMs() + SAMPLE_MS
-    const timer = setInterval(() => {
-      const nowMs = steadyMs()
-      // The histogram takes only positive integers.
-      this.#micros.record(Math.max(1, Math.round((nowMs - dueMs) * 1_000)))
-      dueMs = nowMs + SAMPLE_MS
-    }, SAMPLE_MS).unref()
-    return () => clearInterval(timer)
+  record(lateMs: number): void {
+    // The histogram takes only positive integers.
+    this.#micros.record(Math.max(1, Math.round(lateMs * 1_000)))
   }
 
   /** Summarises the samples since the last call. */

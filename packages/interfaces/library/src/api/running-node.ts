@@ -3,6 +3,7 @@
 
 import { type Activity, objectOf, queriesOf, type Releases, workflowOf } from '@halley/classes'
 import { guarded, wallMs } from '@halley/clock'
+import type { Metered } from '@halley/clock/load'
 import type { Client, Counters, ExportPage, Logs, OwnedEntries, SignIn } from '@halley/local-client'
 import {
   checked,
@@ -27,6 +28,7 @@ import { Linter } from './linter.ts'
 import { type OperatedParts, operating } from './operating.ts'
 
 interface Parts extends Omit<OperatedParts, 'records' | 'addressesOf' | 'startedAt'> {
+  readonly driver: Metered
   readonly client: Client
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
@@ -41,7 +43,7 @@ interface Parts extends Omit<OperatedParts, 'records' | 'addressesOf' | 'started
   readonly close: (leave?: boolean) => Promise<void>
 }
 
-export function runningNode(parts: Parts): HalleyNode & CopyChecksums {
+export function runningNode(parts: Parts): HalleyNode & CopyChecksums & Metered {
   const { client, classes, network, node, storage, requests, health, close } = parts
   const operated = operating({
     ...parts,
@@ -102,6 +104,7 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums {
     repair: (key) => checkedAsync(() => requests.repair(key === undefined ? undefined : parseKey(key))),
     copy: () => storage.copy(),
     copyChecksum: (key) => copyChecksum(storage, key),
+    load: parts.driver.load,
     compact: () => compact(parts),
     departed: requests.gone,
     stop(options) {

@@ -26,7 +26,6 @@ export class Alarm {
   readonly #timed: Timed
   readonly #fire: () => void
   readonly #beforeLookup: () => void
-  readonly #stalled: () => void
   #lookup: NodeJS.Immediate | undefined
   /** When the pending lookup of the deadline was scheduled. That was in this iteration of the event loop. */
   #lookupSince = 0
@@ -35,12 +34,8 @@ export class Alarm {
   /** When the running timer fires. */
   #firesAt = 0
 
-  /**
-   * @param beforeLookup is called at the end of each iteration of the event loop in which `check` was called
-   * @param stalled is called after a stall of the event loop, before the alarm fires
-   */
-  constructor(timed: Timed, fire: () => void, beforeLookup = (): void => {}, stalled = (): void => {}) {
-    this.#stalled = stalled
+  /** @param beforeLookup is called at the end of each iteration of the event loop in which `check` was called */
+  constructor(timed: Timed, fire: () => void, beforeLookup = (): void => {}) {
     this.#beforeLookup = beforeLookup
     this.#timed = timed
     this.#fire = fire
@@ -55,7 +50,6 @@ export class Alarm {
 
   readonly #lookUp = (): void => {
     this.#beforeLookup()
-    if (steadyNow() - this.#lookupSince >= STALL_MS) this.#stalled()
     this.#lookup = undefined
     this.#set(this.#timed.deadline()?.at)
   }
@@ -89,9 +83,7 @@ export class Alarm {
     this.#handle = undefined
     if (this.#at === undefined) return
     if (steadyNow() < this.#at) return this.#start(this.#at)
-    const waitedSince = this.#lookup === undefined ? this.#at : Math.min(this.#at, this.#lookupSince)
     this.#at = undefined
-    if (steadyNow() - waitedSince >= STALL_MS) this.#stalled()
     this.#fire()
   }
 
@@ -103,9 +95,6 @@ export class Alarm {
 
 /** An iteration of the event loop that lasts longer than this starves timers and sockets. */
 const LATE_MS = 20
-
-/** An RPC takes about four iterations of the event loop. With iterations this long, its timeout says nothing about the peer. */
-const STALL_MS = 200
 
 /**
  * Detects that the process was paused: it was stopped or swapped out, or its machine was paused.

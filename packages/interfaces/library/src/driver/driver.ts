@@ -7,6 +7,7 @@
 
 import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { guarded, steadyMs, wallMs } from '@halley/clock'
+import { LoadMeter } from '@halley/clock/load'
 import { type RequestName, STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
 import {
   bareKey,
@@ -98,6 +99,9 @@ const NODES_MISSING: ReadonlySet<string> = new Set([
 ])
 
 export class Driver {
+  readonly load = new LoadMeter(() => this.#init.node.countRefusal())
+  /** The wait that the cores were last told. */
+  #toldWaitMs = 0
   readonly #init: DriverInit
   #network: Network | undefined
   readonly #inputs = new InputQueue()
@@ -137,13 +141,24 @@ export class Driver {
   constructor(init: DriverInit) {
     this.#init = init
     this.#tracer = new RequestTracer(init.log)
-    this.#alarm = new Alarm(
-      init.node,
-      () => this.feed({ type: 'time.reached' }),
-      () => this.#endTurn(),
-      () => this.feed({ type: 'peer.delayed' })
-    )
-    this.#stopWatchingClock = watchWallClock(() => this.feed({ type: 'time.reached' }))
+    this.#alarm = new Alarm(init.node, this.#timeReached, () => this.#endTurn())
+    this.#stopWatchingClock = watchWallClock(this.#timeReached)
+    this.load.onSample((lateMs) => this.#tellLoad(lateMs))
+  }
+
+  // The cores learn of the time that the node has lost before they judge their timeouts.
+  readonly #timeReached = (): void => {
+    this.load.catchUp()
+    this.feed({ type: 'time.reached' })
+  }
+
+  /** Small changes are not worth a step of the cores. */
+  #tellLoad(lateMs: number): void {
+    const waitMs = Math.max(0, Math.floor(this.load.waitMs - TIMER_NOISE_MS))
+    const lostMs = lateMs < LOST_MS ? 0 : Math.ceil(lateMs)
+    if (lostMs === 0 && Math.abs(waitMs - this.#toldWaitMs) <= this.#toldWaitMs / 2) return
+    this.#toldWaitMs = waitMs
+    this.feed({ type: 'node.load', waitMs, lostMs })
   }
 
   /** Callbacks for the network. Create the network with them, then pass it to `start`. */
@@ -304,6 +319,7 @@ export class Driver {
   /** Ignores all further inputs. Clients that still wait get the failure STOPPING, with an unknown outcome if they may have had an effect. */
   async stop(): Promise<void> {
     this.#stopped = true
+    this.load.stop()
     this.#alarm.stop()
     this.#pauseDetector.stop()
     this.#stopWatchingClock()
@@ -412,7 +428,10 @@ export class Driver {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
         const tracedRequest = this.#tracer.take(next)
         this.#isMidTurn = next !== END_OF_TURN
-        if (!isUpkeep(next)) this.onActivity?.()
+        if (!isUpkeep(next)) {
+          this.load.wake()
+          this.onActivity?.()
+        }
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs(), this.#isMidTurn))
           this.#execute(effect, this.#network, tracedRequest)
       }
@@ -590,8 +609,14 @@ const UPKEEP: ReadonlySet<Message['type']> = new Set(['ping', 'pong', 'compare',
 
 function isUpkeep(input: Input): boolean {
   if (input.type === 'message.received') return UPKEEP.has(input.message.type)
-  return input === END_OF_TURN || input.type === 'time.reached'
+  return input === END_OF_TURN || input.type === 'time.reached' || input.type === 'node.load'
 }
+
+/** Even the timers of an idle process are this late. */
+const TIMER_NOISE_MS = 2
+
+/** Shorter delays are normal on a node that works, and the timeouts allow for them. */
+const LOST_MS = 20
 
 /** While a peer's answers are late, the node is told at most this often. */
 const PROGRESS_MS = 200

@@ -25,6 +25,8 @@ export class Copies {
   #history: { readonly at: Millis; readonly missing: number }[] = []
   /** The result of the last count. Undefined if there has been none yet. */
   last: CopiesView | undefined
+  /** How long the last count took, without its recounts. */
+  tookMs: Millis = 0
 
   constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, clock = MACHINE_CLOCK) {
     this.#clock = clock
@@ -43,6 +45,7 @@ export class Copies {
   async #count(): Promise<CopiesView> {
     const since = this.#clock.steady()
     let count = await this.#requests.count()
+    this.tookMs = this.#clock.steady() - since
     if (count.short.length > 0) count = await this.#recount(count)
     // A busy object is judged by comparing two listings of its copies. The recount has made only the first, so one more is needed.
     if (count.cells.values().some(({ differing }) => differing !== undefined))
@@ -99,6 +102,12 @@ const COUNT_WHILE_MISSING_MS = 10_000
 const COUNT_SOON_MS = 2_000
 const COUNT_AT_REST_MS = 120_000
 
+/** The average time between the counts of two nodes, when they are spread. */
+const COUNT_SPACING_MS = 10_000
+
+/** After a count, the cluster rests for this multiple of its duration, up to COUNT_SPACING_MS. */
+const REST_FACTOR = 50
+
 /**
  * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon after a node has come or gone. If the
  * last count found all copies and this node has written none since, the result is kept for two minutes, because counting is a large part of
@@ -110,6 +119,8 @@ export class CountTimes {
   #writes = 0
   /** Until when the last count holds if there are no writes. */
   #holdsUntil: Millis = 0
+  /** A node that serves requests does not count before this time. */
+  #restsUntil: Millis = 0
   #peers = 0
   #hasBegun = false
   readonly #jitter: () => number
@@ -118,9 +129,13 @@ export class CountTimes {
     this.#jitter = jitter
   }
 
-  /** Nodes that come and go may change the number of copies. */
-  changed(now: Millis): void {
-    this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS)
+  /**
+   * Nodes that come and go may change the number of copies. All nodes see that at once, and each count asks all of them. So if there are many, and
+   * they have work to do, they spread their counts.
+   */
+  changed(now: Millis, isWorking = false): void {
+    const spreadMs = isWorking && this.#peers > FEW_PEERS ? this.#peers * COUNT_SPACING_MS : 0
+    this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS + spreadMs * this.#jitter())
     this.#holdsUntil = 0
   }
 
@@ -142,6 +157,11 @@ export class CountTimes {
     return now >= this.#nextAt && (writes !== this.#writes || now >= this.#holdsUntil)
   }
 
+  /** Whether a node that serves requests has to wait, so that counting takes only a small part of its time. */
+  isResting(now: Millis): boolean {
+    return now < this.#restsUntil
+  }
+
   begun(writes: number): void {
     this.#hasBegun = true
     this.#writes = writes
@@ -149,7 +169,9 @@ export class CountTimes {
   }
 
   /** @param peers how many other nodes are known */
-  ended(copies: Shortage, now: Millis, peers = 0): void {
+  ended(copies: Shortage, now: Millis, peers = 0, tookMs = 0): void {
+    // Each peer's counts cost this node about as much as its own.
+    this.#restsUntil = now + Math.min(COUNT_SPACING_MS, REST_FACTOR * tookMs) * (peers + 1)
     this.#peers = peers
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0

@@ -233,7 +233,8 @@ export class EventMonitor {
       kind: 'trouble',
       message: `${name} grows: ${what}`,
       remedy: remedy.join('. ') || `Watch ${name} in "halley status"`,
-      details: { counter: name }
+      details: { counter: name },
+      repeats: name === 'busyClients' ? ['overloaded'] : []
     }
     this.#track(name, isGrowing ? found : undefined, now, {
       isCounted: true,

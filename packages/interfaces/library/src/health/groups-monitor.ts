@@ -3,10 +3,13 @@
 //
 // A status poll unquiesces idle groups, so a scrape of the metrics never starts one, and a healthy cluster is not polled. A group loses its
 // majority only when nodes go. So the node polls when a peer has come or gone, and repeats that while some group does not serve.
+//
+// A poll asks up to twenty nodes, and all nodes see the same peer go. So among many nodes, a change starts a poll only if it can have cost a majority.
 import type { Millis } from '@halley/model'
-import type { GroupView } from '@halley/request-path'
+import { failuresSurvived, type GroupView } from '@halley/request-path'
 import type { GroupCounts } from '../api/api.ts'
 import { FEW_PEERS } from './copies.ts'
+import { downOf } from './diagnosis.ts'
 import type { Snapshot } from './snapshot.ts'
 
 /** The shortest time between the starts of two automatic polls. */
@@ -33,6 +36,12 @@ export class GroupsMonitor {
   #peers = new Set<string>()
   #changedAt = Number.NEGATIVE_INFINITY
   #firstCheckAt: Millis | undefined
+  readonly #jitter: number
+
+  /** @param jitter from 0 to 1. It keeps many nodes that were started together from polling together */
+  constructor(jitter = 0) {
+    this.#jitter = jitter
+  }
 
   get unavailable(): number {
     const { forming, electing, lost } = this.counts
@@ -46,7 +55,7 @@ export class GroupsMonitor {
    * @param groups their number
    */
   begins(
-    { peers, leaderless = 0 }: Pick<Snapshot, 'peers' | 'leaderless'>,
+    { peers, leaderless = 0, quorum }: Pick<Snapshot, 'peers' | 'leaderless'> & Partial<Snapshot>,
     hasGroups: boolean,
     now: Millis,
     groups = 0
@@ -56,14 +65,18 @@ export class GroupsMonitor {
       const before = this.#peers
       this.#seen = peers
       this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
-      const hasGone = !before.isSubsetOf(this.#peers)
-      const hasCome = !this.#peers.isSubsetOf(before)
-      // Peers that know of groups say so when they connect. So among many nodes, a node without groups does not poll for a join.
-      if (hasGone || (hasCome && (hasGroups || peers.length <= FEW_PEERS))) this.#changedAt = now
+      const gone = before.difference(this.#peers)
+      const hasChanged = gone.size > 0 || !this.#peers.isSubsetOf(before)
+      const missing = gone.union(new Set(downOf({ peers })))
+      // Peers that know of groups say so when they connect, so a node without groups has nothing to find out.
+      const mayHaveCostMajority =
+        hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)
+      if (peers.length <= FEW_PEERS ? hasChanged : mayHaveCostMajority) this.#changedAt = now
     }
     this.#firstCheckAt ??= now
     const isStale = this.#polledAt < this.#changedAt + NOTICE_MS
-    const discoveryMs = DISCOVERY_MS * Math.max(1, peers.length / FEW_PEERS)
+    const stretch = peers.length > FEW_PEERS ? (peers.length / FEW_PEERS) * (1 + this.#jitter) : 1
+    const discoveryMs = DISCOVERY_MS * stretch
     // Among many peers, even the first poll for discovery waits a whole interval.
     const since = peers.length > FEW_PEERS ? Math.max(this.#polledAt, this.#firstCheckAt) : this.#polledAt
     const mayBeInTrouble = leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)

@@ -6,6 +6,7 @@
 //
 // `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
 // Every report is derived from a list of findings (findings.ts).
+import type { LoadMeter } from '@halley/clock/load'
 import { type Counters, HalleyError } from '@halley/local-client'
 import { defined, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
@@ -38,6 +39,10 @@ const CHECK_MS = 2_000
 /** The checks stop when nothing has happened for this long. Then one runs at this interval, because counts of copies fall due without an event. */
 const REST_MS = 20_000
 
+/** While a node serves requests that wait BUSY_MS for its CPU, it postpones the checks that ask other nodes, by at most POSTPONED_MS. */
+const BUSY_MS = 20
+const POSTPONED_MS = 30_000
+
 /**
  * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
  * rotation.
@@ -57,6 +62,8 @@ interface MonitoredNode {
   readonly isOpen: () => boolean
   /** Absent in the test network. */
   readonly lacksDescriptors?: () => boolean
+  /** Absent in the test network. */
+  readonly load?: LoadMeter
   readonly counters: Counters
   readonly quorum: Quorum
   readonly isStrict: boolean
@@ -84,7 +91,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   readonly #lost = new Set<string>()
   #monitored: MonitoredNode | undefined
   readonly #countSchedule: CountTimes
-  readonly #groups = new GroupsMonitor()
+  readonly #groups: GroupsMonitor
   /** Cache of the peers that store, valid while the network's revision is the same. With many peers, listing them was a quarter of an idle node's work. */
   #homes:
     | {
@@ -100,6 +107,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   #quietChecks = 0
   /** The used share of the storage limit at the last check. */
   #storageUsed = 0
+  /** When a check last had the chance to ask other nodes. */
+  #askedAt = Number.NEGATIVE_INFINITY
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -108,6 +117,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   constructor(disk: Disk, log: (event: LogEvent) => void, clock = MACHINE_CLOCK) {
     this.clock = clock
     this.#countSchedule = new CountTimes(clock.jitter)
+    this.#groups = new GroupsMonitor(clock.jitter())
     this.disk = disk
     this.refusals = new Refusals(disk, clock.steady)
     this.log = (entry) => {
@@ -116,7 +126,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     }
     this.#monitor = new EventMonitor((entry) => {
       if (entry.event === 'node-joined') this.#countSchedule.joined(this.clock.steady())
-      else if (entry.event.startsWith('node-')) this.#countSchedule.changed(this.clock.steady())
+      else if (entry.event.startsWith('node-'))
+        this.#countSchedule.changed(this.clock.steady(), this.#monitored?.node.isServing)
       this.log(entry)
     })
   }
@@ -308,12 +319,20 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     this.#monitor.check(snapshot, now)
     if (monitored.watch === undefined || this.#monitor.isAlert) this.#wake()
     else if (++this.#quietChecks === REST_MS / CHECK_MS) this.#checkEvery(REST_MS)
+    void this.disk.tryAgain(now)
+    const isBusy = monitored.node.isServing && (snapshot.waitMs ?? 0) >= BUSY_MS
+    if (!isBusy || now - this.#askedAt >= POSTPONED_MS) this.#askOthers(monitored, snapshot, now)
+  }
+
+  /** Starts the status poll and the count of copies, if they are due. */
+  #askOthers(monitored: MonitoredNode, snapshot: Snapshot, now: Millis): void {
+    this.#askedAt = now
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
-    void this.disk.tryAgain(now)
     // For a count, a visiting node would dial every home that its lookups have asked. It does so only to see whether a shortage has ended.
     const isShort = snapshot.copies !== undefined && snapshot.copies.short.length > 0
     if (snapshot.isVisitor && !isShort && this.#homes?.all.some(({ idle }) => idle)) return
+    if (monitored.node.isServing && this.#countSchedule.isResting(now)) return
     if (this.#countSchedule.isDue(now, this.disk.copiesWritten, snapshot.peers.length))
       this.#count(monitored).catch(unlessStopping)
   }
@@ -327,7 +346,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 
   async #count({ copies, network }: MonitoredNode): Promise<void> {
     this.#countSchedule.begun(this.disk.copiesWritten)
-    this.#countSchedule.ended(await copies.check(), this.clock.steady(), network.peers().length)
+    const counted = await copies.check()
+    this.#countSchedule.ended(counted, this.clock.steady(), network.peers().length, copies.tookMs)
   }
 
   #quorumView({ node, network, quorum }: MonitoredNode): QuorumView {
@@ -370,6 +390,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       self: network.self,
       symptoms: node.stalls.bySymptom((peer) => view.peers.some(({ id }) => id === peer)),
       lacksDescriptors: monitored.lacksDescriptors?.(),
+      waitMs: monitored.load?.waitMs,
+      sinceRefusalMs: monitored.load?.sinceRefusalMs,
       isRing: node.membership !== undefined,
       isLeaving: node.membership?.leaving !== undefined,
       isStrict,

@@ -14,6 +14,10 @@ export const DOWN_MS = 2_000
 /** Other nodes of a new network may take this long to start. */
 const STARTUP_MS = 10_000
 
+/** A node is overloaded for REFUSING_MS after it has refused a request for lack of CPU, and while work waits OVERLOAD_WAIT_MS for its CPU. */
+const REFUSING_MS = 5_000
+const OVERLOAD_WAIT_MS = 1_000
+
 /** The share of the storage limit from which the node warns. */
 const NEARLY_FULL = 0.9
 
@@ -108,6 +112,24 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
       event: 'descriptors-free',
       message: `enough file descriptors are free again, after ${lasted}`
     })
+  },
+
+  overload: {
+    afterMs: DOWN_MS,
+    find({ waitMs = 0, sinceRefusalMs = Number.POSITIVE_INFINITY }) {
+      const isRefusing = sinceRefusalMs < REFUSING_MS
+      if (!isRefusing && waitMs < OVERLOAD_WAIT_MS) return undefined
+      const effect = isRefusing
+        ? 'it refuses some requests with BUSY'
+        : `work waits for ${showDuration(waitMs)}`
+      return {
+        kind: 'overloaded',
+        message: `this node is short of CPU: ${effect}`,
+        remedy: 'Add nodes, spread the clients over all of them, or give this one more CPU',
+        details: { waitMs: Math.round(waitMs) }
+      }
+    },
+    ends: (lasted) => ({ event: 'overload-over', message: `this node has enough CPU again, after ${lasted}` })
   },
 
   storage: {

@@ -23,6 +23,9 @@ export interface Snapshot {
   readonly symptoms?: Partial<Record<Symptom, readonly string[]>>
   /** Whether new connections of clients are closed, because file descriptors run short. */
   readonly lacksDescriptors?: boolean | undefined
+  /** How long work waits for the CPU, and the time since a request was last refused because of that. */
+  readonly waitMs?: Millis | undefined
+  readonly sinceRefusalMs?: Millis | undefined
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   /** The wall clock. Default: the machine's. */

@@ -140,7 +140,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     stores,
     addressBook
   }
-  closers.push(health.begin({ ...monitored, watch, lacksDescriptors }))
+  closers.push(health.begin({ ...monitored, watch, lacksDescriptors, load: driver.load }))
   let isLeaving = false
   const running = runningNode({
     ...opened,

@@ -1,0 +1,120 @@
+// Passes the requests for objects through the node's queue (dht/model/src/request-queue.ts), which holds them back or refuses them while the node is
+// short of CPU. Health checks, metrics and operators' requests bypass it, and so do requests that are meant to wait, such as watches.
+//
+// The queue can judge only the requests that it sees. So while connections have long waited to be accepted, accepting them takes precedence over
+// starting requests. A health check on a new connection then does not wait for the clients ahead of it to be served, either.
+import { steadyMs } from '@halley/clock'
+import type { LoadMeter } from '@halley/clock/load'
+import { RequestQueue, sourceOf } from '@halley/model'
+import { HalleyError } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { AcceptQueue } from '../connections/accept-queue.ts'
+import type { ConnectionCounts } from '../connections/connections.ts'
+import { pendingDisconnects } from '../event-loop.ts'
+import { needOf } from '../routes/description.ts'
+
+/** A node is behind if work has waited this long. */
+const BEHIND_MS = 250
+
+/** While accepting takes precedence, requests start once for this many windows of new connections. So a flood of those cannot stop the other clients. */
+const ACCEPTED_WINDOWS = 4
+
+/** Accepting takes no precedence once this share of `--http-connections` waits. A burst is better off in the kernel's queue than refused. */
+const WAITING_SHARE = 0.75
+
+// The errors are created once, because a stack trace would be a large part of a refusal's cost.
+const ERRORS = {
+  refused: new HalleyError('BUSY', 'this node gets more requests than its CPU can serve; nothing was done'),
+  gone: new HalleyError('BUSY', 'the client left while its request waited; nothing was done')
+}
+
+export class Overload {
+  readonly acceptQueue: AcceptQueue
+  readonly #load: LoadMeter
+  readonly #counts: ConnectionCounts
+  readonly #queue = new RequestQueue()
+  #isScheduled = false
+  #acceptedByLastStart = 0
+
+  constructor(load: LoadMeter, counts: ConnectionCounts) {
+    this.#load = load
+    this.#counts = counts
+    this.acceptQueue = new AcceptQueue(load)
+  }
+
+  /** Connects the queues to the meter. Returns a function that disconnects them. */
+  begin(): () => void {
+    const load = this.#load
+    const exclude = load.include(() => Math.max(this.acceptQueue.waitMs, this.#queue.waitMs(steadyMs())))
+    const stopSampling = load.onSample(() => {
+      this.#queue.sampled(load.lagMs, steadyMs())
+      this.#schedule()
+    })
+    return () => {
+      exclude()
+      stopSampling()
+    }
+  }
+
+  guard(route: Route): Route {
+    const { right, isForClass, isEndless, isJoin } = route.about
+    const isForObjects = right === 'read' || right === 'write' || isForClass
+    if (!isForObjects || isEndless || isJoin) return route
+    return { ...route, answer: (call) => this.#serve(route, call) }
+  }
+
+  async #serve(route: Route, call: Call): Promise<Answer> {
+    // The adapters check the client of every write. That of a read is checked only after a wait, because it may merely have closed its sending side.
+    if (route.method === 'GET' && (this.#isAcceptingLate || this.#load.unreadMs >= BEHIND_MS)) {
+      await pendingDisconnects()
+      if (call.isGone?.()) throw ERRORS.gone
+    }
+    if (call.query !== '' && needOf(route.about, call.query, call.params).isWaiting) return route.answer(call)
+    const ended = this.#tryStart() ?? (await this.#wait(call))
+    try {
+      return await route.answer(call)
+    } finally {
+      ended()
+      this.#schedule()
+    }
+  }
+
+  get #isAcceptingLate(): boolean {
+    return this.acceptQueue.waitMs >= BEHIND_MS
+  }
+
+  #tryStart(): (() => void) | undefined {
+    return this.#isAcceptingLate ? undefined : this.#queue.tryStart(steadyMs())
+  }
+
+  /** Resolves when the request may start, to the function to call at its end. @throws HalleyError BUSY */
+  #wait({ address, connection, isGone = () => false }: Call): Promise<() => void> {
+    const { promise, resolve: start, reject } = Promise.withResolvers<() => void>()
+    const drop = (why: keyof typeof ERRORS): void => {
+      if (why === 'refused') this.#load.refused()
+      reject(ERRORS[why])
+    }
+    this.#queue.add({ source: sourceOf(address), connection, isGone, start, drop }, steadyMs())
+    this.#schedule()
+    return promise
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#queue.size === 0) return
+    this.#isScheduled = true
+    this.#load.wake()
+    setImmediate(this.#advance)
+  }
+
+  readonly #advance = (): void => {
+    const queue = this.#queue
+    const { accepted } = this.acceptQueue
+    this.#isScheduled = false
+    if (this.#isAcceptingLate) {
+      if (queue.size >= WAITING_SHARE * this.#counts.allowed) queue.overflowed(steadyMs())
+      else if (accepted - this.#acceptedByLastStart < ACCEPTED_WINDOWS * queue.window) return this.#schedule()
+    }
+    this.#acceptedByLastStart = accepted
+    queue.advance()
+  }
+}
