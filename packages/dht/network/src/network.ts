@@ -21,7 +21,7 @@ import { UdpPorts } from './datagrams/ports.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
-import { onBytesOf } from './libp2p/heartbeats.ts'
+import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
@@ -35,6 +35,7 @@ import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
 import { IdleConnections } from './peers/idle.ts'
 import { machineOf } from './peers/machine.ts'
+import { Pauses } from './peers/pauses.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
 import { Silence } from './peers/silence.ts'
@@ -300,8 +301,20 @@ class Libp2pNetwork implements Network {
     this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
     inbound.watch(host, this.#gate)
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
+    const pauses = new Pauses({
+      addressesOf: (peer) => this.#roster.get(peer)?.addresses ?? [],
+      onPaused: (peer) => {
+        this.#changed()
+        this.#presence.paused(peer)
+      },
+      onResumed: (peer) => {
+        this.#changed()
+        this.#presence.resumed(peer)
+      }
+    })
+    sendHeartbeats(host, tuning, pauses.timer)
     // Closes the connections to a peer that is sent frames, and answers nothing.
-    this.#silence = new Silence(host, tuning.dialTimeoutMs)
+    this.#silence = new Silence(host, tuning.dialTimeoutMs, pauses)
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
       const delayed = (): void => events.onDelayed?.(peer)
@@ -588,7 +601,7 @@ class Libp2pNetwork implements Network {
         relayed: relayed || undefined,
         rttMs: rtts.get(id)
       })
-      return { id, addresses, connected: connected || idle, ...optional }
+      return { id, addresses, connected: (connected && !this.#presence.isPaused(id)) || idle, ...optional }
     }
     const inRoster = [...this.#roster.all()].map((peer) => view(peer.id, peer.addresses, peer.connected))
     const others = this.#presence.connected().filter((id) => !this.#roster.has(id))

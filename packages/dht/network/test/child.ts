@@ -7,6 +7,7 @@ export interface Child {
   readonly addresses: string[]
   kill(): void
   pause(): void
+  resume(): void
 }
 
 export async function startEcho(bootstrap: readonly string[]): Promise<Child> {
@@ -15,6 +16,7 @@ export async function startEcho(bootstrap: readonly string[]): Promise<Child> {
   return {
     ...JSON.parse(await echo.says('{')),
     kill: () => void echo.child.kill('SIGKILL'),
-    pause: () => void echo.child.kill('SIGSTOP')
+    pause: () => void echo.child.kill('SIGSTOP'),
+    resume: () => void echo.child.kill('SIGCONT')
   }
 }

@@ -206,15 +206,20 @@ describe('a peer', () => {
     await until(() => isStarted, 'the start', 40_000)
   })
 
-  it('that frames are sent to is given up when it falls silent, without waiting for the regular ping', async (t) => {
+  it('that frames are sent to is lost when it is paused, without waiting for the regular ping, and resumes on the same connection', async (t) => {
     const recorder = new Recorder()
     const node = await startNode(recorder, { heartbeatMs: 600_000 })
     const paused = await startEcho(node.addresses())
     t.after(() => paused.kill())
     await recorder.until('the peer', () => recorder.connected.has(paused.id))
+    const [connection] = node.libp2p.getConnections()
     paused.pause()
     node.send(paused.id, bytes('?'))
     await recorder.until('its loss', () => !recorder.connected.has(paused.id), 60_000)
+    assert.equal(node.peers()[0]?.connected, false)
+    paused.resume()
+    await recorder.until('its return', () => recorder.connected.has(paused.id))
+    assert.deepEqual([connection?.status, node.peers()[0]?.connected], ['open', true])
     await stop(node)
   })
 

@@ -25,7 +25,12 @@ const MEASURED_EVERY = 4
 /** A connection that has received this much carries more than small messages. It is a quarter of the smallest window. */
 const BULK_BYTES = 64 * 1024
 
-export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
+/** Times a silence on a connection. Returns a function that cancels the call of `giveUp`. */
+export type SilenceTimer = (connection: Connection, ms: number, giveUp: () => void) => () => void
+
+const PLAIN_TIMER: SilenceTimer = (_connection, ms, giveUp) => afterPatience(ms, giveUp)
+
+export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning, timer = PLAIN_TIMER): void {
   let connections = 0
   const isCrowded = (): boolean => connections > FEW_CONNECTIONS
   host.addEventListener('connection:close', () => connections--)
@@ -33,7 +38,7 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
     connections++
     const closed = new AbortController()
     connection.addEventListener('close', () => closed.abort(), { once: true })
-    beat(connection, tuning, isCrowded, closed.signal).catch((error: unknown) =>
+    beat(connection, tuning, isCrowded, closed.signal, timer).catch((error: unknown) =>
       connection.log('no more heartbeats - %e', error)
     )
     // A connection with bulk data gets an early ping, because yamux widens its flow-control windows only once it knows the round trip. Other connections do
@@ -48,7 +53,8 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
   })
 }
 
-interface CheckEvents {
+interface CheckOptions {
+  readonly timer?: SilenceTimer | undefined
   /** Called when anything arrives during the check. */
   readonly onBytes?: () => void
   /** Called just before this check closes the connection. */
@@ -59,10 +65,10 @@ interface CheckEvents {
 export async function checkAlive(
   connection: Connection,
   timeoutMs: number,
-  { onBytes, onDead }: CheckEvents = {}
+  { timer, onBytes, onDead }: CheckOptions = {}
 ): Promise<boolean> {
   try {
-    await ping(connection, timeoutMs, onBytes)
+    await ping(connection, timeoutMs, onBytes, timer)
     return true
   } catch (error) {
     if (connection.status === 'open') onDead?.()
@@ -76,10 +82,15 @@ export async function checkAlive(
  * behind the data of streams.
  * @param onBytes called when anything arrives meanwhile
  */
-export async function ping(connection: Connection, timeoutMs: number, onBytes?: () => void): Promise<void> {
+export async function ping(
+  connection: Connection,
+  timeoutMs: number,
+  onBytes?: () => void,
+  timer = PLAIN_TIMER
+): Promise<void> {
   const muxer = byTimeline.get(connection.timeline)?.muxer
   const silent = new AbortController()
-  const wait = () => afterPatience(timeoutMs, () => silent.abort(new Error('the connection is silent')))
+  const wait = () => timer(connection, timeoutMs, () => silent.abort(new Error('the connection is silent')))
   let cancel = wait()
   const heard = (): void => {
     cancel()
@@ -120,7 +131,8 @@ async function beat(
   connection: Connection,
   { heartbeatMs, dialTimeoutMs }: NetworkTuning,
   isCrowded: () => boolean,
-  signal: AbortSignal
+  signal: AbortSignal,
+  timer: SilenceTimer
 ): Promise<void> {
   let heardAt = steadyMs()
   let pingedAt = heardAt - heartbeatMs * Math.random()
@@ -134,7 +146,7 @@ async function beat(
     const now = steadyMs()
     if (now < dueAt) await pause(dueAt - now, undefined, { signal, ref: false })
     else {
-      const isAlive = await checkAlive(connection, dialTimeoutMs)
+      const isAlive = await checkAlive(connection, dialTimeoutMs, { timer })
       if (!isAlive) return
       pingedAt = steadyMs()
       connection.rtt = Math.round(pingedAt - now)

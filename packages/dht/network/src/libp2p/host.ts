@@ -23,7 +23,6 @@ import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { signingOnce } from './ciphers.ts'
 import { withHandler, withParts } from './components.ts'
 import { encrypter, NOISE_PROTOCOL } from './encrypter.ts'
-import { sendHeartbeats } from './heartbeats.ts'
 import { identifyServices } from './identify.ts'
 import { guardedMdns, withLastAddresses } from './interface-readers.ts'
 import { withLastPorts } from './last-ports.ts'
@@ -196,7 +195,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   })
   const expectPasserBy = limitPassersBy(host)
   findMovedPeers(host, (peer) => directory.has(peer))
-  sendHeartbeats(host, tuning)
   pushChanges(host)
   cancelAddressUpdate(host)
   return host

@@ -74,6 +74,8 @@ export class Presence {
   readonly #redialer: Redialer
   /** Connected, identified peers. The value is the agent string, or undefined if the peer does not speak Halley. */
   readonly #identified = new Map<NodeId, string | undefined>()
+  /** Those of them that were reported as lost, because they are paused (pauses.ts). */
+  readonly #paused = new Set<NodeId>()
   /** The addresses that the peer of each connection last reported. */
   readonly #addresses = new WeakMap<Connection, readonly string[]>()
   /** The connections of plain kad-dht nodes. They take part in lookups, but not in the roster. */
@@ -132,6 +134,22 @@ export class Presence {
 
   isVisitor(id: NodeId): boolean {
     return !this.#roster.has(id) && this.#gate.isVisitor(peerIdFromString(id))
+  }
+
+  isPaused(id: NodeId): boolean {
+    return this.#paused.has(id)
+  }
+
+  paused(id: NodeId): void {
+    if (this.#stopped || this.#identified.get(id) === undefined || this.isPaused(id)) return
+    this.#paused.add(id)
+    this.#parent.events.onDisconnected(id)
+  }
+
+  resumed(id: NodeId): void {
+    if (this.#stopped || !this.isPaused(id)) return
+    this.#paused.delete(id)
+    this.#parent.events.onConnected(id, this.#identified.get(id)!)
   }
 
   hasParted(id: NodeId): boolean {
@@ -351,6 +369,7 @@ export class Presence {
     // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
     if (this.#stopped || connection.status !== 'open') return
     const id = connection.remotePeer.toString()
+    this.resumed(id)
     const before = this.#identified.get(id)
     this.#identified.set(id, agent ?? before)
     for (const resolve of this.#awaitingIdentify.get(id) ?? []) resolve()
@@ -441,11 +460,12 @@ export class Presence {
 
   #onLost(id: NodeId): void {
     const agent = this.#identified.get(id)
+    const wasReported = this.#paused.delete(id)
     this.#identified.delete(id)
     if (this.#stopped) return
     this.#roster.lost(id, steadyMs())
     if (this.#parent.hasParted(id)) return this.#onParted(id)
-    if (agent !== undefined) this.#parent.events.onDisconnected(id)
+    if (agent !== undefined && !wasReported) this.#parent.events.onDisconnected(id)
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
     if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)

@@ -3,8 +3,9 @@
 // TCP doubles its pause after each retransmission. So a connection that has survived a partition of 15 s stays silent for up to 10 s more,
 // while a new one would work at once. The regular pings (libp2p/heartbeats.ts) are too rare to prevent that.
 import type { Connection, Libp2p } from '@libp2p/interface'
-import { checkAlive } from '../libp2p/heartbeats.ts'
+import { checkAlive, type SilenceTimer } from '../libp2p/heartbeats.ts'
 import type { NodeId } from '../port.ts'
+import type { Pauses } from './pauses.ts'
 
 /** Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled counts only once, so the peer is not blamed. */
 const TICKS = { checkBegins: 2, checkEnds: 9, perTimeout: 10 }
@@ -21,12 +22,14 @@ const ASKED = -2
 export class Silence {
   readonly #host: Libp2p
   readonly #timeoutMs: number
+  readonly #pauses: Pauses | undefined
   /** The peers that have not been heard since a frame was sent to them, and for how many ticks. */
   readonly #ticks = new Map<NodeId, number>()
   #timer: NodeJS.Timeout | undefined
 
   /** @param timeoutMs a silent peer is given up within this time */
-  constructor(host: Libp2p, timeoutMs: number) {
+  constructor(host: Libp2p, timeoutMs: number, pauses?: Pauses) {
+    this.#pauses = pauses
     this.#host = host
     this.#timeoutMs = timeoutMs
     host.addEventListener('connection:open', ({ detail }) => this.#opened(detail))
@@ -65,7 +68,10 @@ export class Silence {
       const ticks = before + 1
       if (before < 0 || ticks === TICKS.checkEnds) this.#ticks.delete(peer)
       else this.#ticks.set(peer, ticks)
-      if (ticks === TICKS.checkBegins) this.#check(peer, this.#connectionsTo(peer), checkMs)
+      if (ticks !== TICKS.checkBegins) continue
+      // The first check of a paused peer is still running.
+      const unchecked = this.#connectionsTo(peer).filter((one) => !this.#pauses?.has(one))
+      this.#check(peer, unchecked, checkMs, this.#pauses?.timer)
     }
     if (this.#ticks.size === 0) this.stop()
   }
@@ -74,16 +80,17 @@ export class Silence {
   #opened(connection: Connection): void {
     const peer = connection.remotePeer.toString()
     const older = this.#connectionsTo(peer).filter((other) => other !== connection)
-    const isOverdue = (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins
+    const isOverdue =
+      (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins || older.some((one) => this.#pauses?.has(one))
     // If the peer has closed one, its machine answers with a reset.
     this.#check(peer, older, isOverdue ? REPLACED_MS : this.#timeoutMs)
     this.heard(peer)
   }
 
-  #check(peer: NodeId, connections: readonly Connection[], timeoutMs: number): void {
+  #check(peer: NodeId, connections: readonly Connection[], timeoutMs: number, timer?: SilenceTimer): void {
     const heard = (): void => this.heard(peer)
     for (const connection of connections)
-      void checkAlive(connection, timeoutMs, { onBytes: heard }).then((isAlive) => isAlive && heard())
+      void checkAlive(connection, timeoutMs, { timer, onBytes: heard }).then((isAlive) => isAlive && heard())
   }
 
   /** A connection that is closing takes no pings, and may still have bytes to deliver. */
