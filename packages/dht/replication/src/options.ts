@@ -54,7 +54,7 @@ const DEFAULTS = {
   exchangeEveryMs: 10_000,
   /** Pieces of background work at a time, while there are no requests. */
   transfersAtOnce: 16,
-  /** Percent of the time in which background work runs while requests keep this node busy. Ten pieces a second always begin. */
+  /** Percent of the time in which background work runs while requests keep this node busy. One piece a second always begins. */
   repairPercent: TUNING_OPTIONS.repairPercent.default as number,
   /** Milliseconds between two sweeps for copies of keys that have other homes now. */
   sweepEveryMs: 30_000,

@@ -19,6 +19,21 @@ describe('response times', () => {
     assert.equal(after(['A', 60], ['B', 1])('AB'), 'BA')
   })
 
+  it('put a node last while its answer is overdue', () => {
+    const times = new ResponseTimes()
+    times.answered('B', 500)
+    times.overdue('A')
+    assert.deepEqual(times.ordered(['A', 'B'], 'S'), ['B', 'A'])
+    times.answered('A', 20)
+    assert.deepEqual(times.ordered(['A', 'B'], 'S'), ['A', 'B'])
+  })
+
+  it("make no replica late for this node's own wait", () => {
+    const hedging = new Hedging(10, () => 200)
+    for (let count = 0; count < 16; count++) hedging.answered(30)
+    assert.equal(hedging.begin(), 230)
+  })
+
   it('forget a slow answer slowly', () => {
     const slow: [string, number] = ['A', 1_000]
     const fast = Array.from({ length: 60 }, (): [string, number] => ['A', 1])

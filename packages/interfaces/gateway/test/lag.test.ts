@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { LoadMeter } from '@halley/clock/load'
 import { served } from './served.ts'
 
 test('the lag of the event loop is how late its timers were since the last scrape', async (t) => {
   let nowMs = Math.ceil(performance.now())
   t.mock.method(performance, 'now', () => nowMs)
-  t.mock.timers.enable({ apis: ['setInterval'] })
-  const { ask } = await served(t)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const load = new LoadMeter()
+  t.after(() => load.stop())
+  const { ask } = await served(t, { load } as never)
   const lagsAfter = async (...lateMs: number[]) => {
     for (const ms of lateMs) {
-      nowMs += 200 + ms
-      t.mock.timers.tick(200)
+      load.wake()
+      nowMs += 100 + ms
+      t.mock.timers.tick(100)
     }
     const { text } = await ask('GET', '/metrics')
     const gauges = text.matchAll(/^nodejs_eventloop_lag_(\w+)_seconds (.*)$/gm)

@@ -87,3 +87,20 @@ test('a node counts soon after its start among few others, and later among many'
     ]
   )
 })
+
+test('many nodes that serve requests spread their counts after a failure, and rest after a costly one', () => {
+  const counted = (peers: number, tookMs = 0): CountTimes => {
+    const times = new CountTimes(() => 0.5)
+    times.ended({ short: [], unknown: 0 }, 0, peers, tookMs)
+    return times
+  }
+  const isDueAt = (now: number, peers: number, isWorking: boolean): boolean => {
+    const times = counted(peers)
+    times.changed(0, isWorking)
+    return times.isDue(now, 0)
+  }
+  assert.ok(isDueAt(2_000, 4, true) && isDueAt(2_000, 20, false))
+  assert.deepEqual([isDueAt(101_999, 20, true), isDueAt(102_000, 20, true)], [false, true])
+  assert.deepEqual([counted(4, 100).isResting(24_999), counted(4, 100).isResting(25_000)], [true, false])
+  assert.equal(counted(4, 5_000).isResting(50_000), false)
+})

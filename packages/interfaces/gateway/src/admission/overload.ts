@@ -28,6 +28,9 @@ const ERRORS = {
   gone: new HalleyError('BUSY', 'the client left while its request waited; nothing was done')
 }
 
+/** Tells the queue that a request has its answer. */
+type Ended = (now: number) => void
+
 export class Overload {
   readonly acceptQueue: AcceptQueue
   readonly #load: LoadMeter
@@ -74,7 +77,7 @@ export class Overload {
     try {
       return await route.answer(call)
     } finally {
-      ended()
+      ended(steadyMs())
       this.#schedule()
     }
   }
@@ -83,13 +86,13 @@ export class Overload {
     return this.acceptQueue.waitMs >= BEHIND_MS
   }
 
-  #tryStart(): (() => void) | undefined {
+  #tryStart(): Ended | undefined {
     return this.#isAcceptingLate ? undefined : this.#queue.tryStart(steadyMs())
   }
 
-  /** Resolves when the request may start, to the function to call at its end. @throws HalleyError BUSY */
-  #wait({ address, connection, isGone = () => false }: Call): Promise<() => void> {
-    const { promise, resolve: start, reject } = Promise.withResolvers<() => void>()
+  /** Resolves when the request may start. @throws HalleyError BUSY */
+  #wait({ address, connection, isGone = () => false }: Call): Promise<Ended> {
+    const { promise, resolve: start, reject } = Promise.withResolvers<Ended>()
     const drop = (why: keyof typeof ERRORS): void => {
       if (why === 'refused') this.#load.refused()
       reject(ERRORS[why])
@@ -115,6 +118,6 @@ export class Overload {
       else if (accepted - this.#acceptedByLastStart < ACCEPTED_WINDOWS * queue.window) return this.#schedule()
     }
     this.#acceptedByLastStart = accepted
-    queue.advance()
+    queue.advance(steadyMs())
   }
 }

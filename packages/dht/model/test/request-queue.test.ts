@@ -1,0 +1,141 @@
+// The queue in front of a model of a node, whose CPU serves one request in 2 ms, and takes turns among those that run.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestQueue } from '../src/request-queue.ts'
+
+interface Asked {
+  readonly source?: string
+  readonly connection?: string
+  readonly isGone?: boolean
+  /** The request waits for something else than the CPU, for ever. */
+  readonly hangs?: boolean
+  readonly next?: () => void
+}
+
+class Server {
+  readonly queue = new RequestQueue()
+  readonly outcomes: { id: number; source: string; at: number; ms: number; is: string }[] = []
+  readonly #running: (() => void)[] = []
+  now = 0
+  #asked = 0
+  /** Lag that other programs cause. */
+  foreignLagMs = 0
+
+  ask({ source = 'a', connection, isGone = false, hangs = false, next }: Asked = {}): void {
+    const id = this.#asked++
+    const at = this.now
+    const drop = (is: string): void => {
+      this.outcomes.push({ id, source, at, ms: this.now - at, is })
+      next?.()
+    }
+    const start = (ended: (now: number) => void): void => {
+      if (hangs) return
+      this.#running.push(() => {
+        ended(this.now)
+        drop('served')
+      })
+    }
+    const ended = this.queue.tryStart(at)
+    if (ended !== undefined) start(ended)
+    else this.queue.add({ source, connection: connection ?? id, isGone: () => isGone, start, drop }, at)
+  }
+
+  /** @param each is called in every millisecond. One request in each is twice the capacity */
+  pass(ms: number, each = (): void => {}): this {
+    for (const end = this.now + ms; this.now < end; ) {
+      this.now++
+      each()
+      if (this.now % 2 === 0) this.#running.shift()?.()
+      if (this.now % 100 === 0) this.queue.sampled(this.foreignLagMs + this.#running.length, this.now)
+      this.queue.advance(this.now)
+    }
+    return this
+  }
+
+  count(is: string, since = 0, withinMs = Number.POSITIVE_INFINITY): number {
+    return this.outcomes.filter((one) => one.is === is && one.at >= since && one.ms <= withinMs).length
+  }
+}
+
+function overloaded(asked: Asked = {}): Server {
+  const server = new Server()
+  return server.pass(5_000, () => server.ask(asked))
+}
+
+test('at twice its capacity, a node serves its capacity promptly and refuses the rest promptly', () => {
+  const server = overloaded().pass(1_000)
+  assert.ok(server.count('served', 3_000, 300) >= 990)
+  assert.ok(server.count('refused', 3_000, 300) >= 900)
+  assert.ok(
+    server.count('served', 1_500, 300) - server.count('served', 2_000, 300) > 200,
+    'even before it refuses'
+  )
+  assert.equal(server.pass(1_000).queue.window, Number.POSITIVE_INFINITY)
+})
+
+test('a burst is served in full, also beside other requests, and so is a short surge', () => {
+  const server = new Server()
+  for (let count = 0; count < 3_000; count++) server.ask()
+  server.pass(10_000, () => server.now % 10 === 0 && server.ask())
+  server.pass(1_500, () => server.ask()).pass(3_000)
+  assert.equal(server.count('served'), 5_500)
+})
+
+test('a fixed number of clients is never refused, however long they wait', () => {
+  const server = new Server()
+  const client = (): void => server.ask({ next: client })
+  server.pass(1_000, client).pass(20_000)
+  assert.deepEqual([server.count('refused'), server.count('served')], [0, 10_500])
+})
+
+test('clients that retry at once do not keep an overload going', () => {
+  const server = overloaded()
+  const client = (): void => server.ask({ next: client })
+  server.pass(500, client).pass(40_000)
+  assert.equal(server.count('refused', 35_000), 0)
+})
+
+test('a few clients are never refused, however slow the node is', () => {
+  const server = new Server()
+  server.foreignLagMs = 500
+  server.pass(3_200, () => server.now % 200 === 0 && server.ask({ hangs: true })).pass(1_000)
+  assert.equal(server.count('refused'), 0)
+})
+
+test('a source that asks little is served beside a flood', () => {
+  const server = overloaded()
+  server.pass(2_000, () => server.ask({ source: server.now % 10 === 1 ? 'b' : 'a' })).pass(500)
+  assert.equal(server.outcomes.filter(({ source, is }) => source === 'b' && is === 'served').length, 200)
+})
+
+test('the requests of one connection start in their order', () => {
+  const { outcomes } = overloaded({ connection: 'socket' })
+  const served = outcomes.filter(({ is }) => is === 'served').map(({ id }) => id)
+  assert.ok(served.length > 2_000 && served.every((id, at) => id > (served[at - 1] ?? -1)))
+})
+
+test('a request whose client has left is neither started nor counted as refused', () => {
+  const server = overloaded()
+  server.pass(50, () => server.ask({ isGone: true })).pass(500)
+  assert.equal(server.count('gone'), 50)
+})
+
+test('requests that wait for something else than the CPU are not held back, and block no others', () => {
+  const idle = new Server()
+  idle.pass(5_000, () => idle.ask({ hangs: true }))
+  assert.deepEqual([idle.queue.size, idle.count('refused')], [0, 0])
+  const server = overloaded()
+  server.foreignLagMs = 500
+  server.pass(200, () => server.ask({ hangs: true })).pass(2_000, () => server.ask())
+  assert.ok(server.count('served', 6_500) > 0)
+})
+
+test('requests to distant nodes are not refused because other programs delay the node', () => {
+  const queue = new RequestQueue()
+  const ends = new Map<number, ((now: number) => void) | undefined>()
+  for (let now = 0; now < 10_000; now += 10) {
+    ends.get(now)?.(now)
+    ends.set(now + 800, queue.tryStart(now) ?? assert.fail(`a request waits after ${now} ms`))
+    if (now % 100 === 0) queue.sampled(50, now)
+  }
+})

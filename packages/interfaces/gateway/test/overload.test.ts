@@ -1,0 +1,97 @@
+// Real nodes that are short of CPU. dht/model/test/request-queue.test.ts has the rules of the queue.
+import assert from 'node:assert/strict'
+import { Agent } from 'node:http'
+import { after, before, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { Processes, type Started } from '../../../../test/force/processes.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { ask, connected, JSON_BODY } from './served.ts'
+
+let processes: Processes
+let node: Started
+let log = ''
+
+before(async () => {
+  processes = await Processes.create()
+  const alone = ['--n', '1', '--r', '1', '--w', '1']
+  node = await processes.start('a', undefined, alone, { onError: (text) => (log += text) })
+  await put('plain', { value: 1 })
+})
+after(() => processes.close())
+
+const put = (key: string, body: object) =>
+  ask(node.http, 'PUT', `/v1/objects/${key}`, { headers: JSON_BODY, body: JSON.stringify(body) })
+const getOf = (key: string): string => `GET /v1/objects/${key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`
+
+async function whilePaused<T>(act: () => T): Promise<T> {
+  node.process.kill('SIGSTOP')
+  try {
+    const result = await act()
+    await setTimeout(900)
+    return result
+  } finally {
+    node.process.kill('SIGCONT')
+  }
+}
+
+async function metric(name: string): Promise<number> {
+  const { text } = await ask(node.http, 'GET', '/metrics')
+  return Number(new RegExp(`^${name} (.*)`, 'm').exec(text)?.[1])
+}
+
+test('a client that closes only its sending side gets a read that needs no waiting', async () => {
+  const client = await connected(node.http)
+  await ask(node.http, 'GET', '/v1/objects/plain')
+  await until(async () => (await metric('halley_cpu_wait_seconds')) < 0.05, 'the node to be idle')
+  client.socket.end(getOf('plain'))
+  assert.match(await client.closed, /^HTTP\/1.1 200/)
+})
+
+test('no get runs for a client that has left while the node was paused, on an old connection or a new one', async () => {
+  await put('counter', { code: 'export default { runs: 0, onGet() { return this.runs++ } }' })
+  const clients = () => Promise.all(Array.from({ length: 100 }, () => connected(node.http)))
+  const old = await clients()
+  await ask(node.http, 'GET', '/healthz')
+  for (const connect of [() => old, clients]) {
+    await whilePaused(async () => {
+      for (const { socket } of await connect()) socket.write(getOf('counter'), () => socket.destroy())
+    })
+    if (connect !== clients) await Promise.all([setTimeout(100), ...old.map(({ closed }) => closed)])
+  }
+  assert.equal((await ask(node.http, 'GET', '/v1/objects/counter')).json.value, 0)
+})
+
+test('a burst beyond the limit on requests in flight succeeds, and a health check overtakes it', async () => {
+  let answered = 0
+  const { puts, check } = await whilePaused(() => ({
+    puts: Array.from({ length: 400 }, (_, at) => put(`burst${at}`, { value: at }).finally(() => answered++)),
+    check: ask(node.http, 'GET', '/healthz').then(() => answered)
+  }))
+  assert.deepEqual(new Set((await Promise.all(puts)).map(({ status }) => status)), new Set([200]))
+  assert.ok((await check) < 300, `the check came after ${await check} puts`)
+})
+
+test('a lasting surge gets BUSY, and the operator sees it while it lasts', async (t) => {
+  // The node takes far longer to write this value as JSON than the client takes to drop it.
+  await put('costly', { value: Array.from({ length: 20_000 }, (_, at) => ({ at })) })
+  const agent = new Agent({ keepAlive: true })
+  const asked: Promise<unknown>[] = []
+  const statuses = new Set<number>()
+  const get = async () => statuses.add((await ask(node.http, 'HEAD', '/v1/objects/costly', { agent })).status)
+  const surge = setInterval(() => asked.push(get()), 5)
+  t.after(() => {
+    clearInterval(surge)
+    agent.destroy()
+  })
+  const problems = async (): Promise<string[]> =>
+    (await ask(node.http, 'GET', '/v1/health')).json.problems.map(({ kind }: { kind: string }) => kind)
+  await until(() => /short of CPU/.test(log) && statuses.has(429), 'a refusal, and the line in the log')
+  assert.ok((await problems()).includes('overloaded'))
+  assert.ok((await metric('halley_busy_clients_total')) > 0)
+  assert.ok((await metric('halley_cpu_wait_seconds')) > 0)
+  assert.equal((await ask(node.http, 'GET', '/readyz')).status, 200)
+  clearInterval(surge)
+  await Promise.all(asked)
+  assert.deepEqual(statuses, new Set([200, 429]))
+  await until(async () => !(await problems()).includes('overloaded'), 'the end of the problem')
+})
