@@ -15,21 +15,22 @@ import { summaryOf } from './summary.ts'
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url))
 
-/** The generated files, by their paths in the manual. A section whose heading is on no page yet is added to the first. */
-export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(
-  (name) => `reference/performance-${name}.md`
-)
+const pathOf = (page: string): string => `reference/performance-${page}.md`
+
+/** The generated files, by their paths in the manual. */
+export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(pathOf)
 export const CHART = 'images/calls.svg'
 export const README = '../README.md'
 
 /** @param docs the folder that the pages and the chart are written to; tests choose another one */
 export async function renewPage(docs = DOCS): Promise<void> {
   const pages = PAGES.map((path) => ({ path, sections: sectionsOf(path) }))
-  for (const [name, { heading, load }] of Object.entries(SUITES)) {
+  for (const [name, { heading, load, page: home = 'objects' }] of Object.entries(SUITES)) {
     const written = heading === undefined ? undefined : readResult(name)
     if (written === undefined) continue
     const title = `## ${heading}`
-    const page = pages.find(({ sections }) => sections.has(title)) ?? pages[0]
+    const page =
+      pages.find(({ sections }) => sections.has(title)) ?? pages.find(({ path }) => path === pathOf(home))
     page?.sections.set(
       title,
       [title, (await load()).show(written.result), measured(name, written)].join('\n\n')
@@ -65,7 +66,7 @@ function sectionsOf(path: string): Map<string | undefined, string> {
 
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
-  const suite = written.input === undefined ? name : `${name}=${written.input}`
+  const suite = written.input === undefined || SUITES[name]?.isMerged ? name : `${name}=${written.input}`
   return `_\`npm run bench -- ${suite}\`: Halley ${written.version}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 

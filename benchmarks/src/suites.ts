@@ -18,8 +18,12 @@ export interface Entry {
   readonly input?: string
   /** Whether the result with this input is only a part of what the page shows. If so, it is printed but not saved. */
   isPart?(input: string | undefined): boolean
+  /** Whether the suite merges what it measures into its saved result. The input of one run then does not describe that result. */
+  readonly isMerged?: boolean
   /** The heading of the suite's part of the pages on performance. Suites without one are not on the page. */
   readonly heading?: string
+  /** The page that gets the heading if no page has it yet. Default: `objects`. */
+  readonly page?: 'objects' | 'classes' | 'clusters' | 'applications'
   load(): Promise<Suite>
 }
 
@@ -101,6 +105,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
       'a round trip, by default 200ms, and the folder of another checkout, which is measured instead; the result is then not kept',
     isPart: (input) => input !== undefined,
     heading: 'Round trips behind NAT',
+    page: 'clusters',
     load: () => import('./suites/round-trips-nat.ts')
   },
   bulk: {
@@ -150,6 +155,16 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '2 min',
     heading: 'Ordered objects',
     load: () => import('./suites/ordered.ts')
+  },
+  storm: {
+    what: 'the share of requests within 300 ms during a pause, a restart, a surge and a join, beside etcd; needs Linux and etcd',
+    takes: '13 min',
+    input:
+      'rows, by default values5,objects5,class5,values20,ring20,etcd5; also open5,values50; the other saved rows stay',
+    isMerged: true,
+    heading: 'Slow nodes and surges',
+    page: 'clusters',
+    load: () => import('./suites/storm.ts')
   },
   restarts: {
     what: 'how soon ordered objects serve again after all five nodes were killed, and after a partition; needs nft',

@@ -3,7 +3,13 @@ import { join } from 'node:path'
 import { freePort, Program } from '../../../test/support/program.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers } from './contender.ts'
 
-export async function startEtcd(layout: Layout, folder: string): Promise<Contender> {
+export const ETCD_READY = 'ready to serve client requests'
+
+/** The URL for clients and the flags of each member of a new cluster. */
+export async function etcdMembers(
+  layout: Layout,
+  folder: string
+): Promise<{ url: string; flags: string[] }[]> {
   const at = (port: number): string => `http://${PEER_HOST}:${port}`
   const members = await Promise.all(
     Array.from({ length: layout.nodes }, async (_, number) => {
@@ -13,15 +19,20 @@ export async function startEtcd(layout: Layout, folder: string): Promise<Contend
     })
   )
   const cluster = members.map(({ name, advertised }) => `${name}=${advertised}`).join(',')
-  const programs = members.map(
-    ({ name, listens, advertised, url }) =>
-      new Program('etcd', [
-        ...['--name', name, '--data-dir', join(folder, name), '--initial-cluster', cluster],
-        ...['--listen-peer-urls', listens, '--initial-advertise-peer-urls', advertised],
-        ...['--listen-client-urls', url, '--advertise-client-urls', url]
-      ])
-  )
-  await Promise.all(programs.map((program) => program.prints('ready to serve client requests')))
+  return members.map(({ name, listens, advertised, url }) => ({
+    url,
+    flags: [
+      ...['--name', name, '--data-dir', join(folder, name), '--initial-cluster', cluster],
+      ...['--listen-peer-urls', listens, '--initial-advertise-peer-urls', advertised],
+      ...['--listen-client-urls', url, '--advertise-client-urls', url]
+    ]
+  }))
+}
+
+export async function startEtcd(layout: Layout, folder: string): Promise<Contender> {
+  const members = await etcdMembers(layout, folder)
+  const programs = members.map(({ flags }) => new Program('etcd', flags))
+  await Promise.all(programs.map((program) => program.prints(ETCD_READY)))
   const urls = members.map(({ url }) => url)
   return {
     urls,
@@ -38,7 +49,7 @@ export async function startEtcd(layout: Layout, folder: string): Promise<Contend
   }
 }
 
-async function isLeader(url: string): Promise<boolean> {
+export async function isLeader(url: string): Promise<boolean> {
   const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
   const { leader, header } = (await answer.json()) as { leader: string; header: { member_id: string } }
   return leader === header.member_id

@@ -1,0 +1,76 @@
+// What the suite `storm` measures: its clusters, what happens to each, and for how long.
+import type { WORKLOADS } from './workloads.ts'
+
+export type EventName = 'pause' | 'restart' | 'surge' | 'join'
+
+export interface Row {
+  readonly title: string
+  readonly workload: keyof typeof WORKLOADS
+  readonly nodes: number
+  /** The number of nodes that fail. They are the last ones, and no client uses them. */
+  readonly victims: number
+  readonly events: readonly EventName[]
+  readonly flags?: readonly string[]
+  /** The nodes have no cluster secret. */
+  readonly isOpen?: boolean
+  readonly hasAllCores?: boolean
+  /** The row is measured only if the command names it. */
+  readonly isOptional?: boolean
+}
+
+const FIVE = { workload: 'values', nodes: 5, victims: 1, events: ['pause', 'restart'] } as const
+const TWENTY = { workload: 'values', nodes: 20, victims: 1, events: ['pause'] } as const
+
+export const ROWS: Readonly<Record<string, Row>> = {
+  values5: { ...FIVE, title: '5 nodes, values', events: ['pause', 'restart', 'surge', 'join'] },
+  objects5: { ...FIVE, title: '5 nodes, objects with code', workload: 'objects' },
+  class5: { ...FIVE, title: '5 nodes, an ordered class', workload: 'class' },
+  values20: { ...TWENTY, title: '20 nodes, values', events: ['pause', 'surge'] },
+  ring20: { ...TWENTY, title: '20 nodes in a ring, values', flags: ['--placement', 'ring'] },
+  etcd5: { ...FIVE, title: '5 nodes of etcd', workload: 'etcd', events: ['pause', 'restart', 'surge'] },
+  open5: { ...FIVE, title: '5 nodes without a secret, values', isOpen: true, isOptional: true },
+  values50: {
+    title: '50 nodes of which 5 are paused, values',
+    workload: 'values',
+    nodes: 50,
+    victims: 5,
+    events: ['pause'],
+    hasAllCores: true,
+    isOptional: true
+  }
+}
+
+export interface Plan {
+  readonly keys: number
+  /** V8 compiles the path of a request in this time. */
+  readonly warmUpSeconds: number
+  readonly peakSeconds: number
+  readonly eventSeconds: number
+  /** A cluster has recovered when this many consecutive seconds are healthy. */
+  readonly healthySeconds: number
+  readonly maxRecoverySeconds: number
+}
+
+export const FULL: Plan = {
+  keys: 5_000,
+  warmUpSeconds: 20,
+  peakSeconds: 10,
+  eventSeconds: 15,
+  healthySeconds: 5,
+  maxRecoverySeconds: 30
+}
+export const SHORT: Plan = {
+  keys: 50,
+  warmUpSeconds: 1,
+  peakSeconds: 2,
+  eventSeconds: 2,
+  healthySeconds: 1,
+  maxRecoverySeconds: 1
+}
+
+/** Dynamo's limit for a response. */
+export const TIMELY_MS = 300
+/** A client gives up after this long. */
+export const PATIENCE_MS = 2_000
+/** The requests in flight while the keys are created and the peak is measured. */
+export const IN_FLIGHT = 64
