@@ -70,8 +70,6 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
-  // The meter builds on the package's own clocks.
-  ['@halley/clock/load', 'packages/dht/clock/src/load.ts'],
   // The library exports these, and loads libp2p only for a node.
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],

@@ -3,7 +3,7 @@
 //
 // The meter sets a timer, and sees how late it fires. A message that had arrived at that moment would have stayed unread for as long, whether the cause
 // is the node's own work, the program that hosts it, or another process. Queues that the timer overtakes report their waits themselves (`include`).
-import { guarded, steadyMs, untilNext } from './index.ts'
+import { guarded, steadyMs, untilNext } from './clocks.ts'
 
 /** The time between samples. At rest they are rare and share the wake-ups of `every`, because waking an idle node costs more than a sample. */
 const SAMPLE_MS = { working: 100, resting: 500 }

@@ -18,8 +18,8 @@ import { getOrInsert } from './collections/get-or-insert.ts'
 import { RequestWindow } from './request-window.ts'
 import type { Millis } from './time.ts'
 
-const SURGE_MS = 400
-const OVERLOAD_MS = 2_000
+const SURGE_MS = 300
+const OVERLOAD_MS = 1_750
 const STALE_MS = 100
 
 /** The growth is over when the backlog has reached no new high for this long. */
@@ -123,8 +123,10 @@ export class RequestQueue {
     const window = this.#window
     window.sampled(lagMs, now)
     const { since, highAt } = this.#growth
-    const isKeepingUp = !Number.isFinite(window.size) && lagMs < IDLE_LAG_MS
-    if (isKeepingUp || now - highAt > LEVEL_MS || now - since > REVIEW_MS)
+    const hasSpareCpu = !Number.isFinite(window.size) && lagMs < IDLE_LAG_MS
+    // A short backlog reaches new highs by chance.
+    const isShort = this.#backlog <= window.endedLately
+    if (hasSpareCpu || isShort || now - highAt > LEVEL_MS || now - since > REVIEW_MS)
       this.#growth = { since: now, highAt: now, high: window.running + this.#waiting, dropped: 0 }
     const isSteady = this.#state === 'steady'
     const isUnused = this.#waiting === 0 && now - this.#queuedAt > LEVEL_MS
@@ -141,9 +143,13 @@ export class RequestQueue {
     return grownMs >= OVERLOAD_MS && high > FEW_REQUESTS ? 'overloaded' : 'surging'
   }
 
+  get #backlog(): number {
+    return this.#window.running + this.#waiting + this.#growth.dropped
+  }
+
   #noteBacklog(now: Millis): void {
     const growth = this.#growth
-    const backlog = this.#window.running + this.#waiting + growth.dropped
+    const backlog = this.#backlog
     if (backlog <= growth.high) return
     growth.high = backlog
     growth.highAt = now

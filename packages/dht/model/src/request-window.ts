@@ -14,6 +14,9 @@ const PERIOD_MS = 500
 /** The weight of a sample in the usual latency. That falls quickly and rises slowly, so that the start of a surge does not become usual. */
 const WEIGHT = { falling: 0.1, rising: 0.01 }
 
+/** With ten samples a second, a sum that decays by this factor covers 250 ms. */
+const ENDED_DECAY = 0.6
+
 /** The requests that started in one period, and are still running. */
 interface Period {
   readonly since: Millis
@@ -25,6 +28,8 @@ export class RequestWindow {
   size = Number.POSITIVE_INFINITY
   /** All running requests, whether or not they still take up room. */
   running = 0
+  /** About how many requests have ended in the last quarter of a second. */
+  endedLately = 0
   #period: Period = { since: 0, running: 0 }
   #lastPeriod: Period = { since: 0, running: 0 }
   /** The requests that have ended since the last sample. */
@@ -63,6 +68,7 @@ export class RequestWindow {
       this.#period = { since: now, running: 0 }
     }
     if (this.#ended > 0) this.#noteLatency(this.#endedMs / this.#ended)
+    this.endedLately = ENDED_DECAY * this.endedLately + this.#ended
     this.#ended = 0
     this.#endedMs = 0
     const delayMs = Math.max(0, this.#latencyMs - (this.#usualMs ?? 0))

@@ -139,3 +139,13 @@ test('requests to distant nodes are not refused because other programs delay the
     if (now % 100 === 0) queue.sampled(50, now)
   }
 })
+
+test('a burst is not refused because smaller ones have come before it', () => {
+  const server = new Server()
+  server.foreignLagMs = 10
+  for (const burst of [5, 10, 15, 20, 25, 400]) {
+    server.pass(500, () => server.now % 4 === 0 && server.ask())
+    for (let count = 0; count < burst; count++) server.ask()
+  }
+  assert.equal(server.pass(2_000).count('refused'), 0)
+})

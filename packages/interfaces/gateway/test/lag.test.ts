@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { LoadMeter } from '@halley/clock/load'
+import { LoadMeter } from '@halley/clock'
 import { served } from './served.ts'
 
 test('the lag of the event loop is how late its timers were since the last scrape', async (t) => {

@@ -3,14 +3,16 @@
 //
 // The queue can judge only the requests that it sees. So while connections have long waited to be accepted, accepting them takes precedence over
 // starting requests. A health check on a new connection then does not wait for the clients ahead of it to be served, either.
+
+import type { LoadMeter } from '@halley/clock'
 import { steadyMs } from '@halley/clock'
-import type { LoadMeter } from '@halley/clock/load'
 import { RequestQueue, sourceOf } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { AcceptQueue } from '../connections/accept-queue.ts'
 import type { ConnectionCounts } from '../connections/connections.ts'
 import { pendingDisconnects } from '../event-loop.ts'
+import type { MetricTable } from '../monitoring/metrics.ts'
 import { needOf } from '../routes/description.ts'
 
 /** A node is behind if work has waited this long. */
@@ -26,6 +28,13 @@ const WAITING_SHARE = 0.75
 const ERRORS = {
   refused: new HalleyError('BUSY', 'this node gets more requests than its CPU can serve; nothing was done'),
   gone: new HalleyError('BUSY', 'the client left while its request waited; nothing was done')
+}
+
+export const LOAD_METRICS: MetricTable<LoadMeter> = {
+  halley_cpu_wait_seconds: {
+    help: 'How long work waits for the CPU of this node, including queued requests and connections that it has yet to accept.',
+    read: ({ waitMs }) => waitMs / 1_000
+  }
 }
 
 /** Tells the queue that a request has its answer. */

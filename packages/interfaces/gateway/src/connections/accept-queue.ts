@@ -3,8 +3,8 @@
 // Node.js accepts one connection in each round of the event loop (libuv/libuv#3696), and cannot tell how many more wait. But a round without a new
 // connection shows that the queue is empty. So no connection has waited longer than the current run of rounds with one.
 import type { Server } from 'node:net'
+import type { LoadMeter } from '@halley/clock'
 import { steadyMs } from '@halley/clock'
-import type { LoadMeter } from '@halley/clock/load'
 
 export class AcceptQueue {
   /** Connections accepted so far. */

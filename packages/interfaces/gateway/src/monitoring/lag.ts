@@ -1,15 +1,6 @@
-// The metrics of the node's load meter (dht/clock/src/load.ts). Node's own monitor of the event loop is not used: it reports the whole time between two
+// Summarises the samples of the node's load meter (dht/clock/src/load.ts). Node's own monitor of the event loop is not used: it reports the whole time between two
 // samples, so an idle process would show the sampling interval as its lag.
 import { createHistogram } from 'node:perf_hooks'
-import type { LoadMeter } from '@halley/clock/load'
-import type { MetricTable } from './metrics.ts'
-
-export const LOAD_METRICS: MetricTable<LoadMeter> = {
-  halley_cpu_wait_seconds: {
-    help: 'How long work waits for the CPU of this node, including queued requests and connections that it has yet to accept.',
-    read: ({ waitMs }) => waitMs / 1_000
-  }
-}
 
 /** In seconds. */
 export type LagSummary = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p50' | 'p90' | 'p99', number>>

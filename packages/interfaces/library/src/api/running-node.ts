@@ -2,8 +2,8 @@
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
 
 import { type Activity, objectOf, queriesOf, type Releases, workflowOf } from '@halley/classes'
+import type { Metered } from '@halley/clock'
 import { guarded, wallMs } from '@halley/clock'
-import type { Metered } from '@halley/clock/load'
 import type { Client, Counters, ExportPage, Logs, OwnedEntries, SignIn } from '@halley/local-client'
 import {
   checked,

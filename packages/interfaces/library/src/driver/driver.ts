@@ -6,8 +6,7 @@
 // one iteration of the event loop.
 
 import type { ClassActivity, NodeClasses } from '@halley/classes'
-import { guarded, steadyMs, wallMs } from '@halley/clock'
-import { LoadMeter } from '@halley/clock/load'
+import { guarded, LoadMeter, steadyMs, wallMs } from '@halley/clock'
 import { type RequestName, STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
 import {
   bareKey,

@@ -17,7 +17,7 @@ export function countUp({ peers, isVisitor }: QuorumView): number {
   return (isVisitor ? 0 : 1) + peers.filter(({ up }) => up).length
 }
 
-export function downOf({ peers }: Pick<QuorumView, 'peers'>): string[] {
+export function downOf({ peers }: QuorumView): string[] {
   return peers.flatMap(({ id, up }) => (up === false ? id : []))
 }
 

@@ -9,7 +9,6 @@ import type { Millis } from '@halley/model'
 import { failuresSurvived, type GroupView } from '@halley/request-path'
 import type { GroupCounts } from '../api/api.ts'
 import { FEW_PEERS } from './copies.ts'
-import { downOf } from './diagnosis.ts'
 import type { Snapshot } from './snapshot.ts'
 
 /** The shortest time between the starts of two automatic polls. */
@@ -67,7 +66,7 @@ export class GroupsMonitor {
       this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
       const gone = before.difference(this.#peers)
       const hasChanged = gone.size > 0 || !this.#peers.isSubsetOf(before)
-      const missing = gone.union(new Set(downOf({ peers })))
+      const missing = gone.union(new Set(peers.filter(({ up }) => up === false).map(({ id }) => id)))
       // Peers that know of groups say so when they connect, so a node without groups has nothing to find out.
       const mayHaveCostMajority =
         hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)

@@ -6,7 +6,7 @@
 //
 // `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
 // Every report is derived from a list of findings (findings.ts).
-import type { LoadMeter } from '@halley/clock/load'
+import type { LoadMeter } from '@halley/clock'
 import { type Counters, HalleyError } from '@halley/local-client'
 import { defined, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
