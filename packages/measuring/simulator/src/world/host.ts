@@ -1,7 +1,7 @@
 // A simulated machine: one node with its disk and its clock.
 //
 // A crash loses the memory of the node, and the stores that its disk had not finished. The machine then starts again on the same disk.
-// While the node is stalled, as by swapping or garbage collection, its inputs wait.
+// While the node is stalled, as by swapping or garbage collection, its inputs wait. They also wait for the CPU, if the machine has one (cpu.ts).
 
 import {
   type Actor,
@@ -27,6 +27,7 @@ import {
 } from '@halley/request-path'
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
+import type { Cpu } from './cpu.ts'
 import type { Disk } from './disk.ts'
 import { compareIndexEntries } from './disk-indexes.ts'
 import { Hang } from './hang.ts'
@@ -88,6 +89,8 @@ export class Host {
   readonly hangs: { readonly disk: Hang; readonly sandbox: Hang }
   /** Undefined while the machine is down. */
   node: NodeLike | undefined
+  /** Undefined if the machine is infinitely fast. */
+  cpu: Cpu | undefined
   /** The options of the running node, and of its next start. */
   options: NodeOptions
   /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
@@ -271,6 +274,7 @@ export class Host {
     trace.add(id, { type: 'paused', ms })
     this.#stalledUntil = Math.max(this.#stalledUntil, agenda.now + ms)
     this.after(ms, () => this.#resume())
+    this.cpu?.pause(ms)
   }
 
   /** Suspends the machine: the node is stalled, and its monotonic clock stops. */
@@ -302,8 +306,22 @@ export class Host {
       return
     }
     if (input.type === 'client.request' || input.type === 'client.gone') this.#passCalls()
+    if (this.cpu === undefined || WITHIN_A_JOB.has(input.type)) this.#deliver(input)
+    else this.#whenFree(() => this.#deliver(input))
+  }
+
+  #deliver(input: Input): void {
     if (this.isStalled) this.#inbox.add(input)
     else if (this.isUp) this.#step(input)
+  }
+
+  /** Runs `action` when the CPU gets to it, unless the node has started again by then. */
+  #whenFree(action: () => void): void {
+    if (this.cpu === undefined) return action()
+    const { life } = this
+    this.cpu.run(() => {
+      if (life === this.life) action()
+    })
   }
 
   #passCalls(): void {
@@ -331,12 +349,14 @@ export class Host {
     if (!this.isUp || this.isStalled) return
     this.#inbox.add({ type: 'time.resumed' })
     for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take()) this.#step(input)
-    this.#wake()
+    this.#whenFree(() => this.#wake())
   }
 
   #step(input: Input): void {
-    const { id, agenda, clock, trace, perform } = this.#init
+    const { id, agenda, clock, trace } = this.#init
     if (this.node === undefined) return
+    this.cpu?.charge('inputMs')
+    if (input.type === 'message.received') this.cpu?.charge('messageMs')
     let effects: Effect[]
     try {
       effects = this.node.step(input, clock.steady(agenda.now), clock.wall(agenda.now))
@@ -345,9 +365,19 @@ export class Host {
       this.crash()
       return
     }
-    for (const effect of effects) perform(this, effect)
+    for (const effect of effects) this.#perform(effect)
     this.#deadline = this.node?.deadline()
     this.#arrangeWaking()
+  }
+
+  /** A message leaves when the CPU has done the work for it. */
+  #perform(effect: Effect): void {
+    const { perform } = this.#init
+    const isMessage = effect.type === 'message.send' || effect.type === 'client.respond'
+    if (this.cpu === undefined || !isMessage) return perform(this, effect)
+    this.after(this.cpu.charge('messageMs'), () => {
+      if (this.isUp) perform(this, effect)
+    })
   }
 
   // There is one wake-up at a time. If it comes too early, it arranges the next one.
@@ -358,14 +388,16 @@ export class Host {
     const at = Math.max(agenda.now, clock.worldTimeOf(deadline.at))
     if (at >= this.#wakesAt) return
     this.#wakesAt = at
-    this.after(at - agenda.now, () => {
+    const wakeUp = (): void => {
       if (this.#wakesAt !== at) return
       this.#wakesAt = Number.POSITIVE_INFINITY
       if (!this.isStalled) this.#wake()
-    })
+    }
+    this.after(at - agenda.now, () => this.#whenFree(wakeUp))
   }
 
   #wake(): void {
+    this.cpu?.beforeTimeouts?.()
     const { id, agenda, clock, trace } = this.#init
     const now = clock.steady(agenda.now)
     const deadline = this.#deadline
@@ -378,6 +410,16 @@ export class Host {
     if (next !== undefined && next <= now) this.stall(1_000)
   }
 }
+
+/** These inputs come from code that has the CPU already, such as the gateway or a synchronous read. So they do not queue for it again. */
+const WITHIN_A_JOB: ReadonlySet<Input['type']> = new Set([
+  'client.request',
+  'client.gone',
+  'storage.loaded',
+  'placement.found',
+  'node.load',
+  'peer.delayed'
+])
 
 /** How often a node checks whether its wall clock was set. */
 const CLOCK_LOOK_MS = 5_000

@@ -19,7 +19,6 @@ import {
   encodeMessage,
   FORMS,
   type GetRequest,
-  type IndexMark,
   type Key,
   type Message,
   type Millis,
@@ -394,9 +393,7 @@ export class World {
       case 'placement.find':
         return this.#locate(host, effect)
       case 'storage.load':
-        return disk.load(effect.key, (found) =>
-          answer(loaded(effect.key, found, disk.index.markOf(effect.key)))
-        )
+        return disk.load(effect.key, (found) => answer(loaded(effect.key, found, disk)))
       case 'storage.store':
         return disk.store(effect.store, (durable) => answer(written(effect.id, durable)))
       case 'order.write':
@@ -582,8 +579,9 @@ function profileOf(prng: Prng): RingStart['profile'] {
 }
 
 /** The input that tells a node the outcome of a load. */
-function loaded(key: Key, found: Copy | Unreadable, mark?: IndexMark): Input {
+function loaded(key: Key, found: Copy | Unreadable, disk: Disk): Input {
   if (typeof found !== 'string') return { type: 'storage.loaded', key, copy: found }
+  const mark = disk.index.markOf(key)
   const message = `the disk cannot read: ${found}`
   return {
     type: 'storage.unloaded',

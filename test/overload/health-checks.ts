@@ -1,0 +1,64 @@
+// Runs a release's real health checks on a simulated node. They ask other nodes after each suspicion, so they are part of the work that a failure creates.
+import type { LoadMeter } from '@halley/clock/load'
+import type { Prng } from '@halley/model'
+import type { Node } from '@halley/request-path'
+import type { World } from '@halley/simulator'
+import type { HealthClock, OperatorRequests } from 'halley/simulated'
+import type { Rules } from './rules.ts'
+import type { Server } from './server.ts'
+
+export function beginHealthChecks(world: World, server: Server, { library }: Rules, prng: Prng): void {
+  const { host } = server
+  const clock = clockOf(server, prng)
+  const requests: OperatorRequests = new library.OperatorRequests((input) => {
+    const query = input as Parameters<World['question']>[1] & { readonly id: number }
+    world.question(host.id, query, { told: (report) => requests.note({ ...report, id: query.id }) })
+  })
+  const disk = {
+    refusal: undefined,
+    warnings: [],
+    space: undefined,
+    tryAgain: async () => {},
+    // Each write of a storm has a new key.
+    get copiesWritten() {
+      return host.disk.state.keys
+    }
+  }
+  const peers = world.overlay.contacts(host.id).map((id) => ({ id, addresses: [], connected: true }))
+  const health = new library.Health(disk, () => {}, clock)
+  health.begin({
+    node: host.node as Node,
+    network: { self: host.id, revision: 1, addresses: () => [], peers: () => peers },
+    load: server as Pick<LoadMeter, 'waitMs'> as LoadMeter,
+    counters: new library.Counters(),
+    copies: new library.Copies(requests, health.refusals, clock),
+    requests,
+    quorum: host.options.quorum,
+    isStrict: host.options.strict,
+    isOpen: () => false,
+    stores: (key) => host.disk.copy(key).record.siblings.length > 0,
+    addressBook: { nodes: new Map() }
+  })
+}
+
+function clockOf({ host, cpu }: Server, prng: Prng): HealthClock {
+  const after = (ms: number, act: () => void): void => host.after(ms, () => cpu.run(act))
+  return {
+    steady: () => host.steady,
+    wall: () => host.reading,
+    jitter: () => prng.next(),
+    sleep: (ms) => new Promise((resolve) => after(ms, resolve)),
+    every: (ms, act) => {
+      let isStopped = false
+      const repeat = (): void => {
+        if (isStopped) return
+        after(ms, repeat)
+        act()
+      }
+      after(ms, repeat)
+      return () => {
+        isStopped = true
+      }
+    }
+  }
+}
