@@ -301,9 +301,10 @@ class Libp2pNetwork implements Network {
     this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
     inbound.watch(host, this.#gate)
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
-    const pauses = new Pauses({
+    const pauses: Pauses = new Pauses({
       addressesOf: (peer) => this.#roster.get(peer)?.addresses ?? [],
       onPaused: (peer) => {
+        if (!host.getConnections(parsedPeerId(peer)).every((one) => pauses.has(one))) return
         this.#changed()
         this.#presence.paused(peer)
       },

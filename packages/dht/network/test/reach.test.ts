@@ -120,6 +120,7 @@ describe('a node awaits an address', () => {
     ],
     ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false, false],
     ['if it listens only on loopback', { listen: [own] }, true, true],
+    ['but does not fail in a routed LAN', { listen: [own], peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
     ['unless its peers do so too', { listen: [own], peer: own }, false, false],
     ['unless there is nobody to ask', { listen: [own], protocols: [] }, false, false]
   ] satisfies [string, Parameters<typeof meeting>[1], boolean, boolean][])

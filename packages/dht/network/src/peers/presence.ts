@@ -28,7 +28,7 @@ import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
-import { farEndOf, lookUp, noteFarEnd } from '../reach/names.ts'
+import { lookUp, noteFarEnd } from '../reach/names.ts'
 import { sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
@@ -416,7 +416,7 @@ export class Presence {
         await this.#routingTable.add(
           remotePeer,
           addresses.concat(known?.udpAddress ?? []),
-          farEndOf(connection)
+          connection.remoteAddr.toString()
         )
     })
   }
@@ -425,7 +425,7 @@ export class Presence {
   #enterRoster(connection: Connection): boolean {
     const id = connection.remotePeer.toString()
     const addresses = this.#addresses.get(connection) ?? []
-    const source = sourceOf(farEndOf(connection))
+    const source = sourceOf(connection.remoteAddr)
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
     if (!isHome) return false
     const isNew = this.#roster.reached(id, addresses, steadyMs(), source)

@@ -20,7 +20,6 @@ import {
   readDialBackAnswer,
   readDialBackRequest
 } from './messages.ts'
-import { farEndOf } from './names.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
@@ -74,7 +73,8 @@ export class DialBack {
     const channel = new JsonChannel(stream, 2 * DIAL_MS)
     const { port, isWebSocket } = await channel.receive(readDialBackRequest)
     const peer = connection.remotePeer.toString()
-    const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(farEndOf(connection))?.[0]
+    // A name is not looked up again, because its owner could then point it at any host.
+    const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
     const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
     const release = isServed ? this.#shares.tryTake(holdersOf(connection)) : undefined
     if (release === undefined) {

@@ -37,6 +37,9 @@ const RETRY_MS = 5_000
 /** A direct address of TCP or WebSocket. Dial-backs say nothing about other transports. */
 const TESTABLE = /^\/\w+\/[^/]+\/tcp\/\d+(\/ws)?(\/p2p\/\w+)?$/
 
+/** The private ranges of RFC 1918 and RFC 4193. */
+const IN_LAN = /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01]))\.|^\/ip6\/f[cd]\w\w:/
+
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
   readonly isOpen: boolean
@@ -141,7 +144,9 @@ export class Reachability {
   /** Whether peers in other networks have no way to dial this node. Within one machine or LAN, that is never claimed. */
   get isUndialable(): boolean {
     if (this.#announced.length > 0 || !this.#eligible.spanNetworks || !this.isClosed) return false
-    return this.addresses.every((address) => TESTABLE.test(address))
+    const isInRoutedLan =
+      !this.#isBehindNat && this.#eligible.peers.every((one) => IN_LAN.test(farEndOf(one)))
+    return !isInRoutedLan && this.addresses.every((address) => TESTABLE.test(address))
   }
 
   /** Whether this node is not known to have an address that others can dial, and may yet get one. */
