@@ -125,7 +125,9 @@ export class Background {
     const { self, options, rpcs, emit } = init
     const { graceMs } = options
     const prng = createPrng(`${self}/${init.boot}`)
-    const throttle = new Throttle({ ...init, free: () => this.#advance() })
+    // A handover has a time limit, so it does not yield.
+    const waitMs = (): Millis => (this.#isVacating ? 0 : init.waitMs())
+    const throttle = new Throttle({ ...init, waitMs, free: () => this.#advance() })
     const listings = new Listings(emit)
     const isVisitor = (): boolean => init.standings.isVisitor(self)
     const isClosed = (): boolean => this.#isVacating || isVisitor()

@@ -231,7 +231,11 @@ export class Leftovers {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
-          if (confirmation === 'obsolete') return this.#confirmHomes(candidate, homes, record)
+          if (confirmation === 'obsolete') {
+            // Two newcomers could claim this of the last copy.
+            const isCredible = up.every((home) => standings.hasProved(home))
+            return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done()
+          }
           if (confirmation === 'no' || down > 0) return this.#done()
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
