@@ -140,7 +140,9 @@ export class RequestQueue {
     const { since, highAt, high } = this.#growth
     const grownMs = highAt - since
     if (grownMs < SURGE_MS || high <= FEW_REQUESTS / 4) return 'steady'
-    return grownMs >= OVERLOAD_MS && high > FEW_REQUESTS ? 'overloaded' : 'surging'
+    // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for over a second.
+    const isLong = high > Math.max(FEW_REQUESTS, 4 * this.#window.endedLately)
+    return grownMs >= OVERLOAD_MS && isLong ? 'overloaded' : 'surging'
   }
 
   get #backlog(): number {

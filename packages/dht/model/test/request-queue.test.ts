@@ -149,3 +149,10 @@ test('a burst is not refused because smaller ones have come before it', () => {
   }
   assert.equal(server.pass(2_000).count('refused'), 0)
 })
+
+test('a pool of clients that starts up slowly is not refused', () => {
+  const server = new Server()
+  const client = (): void => server.ask({ next: client })
+  server.pass(8_000, () => server.now % 20 === 0 && client()).pass(3_000)
+  assert.equal(server.count('refused'), 0)
+})

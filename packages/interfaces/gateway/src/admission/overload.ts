@@ -1,5 +1,5 @@
 // Passes the requests for objects through the node's queue (dht/model/src/request-queue.ts), which holds them back or refuses them while the node is
-// short of CPU. Health checks, metrics and operators' requests bypass it, and so do requests that are meant to wait, such as watches.
+// short of CPU. Health checks, metrics and operators' requests bypass it, and so do watches and joins of rooms.
 //
 // The queue can judge only the requests that it sees. So while connections have long waited to be accepted, accepting them takes precedence over
 // starting requests. A health check on a new connection then does not wait for the clients ahead of it to be served, either.
@@ -81,10 +81,12 @@ export class Overload {
       await pendingDisconnects()
       if (call.isGone?.()) throw ERRORS.gone
     }
-    if (call.query !== '' && needOf(route.about, call.query, call.params).isWaiting) return route.answer(call)
     const ended = this.#tryStart() ?? (await this.#wait(call))
     try {
-      return await route.answer(call)
+      const answer = route.answer(call)
+      // A long poll takes its turn, but then frees its place at once.
+      const isLongPoll = call.query !== '' && needOf(route.about, call.query, call.params).isWaiting
+      return isLongPoll ? answer : await answer
     } finally {
       ended(steadyMs())
       this.#schedule()

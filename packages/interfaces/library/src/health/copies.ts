@@ -108,6 +108,11 @@ const COUNT_SPACING_MS = 10_000
 /** After a count, the cluster rests for this multiple of its duration, up to COUNT_SPACING_MS. */
 const REST_FACTOR = 50
 
+/** The time in which each of these nodes has its turn. It grows only up to twenty nodes, so that the metrics of a large network stay useful. */
+function turnOf(nodes: number, spacingMs: Millis): Millis {
+  return Math.min(nodes, 20) * spacingMs
+}
+
 /**
  * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon after a node has come or gone. If the
  * last count found all copies and this node has written none since, the result is kept for two minutes, because counting is a large part of
@@ -134,7 +139,7 @@ export class CountTimes {
    * they have work to do, they spread their counts.
    */
   changed(now: Millis, isWorking = false): void {
-    const spreadMs = isWorking && this.#peers > FEW_PEERS ? this.#peers * COUNT_SPACING_MS : 0
+    const spreadMs = isWorking && this.#peers > FEW_PEERS ? turnOf(this.#peers, COUNT_SPACING_MS) : 0
     this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS + spreadMs * this.#jitter())
     this.#holdsUntil = 0
   }
@@ -171,7 +176,7 @@ export class CountTimes {
   /** @param peers how many other nodes are known */
   ended(copies: Shortage, now: Millis, peers = 0, tookMs = 0): void {
     // Each peer's counts cost this node about as much as its own.
-    this.#restsUntil = now + Math.min(COUNT_SPACING_MS, REST_FACTOR * tookMs) * (peers + 1)
+    this.#restsUntil = now + turnOf(peers + 1, Math.min(COUNT_SPACING_MS, REST_FACTOR * tookMs))
     this.#peers = peers
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
