@@ -26,6 +26,24 @@ export const DIFFERENCES: readonly Difference[] = [
       'It expects `libp2p` and `copy` of a test node to throw, which broke programs of 0.6.0 that check for them.'
   },
   {
+    file: 'packages/applications/bittorrent/test/swarm/queue.test.ts',
+    reason: 'It passes a callback to the `announce` of a private class, which has `defer` for that now.'
+  },
+  {
+    file: 'packages/applications/bittorrent/test/swarm/busy-gateway.test.ts',
+    reason:
+      'It mocks that callback, and expects a full queue to put at once, which delayed answers by over a minute.'
+  },
+  {
+    file: 'packages/applications/bittorrent/test/choice/choosing.test.ts',
+    reason: 'It imports the longest wait from a private module, which now shares it with the other queues.'
+  },
+  {
+    file: 'packages/applications/bittorrent/test/tracker/refusals.test.ts',
+    test: 'a peer lives for one and a half of a longer interval',
+    reason: 'It expects a client to be stored before the tracker object is asked, and again afterwards.'
+  },
+  {
     file: 'packages/interfaces/library/test/alarm.test.ts',
     reason: 'It expects a private class to detect stalls, which the load meter does now.'
   },

@@ -28,6 +28,14 @@ async function repeat<T>(request: () => Promise<T>, codes: readonly string[]): P
   return request()
 }
 
+/** How long a client waits for an object: longer than for a round of the ledger, and less than the 5 s after which some give up. */
+const OBJECT_WAIT_MS = 4_500
+
+/** Limits a client's wait for a result, unless that is there already. @throws BittorrentError SWARM_UNREACHABLE */
+export function inTime<T>(result: T): T {
+  return result instanceof Promise ? (within(OBJECT_WAIT_MS, result) as T) : result
+}
+
 /** A timeout is counted in steps of this length, so that a pause of this process does not use it up. */
 const STEP_MS = 100
 

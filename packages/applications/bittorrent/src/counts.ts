@@ -60,6 +60,8 @@ const BITTORRENT_COUNTS = {
   // Swarms (swarm/keeper.ts).
   swarmPuts: 'puts to the objects of swarms, each with a batch of announcements',
   swarmLooks: 'gets of the objects of swarms, to learn their peers',
+  packetsOverflowed:
+    'packets to the Mainline node and the UDP tracker that Linux dropped, because the gateway did not read them in time. Raise `net.core.rmem_max`, or add gateways',
   faults:
     'internal errors while a packet or a connection was served, which was dropped. The log has the error: please report it'
 } as const
@@ -106,6 +108,15 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
   /** Warns that a queue is full. */
   full(queue: string, consequence = 'further ones are refused'): void {
     this.#warn(queue, `the queue of ${queue} is full: ${consequence}`)
+  }
+
+  /** Counts packets that the kernel has dropped, and warns of them. @param total at this address, since the start */
+  overflowed(address: string, count: number, total: number): void {
+    this.add('packetsOverflowed', count)
+    this.#warn(
+      address,
+      `the system has dropped ${total} packets to ${address} so far, because they came faster than the gateway read them; raise net.core.rmem_max to 4194304, or add gateways`
+    )
   }
 
   /** Warns that a client was turned away with SWARM_BUSY. */

@@ -5,7 +5,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Endpoint, Family } from './addresses.ts'
-import { within } from './busy.ts'
+import { inTime, within } from './busy.ts'
 import { refused, tolerateOutage } from './errors.ts'
 import type { Rules } from './policy/rules.ts'
 import { RateLimit } from './rates.ts'
@@ -48,23 +48,24 @@ export function dhtSwarms(rules: Rules, store: () => Swarms): Swarms {
     async announce(infoHash, peer, what) {
       await waitForPolicy()
       if (!rules.admits(infoHash)) throw refused(UNREGISTERED)
-      await store()
+      const stored = store()
         .announce(infoHash, peer, what)
         .catch((error: unknown) => {
           // A client would drop a gateway that answers with errors throughout an outage. But one that is busy or slow is worth a retry.
           const { code, details } = tolerateOutage(error)
           if (code === 'SWARM_BUSY' || details.cause === 'TIMEOUT') throw error
         })
+      await inTime(stored)
     },
 
     peers(infoHash, requester, want) {
-      const find = () => (offers(infoHash) ? store().peers(infoHash, requester, want) : [])
+      const find = () => (offers(infoHash) ? inTime(store().peers(infoHash, requester, want)) : [])
       return rules.loading() === undefined ? find() : waitForPolicy().then(find)
     },
 
     async allPeers(infoHash, family, max) {
       await waitForPolicy()
-      return offers(infoHash) ? store().allPeers(infoHash, family, max) : []
+      return offers(infoHash) ? inTime(store().allPeers(infoHash, family, max)) : []
     },
 
     sample(max) {

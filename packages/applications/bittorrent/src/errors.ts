@@ -38,7 +38,7 @@ export const BITTORRENT_ERRORS = {
   },
   TRACKER_REFUSED: {
     means: 'a tracker refuses the request of a client',
-    advice: 'The message says why, and the client shows it.'
+    advice: 'The message says why, and is sent to the client.'
   },
   PORT_IN_USE: {
     means: 'another process listens on the BitTorrent address; details: address',

@@ -6,9 +6,10 @@
 //   feed            a numbered list of the users' traffic, for a private tracker's web site. Its entries wait in the ledger until they are published
 //   policy          the settings, the allowed and denied torrents, and the users' keys. An enforcement removes the peers that it now refuses
 //   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves too
+
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { every, guarded, steadyMs, wallMs } from '@halley/clock'
+import { every, guarded, type LoadMeter, steadyMs, wallMs } from '@halley/clock'
 import { defined, FORMS } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
@@ -19,6 +20,7 @@ import { Feed } from './feed/feed.ts'
 import { joinGatewayList } from './gateway-list.ts'
 import { HalleyItems } from './items/halley-items.ts'
 import { Ledger } from './ledger/ledger.ts'
+import { GatewayLoad } from './load/gateway-load.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
 import { type Relay, startRelay } from './pkarr/relay.ts'
 import { Enforcement, endedKeysPass } from './policy/enforcement.ts'
@@ -53,6 +55,8 @@ export interface BittorrentOptions {
   readonly rates?: RateOptions
   /** Folder in which the ids of the Mainline node and the settings are kept for the next start. Default: none. */
   readonly folder?: string
+  /** The node's measure of load, to which the gateway's queues report. Default: none. */
+  readonly meter?: LoadMeter | undefined
   /** Called with an internal error, at most once in ten seconds. It has ended only the request in which it occurred. */
   readonly onFault?: (error: unknown) => void
   /** Called with a warning for the operator. */
@@ -86,6 +90,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const code = await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8')
   const counts = new BittorrentCounts(options.onFault && guarded(options.onFault), steadyMs, onNotice)
   const { now, stop: stopClock } = networkClock(node)
+  const load = new GatewayLoad(options.meter, counts)
   const ledger = new Ledger(node, now, counts)
   const table = new SwarmTable(ledger)
   const dhtTable = new SwarmTable(ledger, 'dht')
@@ -95,7 +100,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let gatewayList: { stop(): Promise<void> } | undefined
   let tracker: Tracker | undefined
   let relay: Relay | undefined
-  const items = new HalleyItems(node)
+  const items = new HalleyItems(node, load)
   const enforcement = new Enforcement(async () => {
     tracker?.recheck()
     await stores.endRefused()
@@ -114,6 +119,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     trackerProximity,
     code,
     given,
+    load,
     counts,
     now,
     onNotice
@@ -177,6 +183,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         items,
         listen,
         bootstrap,
+        load,
+        transport: load,
         rates,
         counts,
         proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
@@ -193,6 +201,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         traffic,
         listen: trackers,
         proxies,
+        load,
         rates,
         counts
       })

@@ -4,16 +4,18 @@
 //   none                     a table (table/)              objects (swarm/)        their store
 //   one that only chooses    the same                      the same                the object, at this gateway (choice/)
 //   one that keeps peers     its objects (swarm/)          its objects             each swarm's object
+
 import { steadyMs } from '@halley/clock'
 import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { PEERS_PER_ADDRESS } from './address-limit.ts'
-import { type Chooser, chosenSwarms, chosenTrackerSwarms } from './choice/chooser.ts'
-import { NEAR_PEERS } from './choice/near-peers.ts'
+import { chosenSwarms } from './choice/chooser.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
+import { guardedSwarms, nearSwarms } from './choice/tracker-swarms.ts'
 import { type BittorrentCounts, throttled } from './counts.ts'
 import { TableSwarms } from './dht-swarms.ts'
 import { BittorrentError } from './errors.ts'
+import type { Load } from './load/backlog.ts'
 import type { Policy } from './policy/policy.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
 import { shortcutsOf } from './swarm/shortcuts.ts'
@@ -36,6 +38,7 @@ export interface StoresParts {
   readonly code: string
   /** The object that this gateway was started with. A deployed one takes its place. */
   readonly given: TrackerCode | undefined
+  readonly load: Load
   readonly counts: BittorrentCounts
   /** Milliseconds since 1970. */
   now(): number
@@ -114,6 +117,7 @@ export class Stores {
     if (object === undefined) return this.#builtIn(undefined)
     if (object.keepsPeers) return this.#inObjects(object)
     const chooser = new ObjectChooser(object, {
+      load: this.#parts.load,
       now: this.#parts.now,
       onFailure: this.#reporter('failed'),
       onLog: this.#reporter('logged'),
@@ -122,12 +126,13 @@ export class Stores {
     return { ...this.#builtIn(chooser), chooser }
   }
 
-  #builtIn(chooser: Chooser | undefined): Arrangement {
-    const { node, code, counts, table, dhtTable, trackerProximity, onNotice } = this.#parts
+  #builtIn(chooser: ObjectChooser | undefined): Arrangement {
+    const { node, code, counts, load, table, dhtTable, trackerProximity, onNotice } = this.#parts
     const { checksumOf, mayDefer } = shortcutsOf(node)
     const keeper = new SwarmKeeper(node, {
       code,
       counts,
+      load,
       peersPerAddress: PEERS_PER_ADDRESS,
       cachesAll: chooser !== undefined,
       checksumOf
@@ -137,20 +142,18 @@ export class Stores {
     )
     const onFailure = (error: unknown) =>
       error instanceof BittorrentError ? report(error.message) : counts.fault(error)
-    const onFull = () => counts.full('deferred announcements', 'further ones are put at once')
     const writeBehind = new WriteBehind({
       keeper,
       table: dhtTable,
       mayDefer,
       now: steadyMs,
-      onFailure,
-      onFull
+      onFailure
     })
-    const ofTrackers = chooser ?? (trackerProximity ? NEAR_PEERS : undefined)
+    const unguarded = trackerProximity ? nearSwarms(table, load) : table
     const chosen = (store: Swarms, times?: LruMap<string, number>) =>
       chooser === undefined ? store : chosenSwarms(store, chooser, times)
     return {
-      trackers: ofTrackers === undefined ? table : chosenTrackerSwarms(table, ofTrackers),
+      trackers: chooser === undefined ? unguarded : guardedSwarms(table, chooser),
       dht: chosen(writeBehind, this.#times),
       joined: chosen(new TableSwarms(table)),
       keepers: [keeper]
@@ -158,7 +161,7 @@ export class Stores {
   }
 
   #inObjects(object: TrackerCode): Arrangement {
-    const { node, given, counts } = this.#parts
+    const { node, given, counts, load } = this.#parts
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
       // REFUSED is the object's own decision.
@@ -167,7 +170,7 @@ export class Stores {
     }
     // Gateways may be started with different files, and would replace each other's code for ever.
     const store = object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
-    const options = { code: object.code, declared: object, counts, onError }
+    const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
     return { trackers: new ObjectSwarms(joined), dht, joined, keepers: [dht, joined] }

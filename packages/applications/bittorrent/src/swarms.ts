@@ -1,8 +1,10 @@
 // The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of swarms: swarm/keeper.ts has them in objects of
 // Halley, and table/swarm-table.ts in the memory of every gateway. A swarm is the set of peers of one torrent, and is identified by the
 // torrent's info-hash of 20 bytes.
+
 import type { TrackerClient } from '@halley/aso'
 import type { Endpoint, Family } from './addresses.ts'
+import type { BittorrentError } from './errors.ts'
 
 export const HASH_BYTES = 20
 export const EVENTS = ['started', 'stopped', 'completed'] as const
@@ -104,9 +106,25 @@ export interface Offer {
   readonly interval?: number | undefined
 }
 
+export interface Admission {
+  readonly offer: Offer
+  /** Why the announcement is not durable, if it is not. */
+  readonly outage: BittorrentError | undefined
+}
+
 /** What the trackers need. */
 export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
+  /**
+   * Takes the place of `announce` and `offer` if a tracker object decides who joins.
+   * @param announcementOf is called when the peer is stored, with the interval that the object has chosen
+   */
+  admit?(
+    infoHash: Uint8Array,
+    peer: Endpoint,
+    want: PeerQuery,
+    announcementOf: (interval?: number) => Announcement
+  ): Promise<Admission>
   /** Resolves when `offer` is as fresh as after an announcement. */
   catchUp(): Promise<void>
   /** @param ip the address of the client that asks */

@@ -3,9 +3,8 @@
 import type { TrackerClient } from '@halley/aso'
 import { defined, type LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
-import { compactList, type Endpoint, showEndpoint } from '../addresses.ts'
-import type { Offer, PeerQuery, SwarmPeer, Swarms, TrackerSwarms } from '../swarms.ts'
-import type { SwarmTable } from '../table/swarm-table.ts'
+import { type Endpoint, showEndpoint } from '../addresses.ts'
+import type { Offer, PeerQuery, SwarmPeer, Swarms } from '../swarms.ts'
 
 /** The peers for a client, at most `client.wanted`. A list may come with the seconds until the client's next announcement. */
 export type Choice = SwarmPeer[] & Pick<Offer, 'interval'>
@@ -43,41 +42,27 @@ export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<str
     peers(infoHash, requester, want) {
       if (want.max === 0) return []
       const choose = (all: readonly SwarmPeer[]) => {
-        const candidates = candidatesOf(requester, all).slice(0, sample).map(timed)
+        const candidates = candidatesOf(requester, all, sample).map(timed)
         return chooser.choose(infoHash, clientOf(requester, want, all), candidates)
       }
-      // No peer has port 0, so the client's own record is included, and a sample needs room for it. A sample is drawn as an answer would be,
-      // or a seed's would be half seeds.
-      const { family, seedsFirst } = want
-      const query =
-        sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
-      const found = store.peers(
-        infoHash,
-        { ip: requester.ip, port: 0 },
-        { ...query, family, isSample: sample !== undefined }
-      )
+      const found = drawFrom(store, infoHash, requester, want, sample)
       return found instanceof Promise ? found.then(choose) : choose(found)
     }
   }
 }
 
-export function chosenTrackerSwarms(table: SwarmTable, chooser: Chooser): TrackerSwarms {
-  const { timing, announce, peers } = chosenSwarms(table, chooser)
-  return {
-    timing,
-    announce,
-    catchUp: table.catchUp.bind(table),
-    scrapeAll: table.scrapeAll.bind(table),
-    peerIdOf: table.peerIdOf.bind(table),
-    async offer(infoHash, requester, want) {
-      const choice = await peers(infoHash, requester, want)
-      return {
-        peers: compactList(choice, want.family),
-        counts: table.index.countsOf(table.index.find(infoHash)),
-        interval: choice.interval
-      }
-    }
-  }
+/** The peers from which a client's candidates are taken. */
+export function drawFrom<Found>(
+  store: { peers(...request: Parameters<Swarms['peers']>): Found },
+  infoHash: Uint8Array,
+  { ip }: Endpoint,
+  { family, seedsFirst }: PeerQuery,
+  sample: number | undefined
+): Found {
+  // No peer has port 0, so the client's own record is included, and a sample needs room for it. A sample is drawn as an answer would be,
+  // or a seed's would be half seeds.
+  const query = sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
+  return store.peers(infoHash, { ip, port: 0 }, { ...query, family, isSample: sample !== undefined })
 }
 
 /** @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but its last announcement may have. */
@@ -92,6 +77,13 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
-function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[]): SwarmPeer[] {
-  return withoutSpares(peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port))
+export function candidatesOf(
+  client: Endpoint,
+  peers: readonly SwarmPeer[],
+  sample: number | undefined
+): SwarmPeer[] {
+  return withoutSpares(peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port)).slice(
+    0,
+    sample
+  )
 }

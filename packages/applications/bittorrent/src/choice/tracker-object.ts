@@ -1,5 +1,6 @@
 // Loads the operator's tracker object, and runs it as a chooser (chooser.ts) in a sandbox of this gateway. An object that keeps its peers itself
 // is only loaded here: it runs where its swarm is stored (../swarm/keeper.ts).
+
 import { randomUUID } from 'node:crypto'
 import type { TrackerClient, TrackerRequest } from '@halley/aso'
 import { decodeValue, defined, isPlainObject, LruMap } from '@halley/model'
@@ -16,6 +17,7 @@ import {
 import { HalleyError } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { BittorrentError, isRefusal } from '../errors.ts'
+import type { Load } from '../load/backlog.ts'
 import { HASH_BYTES, type SwarmPeer } from '../swarms.ts'
 import { CANDIDATES, type Choice, type Chooser } from './chooser.ts'
 import { mistake, peersFor, readReply } from './exchange.ts'
@@ -49,7 +51,12 @@ const SHORT = { peers: 200, stateBytes: 16_384, steps: 250_000 }
 
 type State = Pick<Stored, 'stored' | 'local'>
 
+/** The object's choice, its refusal (TRACKER_REFUSED), or its failure (SWARM_REFUSED). */
+export type Verdict = Choice | BittorrentError
+
 export interface RunnerOptions {
+  /** Default: clients wait for as long as it takes. */
+  readonly load?: Load
   /** Milliseconds since 1970. */
   now(): number
   onFailure?(message: string): void
@@ -120,7 +127,7 @@ export class ObjectChooser implements Chooser {
   readonly sample: number | undefined
   readonly #code: string
   readonly #options: RunnerOptions
-  readonly #turns = new Turns()
+  readonly #turns: Turns
   /** The states that the object has changed, by info-hash. */
   readonly #states = new LruMap<string, State & { readonly bytes: number }>(Number.POSITIVE_INFINITY)
   #statesBytes = 0
@@ -136,6 +143,7 @@ export class ObjectChooser implements Chooser {
     this.timing = probe ? 'probe' : 'cheap'
     this.sample = sample
     this.#code = code
+    this.#turns = new Turns(options.load)
     this.#options = options
   }
 
@@ -150,16 +158,40 @@ export class ObjectChooser implements Chooser {
    * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, and TRACKER_REFUSED if the object refuses the client
    */
   async choose(infoHash: Uint8Array, client: TrackerClient, candidates: SwarmPeer[]): Promise<Choice> {
+    const verdict = await this.decide(
+      infoHash,
+      client,
+      candidates.length,
+      () => candidates,
+      (made) => made
+    )
+    if (verdict instanceof BittorrentError) throw verdict
+    return verdict
+  }
+
+  /**
+   * Draws the candidates, asks the object and applies its verdict, with no other client in between.
+   * @param held how many candidates are in memory while the client waits
+   * @throws BittorrentError SWARM_BUSY
+   */
+  decide<T>(
+    infoHash: Uint8Array,
+    client: TrackerClient,
+    held: number,
+    draw: () => SwarmPeer[],
+    apply: (verdict: Verdict) => T
+  ): Promise<T> {
     if (this.#isClosed) throw new BittorrentError('SWARM_BUSY', 'the tracker object is being replaced')
     const swarm = Buffer.from(infoHash).toString('hex')
-    const ask = () =>
-      this.#ask({ infoHash: swarm, client, peers: peersFor(client, candidates) }).catch((error: Error) => {
+    return this.#turns.run(swarm, holderOf(client.ip), held, async () => {
+      const request = { infoHash: swarm, client, peers: peersFor(client, draw()) }
+      const verdict = await this.#ask(request).catch((error: Error) => {
         this.#options.onFailure?.(error.message)
+        if (error instanceof BittorrentError) return error
         throw error
       })
-    const answer = await this.#turns.run(swarm, holderOf(client.ip), candidates.length, ask)
-    if (answer instanceof BittorrentError) throw answer
-    return answer
+      return apply(verdict)
+    })
   }
 
   /** Serves the clients that wait, and closes the sandbox. */
@@ -169,7 +201,7 @@ export class ObjectChooser implements Chooser {
     await (await this.#sandbox)?.close()
   }
 
-  async #ask(request: TrackerRequest): Promise<Choice | BittorrentError> {
+  async #ask(request: TrackerRequest): Promise<Verdict> {
     const { infoHash, client } = request
     const caller = { id: 'gateway', address: client.ip, payload: request as unknown as Value }
     const runWith = (state: State) => {

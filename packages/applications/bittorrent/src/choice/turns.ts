@@ -1,65 +1,45 @@
-// The queue of the clients that wait for a tracker object. Swarms take turns, so a swarm with a costly policy delays mostly itself. A swarm's clients are
-// served in order, so that each run sees the state that the last one left.
-import { setImmediate } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+// The queue of the clients that wait for a chooser. Swarms take turns, so a swarm with a costly policy delays mostly itself. One client is served at a
+// time, so that each run sees the state and the peers that the last one left.
 import { type Holder, Shares } from '@halley/membership'
-import { getOrInsert } from '@halley/model'
-import { BittorrentError } from '../errors.ts'
+import { Backlog, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 
-/** A client takes a slot, and one more for every 50 candidates. One swarm may have two thirds: some seconds' worth of runs. */
+/** A client takes a slot, and one more for every 50 candidates that wait with it. One swarm may have two thirds. */
 export const SLOTS = 32_000
 const CANDIDATES_PER_SLOT = 50
-/** Slots do not bound the wait for a slow policy. A client whose turn comes later than this is about to give up (BEP 15), and is told to retry. */
-export const MAX_WAIT_MS = 10_000
-/** Short runs take place in the node's thread, which gets a turn of its own after so many. */
-const RUNS_IN_A_ROW = 16
 
 export class Turns {
   readonly #slots = new Shares(SLOTS)
-  /** The runs of each swarm, the next swarm first. A run stays here until it has ended. */
-  readonly #queues = new Map<string, (() => Promise<void>)[]>()
-  readonly #now: () => number
-  #serving: Promise<void> = Promise.resolve()
+  readonly #backlog: Backlog
+  readonly #pending = new Set<Promise<unknown>>()
 
-  constructor(now = steadyMs) {
-    this.#now = now
+  constructor(load = UNHURRIED) {
+    this.#backlog = new Backlog(1, load)
   }
 
   /** @throws BittorrentError SWARM_BUSY */
   run<T>(swarm: string, address: Holder, candidates: number, task: () => Promise<T>): Promise<T> {
     const holders = [`peer ${swarm}`, address] as const
-    if (!this.#slots.hasRoomFor(holders)) throw crowded(swarm)
-    const deadline = this.#now() + MAX_WAIT_MS
+    if (!this.#slots.hasRoomFor(holders)) throw OVERLOADED
     const length = 1 + Math.floor(candidates / CANDIDATES_PER_SLOT)
     const releases = Array.from({ length }, () => this.#slots.take(holders))
-    const isIdle = this.#queues.size === 0
     const { promise, resolve, reject } = Promise.withResolvers<T>()
-    getOrInsert(this.#queues, swarm, () => []).push(async () => {
-      if (this.#now() > deadline) reject(crowded(swarm))
-      else await task().then(resolve, reject)
+    const leave = () => {
       for (const release of releases) release()
-    })
-    if (isIdle) this.#serving = this.#serve()
+      this.#pending.delete(promise)
+    }
+    promise.then(leave, leave)
+    this.#pending.add(promise)
+    // Short runs take place in the node's thread, so the event loop gets a round after each.
+    const start = (ended: () => void) =>
+      task()
+        .then(resolve, reject)
+        .then(() => setImmediate(ended))
+    this.#backlog.add({ group: swarm, start, refuse: reject })
     return promise
   }
 
-  /** Resolves when no client waits. */
-  settle(): Promise<void> {
-    return this.#serving
+  /** Resolves when the clients that wait now have been served or refused. */
+  async settle(): Promise<void> {
+    await Promise.allSettled(this.#pending)
   }
-
-  async #serve(): Promise<void> {
-    let runs = 0
-    for (const [swarm, queue] of this.#queues) {
-      if (++runs % RUNS_IN_A_ROW === 0) await setImmediate()
-      await queue[0]!()
-      queue.shift()
-      this.#queues.delete(swarm)
-      if (queue.length > 0) this.#queues.set(swarm, queue)
-    }
-  }
-}
-
-function crowded(swarm: string): BittorrentError {
-  return new BittorrentError('SWARM_BUSY', `too many clients of ${swarm} wait for the tracker object`)
 }

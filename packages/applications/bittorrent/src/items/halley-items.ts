@@ -3,23 +3,25 @@
 //
 // Signatures are checked twice. The object checks what is put. This module checks what is read, because anybody may put any object under a
 // free key, and because an item's DHT key (its target) is a SHA-1 hash, which handlers cannot compute.
+
 import { readFileSync } from 'node:fs'
 import type { HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
 import { hasCode } from '../errors.ts'
+import { Backlog, type Load } from '../load/backlog.ts'
 import { valuesOf } from '../shared-map.ts'
 import { type Item, type Items, isAuthentic, type PutResult, type StoredItem } from './item.ts'
 
-/** Requests in progress. Even an overloaded node accepts sixteen; a burst waits here, where it is not refused. */
+/** Requests in progress. Even an overloaded node accepts sixteen; a burst waits here. */
 const MAX_REQUESTS = 16
 
 export class HalleyItems implements Items {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
   #code: string | undefined
-  #running = 0
-  readonly #waiting: (() => void)[] = []
+  readonly #backlog: Backlog
 
-  constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
+  constructor(node: Pick<HalleyNode, 'get' | 'put'>, load?: Load) {
+    this.#backlog = new Backlog(MAX_REQUESTS, load)
     this.#node = node
   }
 
@@ -41,16 +43,8 @@ export class HalleyItems implements Items {
     }
   }
 
-  async #inTurn<T>(request: () => Promise<T>): Promise<T> {
-    if (this.#running < MAX_REQUESTS) this.#running++
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    try {
-      return await whileBusy(request)
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#running--
-      else next()
-    }
+  #inTurn<T>(request: () => Promise<T>): Promise<T> {
+    return this.#backlog.run(() => whileBusy(request))
   }
 
   async #write(key: string, value: Value): Promise<void> {

@@ -3,14 +3,17 @@
 //
 // This module knows nothing of sockets: it takes a query and its sender's address, and returns the answer. If the swarm (the peers of one
 // torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
+
 import { Shares } from '@halley/membership'
-import { type Endpoint, holderOf, isLocal, isUnicast } from '../addresses.ts'
+import { LruMap } from '@halley/model'
+import { type Endpoint, holderOf, isLocal, isUnicast, showEndpoint } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isRefusal } from '../errors.ts'
 import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
+import type { Load } from '../load/backlog.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import type { SwarmPeer, Swarms } from '../swarms.ts'
+import { type SwarmPeer, type Swarms, swarmName } from '../swarms.ts'
 import { cachedFilters } from './filters.ts'
 import type { Asker } from './follow-ups.ts'
 import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
@@ -38,6 +41,8 @@ export interface AnswersOptions {
   readonly nearest: Nearest
   /** Chooses the peers for clients whose round-trip time is known. Default: the store does. */
   readonly proximity?: Proximity | undefined
+  /** A gateway that is behind offers any peers, because choosing near ones is costly. */
+  readonly load?: Load
   /** Whether a peer at this private address is accepted (private-peers.ts). */
   acceptsLocal(ip: string): boolean
   /** Accepted announcements per second. Default: see limits.ts. */
@@ -57,6 +62,8 @@ export class Answers {
   readonly #puts = new RateLimit(limits.PUTS)
   readonly #gets = new RateLimit(limits.GETS)
   readonly #itemsInFlight = new Shares(limits.ITEMS_IN_FLIGHT)
+  /** The clients whose last lookup of a swarm a tracker object has refused. */
+  readonly #refused = new LruMap<string, true>(limits.MAX_ADDRESSES)
   readonly #filtersOf: ReturnType<typeof cachedFilters>
   /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
@@ -107,7 +114,7 @@ export class Answers {
     const { args } = query
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
-    const { swarms, nearest, tokens, proximity } = this.#options
+    const { swarms, nearest, tokens, proximity, load } = this.#options
     const token = tokens.of(from.ip, now)
     const near = nearest.reply(infoHash, query, from)
     const isScrape = args.get('scrape') === 1
@@ -121,13 +128,15 @@ export class Answers {
     }
     const peers = swarms.peers(infoHash, from, want)
     const valuesOf = (known: readonly SwarmPeer[]) => {
-      if (proximity && roundTrip && !swarms.isChosen)
+      if (this.#refused.size > 0) this.#refused.delete(lookupName(infoHash, from))
+      if (proximity && roundTrip && !swarms.isChosen && !load?.isBehind)
         return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
     }
     // A client whose swarm cannot be read still needs the nodes, to continue its lookup.
     const withoutPeers = (error: unknown): Answer => {
       if (!(error instanceof BittorrentError)) throw error
+      if (isRefusal(error)) this.#refused.set(lookupName(infoHash, from), true)
       this.#warnIfBusy(error)
       return { ...near, token }
     }
@@ -182,6 +191,9 @@ export class Answers {
     const { swarms, acceptsLocal, nearest, proximity } = this.#options
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
+    // An error would make the client drop this gateway, for its other torrents too.
+    if (swarms.isChosen && this.#refused.peek(lookupName(infoHash, from)))
+      return { id: nearest.self(from.family) }
     const release = this.#enter(this.#announcementsInFlight, 'announcements', from.ip)
     if (release === undefined) return BUSY
     return swarms
@@ -287,6 +299,10 @@ export class Answers {
   #warnIfBusy(error: unknown): void {
     if (error instanceof BittorrentError && error.code === 'SWARM_BUSY') this.#options.counts?.busy(error)
   }
+}
+
+function lookupName(infoHash: Uint8Array, from: Requester): string {
+  return swarmName(infoHash, from.family) + showEndpoint(from)
 }
 
 function itemOf(args: Query['args']): Item | Refused {

@@ -6,6 +6,7 @@
 //
 // Each address has a `MainlineNode`, which sends and receives queries. They share `Answers`, which computes the answer to a query. For that, `Nearest` selects
 // the nodes to name, from the routing tables and the `OtherGateways`, and `Tokens` checks that a client which announces itself receives at its address.
+
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
@@ -21,6 +22,7 @@ import {
 import { BittorrentCounts } from '../counts.ts'
 import { invalidAddress } from '../errors.ts'
 import type { Items } from '../items/item.ts'
+import type { Load } from '../load/backlog.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { RateOptions } from '../rates.ts'
 import type { Swarms } from '../swarms.ts'
@@ -51,6 +53,8 @@ export interface MainlineOptions {
   readonly counts?: BittorrentCounts
   /** Offers near peers to clients that ask all gateways (proximity.ts). Default: off. */
   readonly proximity?: ProximityOptions | undefined
+  /** Default: the gateway is never behind. */
+  readonly load?: Load
   /** Default: UDP and the monotonic clock. */
   readonly transport?: Transport
 }

@@ -1,6 +1,7 @@
 // A relay for pkarr, which publishes signed DNS records under public keys (github.com/pubky/pkarr). It serves `GET` and `PUT` of a key's packet. Packets
 // are stored as the items that the Mainline node serves too, so both kinds of client see the same. It needs no token, because a packet's
 // signature says who may write it.
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { steadyMs, wallMs } from '@halley/clock'
 import { Shares } from '@halley/membership'
@@ -10,6 +11,7 @@ import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { closeHttp, createHttpServer, listenHttp, resolveEndpoint } from '../http.ts'
 import { type Items, targetOf } from '../items/item.ts'
+import { OVERLOADED } from '../load/backlog.ts'
 import { GETS, ITEMS_IN_FLIGHT, PUTS } from '../mainline/limits.ts'
 import { RateLimit } from '../rates.ts'
 import { Proxies } from '../tracker/proxies.ts'
@@ -145,6 +147,7 @@ async function put(options: RelayOptions, k: Buffer, request: IncomingMessage): 
 }
 
 function failureOf(error: unknown, counts: BittorrentCounts): Reply {
+  if (error === OVERLOADED) return TOO_OFTEN
   if (error instanceof BittorrentError) return { status: 400, body: error.message }
   if (error instanceof HalleyError) return { status: 500, body: error.message }
   counts.fault(error)

@@ -4,6 +4,7 @@
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
+
 import { steadyMs, wallMs } from '@halley/clock'
 import { LruMap, TokenBucket } from '@halley/model'
 import type { HalleyNode } from 'halley'
@@ -14,6 +15,7 @@ import { clientOf } from '../choice/chooser.ts'
 import type { TrackerCode } from '../choice/tracker-object.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { type BittorrentError, hasCode, isOutage, swarmError } from '../errors.ts'
+import type { Load } from '../load/backlog.ts'
 import {
   type Announcement,
   type FoundPeers,
@@ -60,6 +62,8 @@ export interface KeeperOptions {
   readonly now?: () => number
   /** Milliseconds for waits and ages. Default: `now` if it is given, otherwise the monotonic clock. */
   readonly steady?: () => number
+  /** Default: gets and puts wait for as long as it takes. */
+  readonly load?: Load
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
 }
@@ -110,9 +114,10 @@ export class SwarmKeeper implements Swarms {
     this.#wall = now ?? wallMs
     this.#now = steady
     this.#counts = counts ?? new BittorrentCounts()
-    this.#writes = new Writes((object, batch) => this.#put(object, batch), steady)
+    this.#writes = new Writes((object, batch) => this.#put(object, batch), steady, options.load)
     this.#reads = new ObjectReads({
       node,
+      load: options.load,
       now: steady,
       update: this.#update.bind(this),
       failure: this.#failure,
@@ -121,20 +126,45 @@ export class SwarmKeeper implements Swarms {
     })
   }
 
-  /**
-   * @param onPut defers the put (writes.ts), and is told its outcome. The announcement then resolves at once.
-   * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
-   */
-  async announce(
-    infoHash: Uint8Array,
-    address: Endpoint,
-    what: Announcement,
-    onPut?: Write['onPut']
-  ): Promise<void> {
-    const { event, seed = event === 'completed', client, rttMs } = what
+  /** @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
+  async announce(infoHash: Uint8Array, address: Endpoint, what: Announcement): Promise<void> {
     const swarm = this.#swarm(infoHash, familyOf(address.ip))
+    if (what.event === 'stopped') return this.#remove(swarm, knownPeer(address, false))
+    const { object, name, write, ended } = this.#joining(swarm, address, what)
+    try {
+      const added = this.#writes.add(object, name, write)
+      const spare = this.#displacedBy(swarm, address)
+      await Promise.all([added, spare && this.#remove(swarm, spare, write.retryUntil)])
+    } catch (error) {
+      ended(error)
+      throw error
+    }
+    ended()
+  }
+
+  /** Adds a peer with a later put (writes.ts). Ask `canDefer` first. @param onPut is told the outcome of each attempt */
+  defer(infoHash: Uint8Array, address: Endpoint, what: Announcement, onPut: (error?: unknown) => void): void {
+    const swarm = this.#swarm(infoHash, familyOf(address.ip))
+    const { object, name, write, ended } = this.#joining(swarm, address, what)
+    const report = (error?: unknown) => {
+      ended(error)
+      onPut(error)
+    }
+    void this.#writes.add(object, name, { ...write, onPut: report })
+    const spare = this.#displacedBy(swarm, address)
+    if (spare === undefined) return
+    const gone = {
+      ...GONE,
+      retryUntil: write.retryUntil,
+      onPut: () => swarm.announced(spare, true, this.#now())
+    }
+    for (const to of swarm.objectsOf(spare)) void this.#writes.add(to, spare.name, gone)
+  }
+
+  /** The write that adds a peer, and the function that updates the cache after its put. */
+  #joining(swarm: Swarm, address: Endpoint, what: Announcement) {
+    const { event, seed = event === 'completed', client, rttMs } = what
     const peer = knownPeer(address, seed)
-    if (event === 'stopped') return void (await this.#remove(swarm, peer))
     const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
     if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
     const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
@@ -145,24 +175,8 @@ export class SwarmKeeper implements Swarms {
       if (error !== undefined && hasCompleted) this.#completions.forget(names)
       const isRepeated = what.isPublic && isOutage(error) && error.code === 'SWARM_UNREACHABLE'
       if (error === undefined || isRepeated) this.#offer(swarm, peer)
-      onPut?.(error)
     }
-    try {
-      const added = this.#writes.add(object, peer.name, {
-        record,
-        hasCompleted,
-        retryUntil,
-        onPut: onPut && ended
-      })
-      const spare = this.#displacedBy(swarm, address)
-      const removed = spare && this.#remove(swarm, spare, retryUntil, onPut !== undefined)
-      if (onPut !== undefined) return
-      await Promise.all([added, removed])
-      ended()
-    } catch (error) {
-      ended(error)
-      if (onPut === undefined) throw error
-    }
+    return { object, name: peer.name, write: { record, hasCompleted, retryUntil }, ended }
   }
 
   /** Whether any announcement is deferred. */
@@ -172,8 +186,8 @@ export class SwarmKeeper implements Swarms {
 
   /** Whether the queue has room to defer this announcement. */
   canDefer(infoHash: Uint8Array, peer: Endpoint): boolean {
-    const objects = this.#swarm(infoHash, familyOf(peer.ip)).objectsOf(knownPeer(peer, false))
-    return this.#writes.canDefer(objects.at(-1) as SwarmObject)
+    const cached = this.#swarms.get(swarmName(infoHash, familyOf(peer.ip)))
+    return this.#writes.canDefer(cached?.objectsOf(knownPeer(peer, false)).at(-1))
   }
 
   /** Drops the deferred announcements of refused torrents, or they would return when the refusal is lifted. */
@@ -189,16 +203,9 @@ export class SwarmKeeper implements Swarms {
   }
 
   /** The peer may still be in an object that took it before the swarm was split. */
-  #remove(
-    swarm: Swarm,
-    peer: KnownPeer,
-    retryUntil?: number,
-    isDeferred = false
-  ): Promise<unknown> | undefined {
-    const hide = () => swarm.announced(peer, true, this.#now())
-    const write = { ...GONE, retryUntil, onPut: isDeferred ? hide : undefined }
-    const puts = swarm.objectsOf(peer).map((to) => this.#writes.add(to, peer.name, write))
-    return isDeferred ? undefined : Promise.all(puts).finally(hide)
+  async #remove(swarm: Swarm, peer: KnownPeer, retryUntil?: number): Promise<void> {
+    const puts = swarm.objectsOf(peer).map((to) => this.#writes.add(to, peer.name, { ...GONE, retryUntil }))
+    await Promise.all(puts).finally(() => swarm.announced(peer, true, this.#now()))
   }
 
   /** Gives the peer a place of its address. @returns the peer that loses its place */

@@ -3,12 +3,12 @@
 // the address `ip` of the client that causes it, so that one address cannot use them all.
 // A swarm begins as one object, its root. A full object names branches, which take later peers and may split in turn (swarm.ts).
 
-import { type Holder, Shares } from '@halley/membership'
-import { getOrInsert } from '@halley/model'
+import { Shares } from '@halley/membership'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
 import { BittorrentError, isOutage, type swarmError } from '../errors.ts'
+import { Backlog, type Load } from '../load/backlog.ts'
 import { ownCopy, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
@@ -17,6 +17,7 @@ import type { Swarm, SwarmObject } from './swarm.ts'
 
 export interface ReadsParts {
   readonly node: Pick<HalleyNode, 'get'>
+  readonly load: Load | undefined
   readonly cachesAll: boolean
   readonly checksumOf: Shortcuts['checksumOf'] | undefined
   readonly failure: typeof swarmError
@@ -24,18 +25,21 @@ export interface ReadsParts {
   update(object: SwarmObject, view: View, askedAt: number): void
 }
 
+const TOO_MANY = new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
+  allowed: MAX_READS
+})
+
 const SOME = { most: VIEW_PEERS }
 const ALL = { ...SOME, all: true }
 
 export class ObjectReads {
   readonly #parts: ReadsParts
   readonly #inFlight = new Shares(MAX_READS)
-  readonly #running = new Shares(MAX_CONCURRENT_GETS)
-  /** The gets that wait, by address. Each is started with the function that frees its slot. */
-  readonly #queues = new Map<Holder | undefined, ((free: () => void) => void)[]>()
+  readonly #backlog: Backlog
 
   constructor(parts: ReadsParts) {
     this.#parts = parts
+    this.#backlog = new Backlog(MAX_CONCURRENT_GETS, parts.load)
   }
 
   /** Reads one object. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
@@ -126,33 +130,14 @@ export class ObjectReads {
   async view(object: SwarmObject, payload: Value, ip?: string): Promise<View> {
     const holders = ip === undefined ? [] : [holderOf(ip)]
     const release = this.#inFlight.tryTake(holders)
-    if (release === undefined)
-      throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
-        allowed: MAX_READS
-      })
-    const free =
-      this.#running.tryTake(holders) ??
-      (await new Promise<() => void>((start) => getOrInsert(this.#queues, holders[0], () => []).push(start)))
+    if (release === undefined) throw TOO_MANY
+    const get = () => whileBusy(() => this.#parts.node.get(object.key, { payload }))
     try {
-      return viewOf(object, await whileBusy(() => this.#parts.node.get(object.key, { payload })))
+      return viewOf(object, await this.#backlog.run(get, { group: holders[0], holders }))
     } catch (error) {
       throw this.#parts.failure(object.key, error)
     } finally {
       release()
-      free()
-      this.#startNext()
-    }
-  }
-
-  /** Addresses take turns, so that the burst of one does not delay the others. */
-  #startNext(): void {
-    for (const [holder, queue] of this.#queues) {
-      if (!this.#running.hasRoomFor([])) return
-      const free = this.#running.tryTake(holder === undefined ? [] : [holder])
-      if (free === undefined) continue
-      queue.shift()!(free)
-      this.#queues.delete(holder)
-      if (queue.length > 0) this.#queues.set(holder, queue)
     }
   }
 }

@@ -1,11 +1,15 @@
 // Spares a busy gateway most puts to the objects of the DHT's swarms. A put for each announcement would limit a network to some hundreds a second.
 //
 // Beyond CALM_RATE, announcements go into a table of the ledger, where they are durable and all gateways offer them. Their puts
-// are deferred (writes.ts), so that each swarm gets its announcements with one put. If the queue is full, announcements are put at once again.
+// are deferred (writes.ts), so that each swarm gets its announcements with one put. If the queue is full, a peer just stays in the table until it
+// expires. If the table is full too, new peers beyond CALM_RATE are refused.
+
 import { TokenBucket } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import { type Endpoint, type Family, showEndpoint } from '../addresses.ts'
-import { isOutage } from '../errors.ts'
+import { within } from '../busy.ts'
+import { BittorrentError, isOutage } from '../errors.ts'
+import { MAX_WAIT_MS } from '../load/backlog.ts'
 import {
   type Announcement,
   type FoundPeers,
@@ -26,9 +30,9 @@ export interface WriteBehindParts extends Pick<Shortcuts, 'mayDefer'> {
   now(): number
   /** Called for each announcement that its object did not take. */
   onFailure(error: unknown): void
-  /** Called for each announcement that finds no room to wait. */
-  onFull?(): void
 }
+
+const FULL = new BittorrentError('SWARM_BUSY', 'the table of the DHT’s peers is full')
 
 export class WriteBehind implements Swarms {
   readonly #parts: WriteBehindParts
@@ -40,14 +44,29 @@ export class WriteBehind implements Swarms {
 
   /** A deferred announcement resolves at once, and is durable within a second. @throws BittorrentError as the keeper does */
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
+    const { keeper, table, now, mayDefer } = this.#parts
+    if (!mayDefer()) return keeper.announce(infoHash, peer, what)
+    const prefersPut = !keeper.hasDeferred || table.isFull
+    const putsAtOnce = prefersPut && this.#budget.take(now())
+    if (!putsAtOnce) return this.#defer(infoHash, peer, what)
+    await within(MAX_WAIT_MS, keeper.announce(infoHash, peer, what)).catch((error: unknown) => {
+      // A put that has failed has a cause, unlike one that is slow or got no turn.
+      const isLate = isOutage(error) && error.details.cause === undefined
+      if (!isLate) throw error
+      this.#defer(infoHash, peer, what)
+    })
+  }
+
+  #defer(infoHash: Uint8Array, peer: Endpoint, what: Announcement): void {
     const { keeper, table, onFailure } = this.#parts
-    if (!this.#defers(infoHash, peer)) return keeper.announce(infoHash, peer, what)
+    if (table.isFull && !table.has(infoHash, peer)) throw FULL
     table.announceBehind(infoHash, peer, what)
+    if (!keeper.canDefer(infoHash, peer)) return
     // The packet's buffer must not stay in memory. After a failure or a stop, the peer stays in the ledger until it expires.
     const hash = Uint8Array.from(infoHash)
     const onPut = (error?: unknown) =>
       error === undefined ? table.expireBehind(hash, peer, DEFERRED.overlapMs) : onFailure(error)
-    await keeper.announce(hash, peer, what, onPut)
+    keeper.defer(hash, peer, what, onPut)
   }
 
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
@@ -75,15 +94,6 @@ export class WriteBehind implements Swarms {
   sample(max: number): Uint8Array[] {
     const all = [...this.#parts.keeper.sample(max), ...this.#parts.table.sample(max)]
     return [...new Map(all.map((infoHash) => [swarmName(infoHash, 4), infoHash])).values()].slice(0, max)
-  }
-
-  #defers(infoHash: Uint8Array, peer: Endpoint): boolean {
-    const { keeper, table, now, mayDefer, onFull } = this.#parts
-    const isCalm = !keeper.hasDeferred && this.#budget.take(now())
-    if (isCalm || !mayDefer()) return false
-    if (keeper.canDefer(infoHash, peer) && !table.isFull) return true
-    onFull?.()
-    return false
   }
 }
 

@@ -7,7 +7,9 @@
 //          deferred ◄─────────────────────── the DHT's announcements, in an outage ──────────────────┘
 //
 // Deferred objects take turns at CALM_RATE. An announcement that a client waits for ends its object's deferral.
+
 import { BittorrentError } from '../errors.ts'
+import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 import {
   BATCH_PEERS,
   CALM_RATE,
@@ -36,8 +38,8 @@ export interface Batch {
   readonly peers: Map<string, Write>
   /** Resolved once the announcements are durable. */
   readonly done: PromiseWithResolvers<void>
-  /** Whether a client waits for it. */
-  isAwaited: boolean
+  /** Since when a client waits for it, if one does. */
+  awaitedSince: number | undefined
 }
 
 /** The batches for one object. */
@@ -54,19 +56,21 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   readonly #put: (to: To, batch: Batch) => Promise<unknown>
   readonly #now: () => number
   /** Objects whose first batch is ready to be put. */
-  readonly #ready: To[] = []
+  readonly #ready: Backlog
+  readonly #load: Load
   /** Objects that wait for their turn, the next first. */
   readonly #deferred = new Set<To>()
   #turnTimer: NodeJS.Timeout | undefined
   #turnMs: number = CALM_RATE.everyMs
-  #putting = 0
   #pending = 0
   #isStopped = false
   /** The callers of `settle` that wait. */
   readonly #settling: (() => void)[] = []
 
   /** @param put writes a batch or moves its announcements to other batches, and resolves its `done`. If it rejects, so does `done`. */
-  constructor(put: (to: To, batch: Batch) => Promise<unknown>, now: () => number) {
+  constructor(put: (to: To, batch: Batch) => Promise<unknown>, now: () => number, load = UNHURRIED) {
+    this.#ready = new Backlog(MAX_CONCURRENT_PUTS, load)
+    this.#load = load
     this.#put = put
     this.#now = now
   }
@@ -75,9 +79,10 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     return this.#deferred.size > 0
   }
 
-  /** Whether another announcement for this object may be deferred. */
-  canDefer(to: To): boolean {
-    return this.#pending < DEFERRED.peers && (this.#deferred.size < DEFERRED.swarms || this.#deferred.has(to))
+  /** Whether another announcement for this object may be deferred. @param to undefined for a swarm that is not cached */
+  canDefer(to: To | undefined): boolean {
+    const isWaiting = to !== undefined && this.#deferred.has(to)
+    return this.#pending < DEFERRED.peers && (this.#deferred.size < DEFERRED.swarms || isWaiting)
   }
 
   /** Resolves when the write is durable. A deferred one that is dropped never settles. @throws BittorrentError SWARM_BUSY */
@@ -85,6 +90,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     const { batches } = to.outbox
     const last = batches.at(-1)
     const isOpen = last !== undefined && last.peers.size < BATCH_PEERS
+    if (!isOpen && !isDeferred && this.#isLate(batches[0])) throw OVERLOADED
     const before = isOpen ? last.peers.get(name) : undefined
     if (before === undefined) {
       if (this.#pending >= MAX_PENDING) throw busy()
@@ -95,7 +101,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     if (before?.record && write.record) inheritSeed(write.record, before.record)
     batch.peers.set(name, before?.hasCompleted ? { ...write, hasCompleted: true } : write)
     if (!isDeferred) {
-      batch.isAwaited = true
+      batch.awaitedSince ??= this.#load.now()
       this.#deferred.delete(to)
     } else if (last === undefined) this.#defer(to)
     this.#schedule(to)
@@ -116,6 +122,11 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     this.#isStopped = true
     this.dropDeferred(() => true)
     if (this.#pending > 0) await new Promise<void>((resolve) => this.#settling.push(resolve))
+  }
+
+  /** The batches of an object keep their order, so a new one behind a late one would be late too. */
+  #isLate(batch: Batch | undefined): boolean {
+    return batch?.awaitedSince !== undefined && this.#load.now() - batch.awaitedSince > 2 * FRESH_MS
   }
 
   #defer(to: To): void {
@@ -145,35 +156,27 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     clearTimeout(to.outbox.timer)
     to.outbox.timer = undefined
     to.outbox.putting = true
-    this.#ready.push(to)
-    this.#next()
+    this.#ready.add({
+      start: (ended) => this.#send(to, this.#put).finally(ended),
+      refuse: (error) => this.#send(to, () => Promise.reject(error))
+    })
   }
 
-  #next(): void {
-    while (this.#putting < MAX_CONCURRENT_PUTS) {
-      const to = this.#ready.shift()
-      if (to === undefined) return
-      this.#putting++
-      void this.#send(to)
-    }
-  }
-
-  async #send(to: To): Promise<void> {
+  async #send(to: To, put: (to: To, batch: Batch) => Promise<unknown>): Promise<void> {
     const { outbox } = to
     const batch = outbox.batches.shift() as Batch
     outbox.lastPutAt = this.#now()
     try {
-      await this.#put(to, batch)
+      await put(to, batch)
       this.#turnMs = CALM_RATE.everyMs
     } catch (error) {
       batch.done.reject(error)
-      if (error instanceof BittorrentError && error.code === 'SWARM_UNREACHABLE') this.#retry(to, batch)
+      const isUnreachable = error instanceof BittorrentError && error.code === 'SWARM_UNREACHABLE'
+      if (isUnreachable || (error === OVERLOADED && !isAwaited(batch))) this.#retry(to, batch)
     }
     this.#release(batch.peers.size)
-    this.#putting--
     outbox.putting = false
     this.#schedule(to)
-    this.#next()
   }
 
   #retry(to: To, { peers }: Batch): void {
@@ -185,7 +188,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
         this.#now() < (write.retryUntil ?? 0) && !batches.some((later) => later.peers.has(name))
       if (isCurrent && this.#pending < DEFERRED.peers) void this.add(to, name, write, true)
     }
-    if (batches.length > 0 && !batches.some(({ isAwaited }) => isAwaited)) this.#defer(to)
+    if (batches.length > 0 && !batches.some(isAwaited)) this.#defer(to)
   }
 
   #release(count: number): void {
@@ -194,8 +197,12 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   }
 }
 
+function isAwaited({ awaitedSince }: Batch): boolean {
+  return awaitedSince !== undefined
+}
+
 function newBatch(): Batch {
-  const batch: Batch = { peers: new Map(), done: Promise.withResolvers(), isAwaited: false }
+  const batch: Batch = { peers: new Map(), done: Promise.withResolvers(), awaitedSince: undefined }
   const ended = (error?: unknown) => {
     for (const { onPut } of batch.peers.values()) onPut?.(error)
   }

@@ -107,23 +107,23 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   announce(infoHash: Uint8Array, member: Member, what: Announcement): Promise<void> {
     if (this.isFull && this.#find(infoHash, member) === 0)
       throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: this.#maxPeers })
-    const change = () => {
-      const row = this.#find(infoHash, member)
-      if (what.event !== 'stopped') this.#join(infoHash, row, what)
-      else this.#leave(row)
-    }
+    const change = () => this.#apply(infoHash, member, what)
     // A completed download adds to a count, so it is not soft state.
     return what.event === 'completed' ? this.#ledger.commit(change) : this.#ledger.commitSoft(change)
   }
 
-  /** Adds a peer at once, and logs it later. */
+  /** Adds or removes a peer at once, and logs it later. */
   announceBehind(infoHash: Uint8Array, peer: Endpoint, what: Announcement): void {
-    this.#ledger.commitBehind(() => this.#join(infoHash, this.#find(infoHash, peer), what))
+    this.#ledger.commitBehind(() => this.#apply(infoHash, peer, what))
+  }
+
+  has(infoHash: Uint8Array, peer: Endpoint): boolean {
+    return this.#isPresent(this.#find(infoHash, peer))
   }
 
   /** Sets how much longer a peer stays, and logs that later. */
   expireBehind(infoHash: Uint8Array, peer: Endpoint, lifetimeMs: number): void {
-    if (this.#isPresent(this.#find(infoHash, peer))) this.announceBehind(infoHash, peer, { lifetimeMs })
+    if (this.has(infoHash, peer)) this.announceBehind(infoHash, peer, { lifetimeMs })
   }
 
   /** Announces a browser on its behalf, unless it has reconnected to another gateway. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
@@ -245,6 +245,12 @@ export class SwarmTable implements Swarms, TrackerSwarms {
         }
       })
     while (row !== 0)
+  }
+
+  #apply(infoHash: Uint8Array, member: Member, what: Announcement): void {
+    const row = this.#find(infoHash, member)
+    if (what.event === 'stopped') this.#leave(row)
+    else this.#join(infoHash, row, what)
   }
 
   #end(infoHash: Uint8Array, isEverywhere: boolean): void {

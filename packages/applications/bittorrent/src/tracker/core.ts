@@ -9,9 +9,18 @@ import { LruMap } from '@halley/model'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isOutage, isRefusal, refused, tolerateOutage } from '../errors.ts'
+import { OVERLOADED } from '../load/backlog.ts'
 import { OPEN, type Rules } from '../policy/rules.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import type { Announcement, Offer, PeerQuery, Report, SwarmCounts, TrackerSwarms } from '../swarms.ts'
+import type {
+  Admission,
+  Announcement,
+  Offer,
+  PeerQuery,
+  Report,
+  SwarmCounts,
+  TrackerSwarms
+} from '../swarms.ts'
 import { SwarmTable } from '../table/swarm-table.ts'
 import type { Traffic } from '../table/traffic.ts'
 import {
@@ -95,10 +104,12 @@ export class TrackerCore {
     try {
       await this.rules.loading(asked.passkey)
       if (this.swarms.timing !== undefined) asked = await this.#timed(peer, asked)
-      const outage = await this.#storePeer(peer, asked).then(() => undefined, tolerateOutage)
-      if (outage !== undefined) return await this.offerInOutage(peer, asked, outage)
+      const { offer, outage } = await (this.swarms.admit
+        ? this.#askFirst(peer, asked)
+        : this.#storeFirst(peer, asked))
+      if (outage !== undefined) return this.#despiteOutage(offer, asked, outage)
       this.counts.add('trackerAnnouncements')
-      return await this.#offerToStored(peer, asked)
+      return offer
     } finally {
       leave()
     }
@@ -126,7 +137,10 @@ export class TrackerCore {
    * @throws `outage` if there are no peers, or if the client has completed its download: it would not report that again
    */
   async offerInOutage(peer: Endpoint, asked: AnnounceRequest, outage: unknown): Promise<Offer> {
-    const offer = await this.#offer(peer, asked)
+    return this.#despiteOutage(await this.#offer(peer, asked), asked, outage)
+  }
+
+  #despiteOutage(offer: Offer, asked: AnnounceRequest, outage: unknown): Offer {
     if (offer.peers.length === 0 || asked.event === 'completed') throw outage
     this.counts.add('trackerFailures')
     return { ...offer, interval: Math.min(offer.interval ?? this.rules.settings.interval, MIN_SECONDS) }
@@ -146,43 +160,47 @@ export class TrackerCore {
     return { ...asked, rttMs: await this.#times.of(peer, asked.idAgeMs, mayProbe) }
   }
 
-  /** A tracker object sees the swarm only once the peer is stored. So its refusal, or its longer interval, has to correct the peer's record. */
-  async #offerToStored(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
-    try {
-      const offer = await this.#offer(peer, asked)
-      if ((offer.interval ?? 0) > this.rules.settings.interval)
-        await this.#storePeer(peer, { ...asked, event: undefined }, offer.interval).catch(tolerateOutage)
-      return offer
-    } catch (error) {
-      if (isRefusal(error))
-        await this.swarms.announce(asked.infoHash, peer, { event: 'stopped' }).catch(tolerateOutage)
-      throw error
-    }
+  async #storeFirst(peer: Endpoint, asked: AnnounceRequest): Promise<Admission> {
+    const outage = await this.#storePeer(peer, asked).then(() => undefined, tolerateOutage)
+    // Looking for peers would add to the load.
+    if (outage === OVERLOADED) throw outage
+    return { offer: await this.#offer(peer, asked), outage }
   }
 
-  #storePeer(
-    peer: Endpoint,
-    asked: AnnounceRequest,
-    interval = this.rules.settings.interval
-  ): Promise<unknown> {
-    const { infoHash } = asked
-    // One and a half intervals, in milliseconds.
-    const lifetimeMs = Math.max(1_500 * interval, MIN_LIFETIME_MS)
-    return this.store(peer, asked, lifetimeMs, (what) =>
-      peer.port > 0 ? this.swarms.announce(infoHash, peer, what) : this.swarms.catchUp()
+  async #askFirst(peer: Endpoint, asked: AnnounceRequest): Promise<Admission> {
+    // The user's bytes count whatever the verdict is. The same round brings the other gateways' peers.
+    const reported = this.store(peer, asked, this.#lifetimeMs(), () => this.swarms.catchUp())
+    const earlierOutage = await reported.then(() => undefined, tolerateOutage)
+    const { swarms } = this
+    // The tracker object was removed meanwhile.
+    if (swarms.admit === undefined) throw TOO_MANY
+    const { offer, outage } = await swarms.admit(asked.infoHash, peer, queryOf(peer, asked), (interval) =>
+      this.#announcementOf(asked, this.#lifetimeMs(interval))
+    )
+    return { offer, outage: outage ?? earlierOutage }
+  }
+
+  #storePeer(peer: Endpoint, asked: AnnounceRequest): Promise<unknown> {
+    return this.store(peer, asked, this.#lifetimeMs(), (what) =>
+      peer.port > 0 ? this.swarms.announce(asked.infoHash, peer, what) : this.swarms.catchUp()
     )
   }
 
+  /** One and a half intervals. @param chosen a tracker object's interval, which counts if it is the longer one */
+  #lifetimeMs(chosen = 0): number {
+    return Math.max(1_500 * Math.max(chosen, this.rules.settings.interval), MIN_LIFETIME_MS)
+  }
+
   #offer(peer: Endpoint, asked: AnnounceRequest): Offer | Promise<Offer> {
-    const { infoHash, event, isSeed, protocol, rttMs, max = -1 } = asked
-    const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
-    return this.swarms.offer(infoHash, peer, {
-      max: wanted,
-      family: familyOf(peer.ip),
-      seedsFirst: !isSeed,
-      protocol,
-      rttMs
-    })
+    return this.swarms.offer(asked.infoHash, peer, queryOf(peer, asked))
+  }
+
+  /** @throws BittorrentError TRACKER_REFUSED */
+  #announcementOf(asked: AnnounceRequest, lifetimeMs: number): Announcement {
+    const { infoHash, peerId, passkey, event, isSeed: seed, rttMs } = asked
+    const isKeyed = this.check(passkey, infoHash)
+    const client = event !== undefined && peerId ? Buffer.from(peerId).toString('latin1') : undefined
+    return { event, seed, client, rttMs, peerId, lifetimeMs, ...(isKeyed && { key: passkey }) }
   }
 
   /**
@@ -195,11 +213,10 @@ export class TrackerCore {
     lifetimeMs: number,
     write: (what: Announcement) => Promise<unknown>
   ): Promise<unknown> {
-    const { infoHash, peerId, passkey, event, isSeed: seed, rttMs, isLibtorrent } = asked
-    const isKeyed = this.check(passkey, infoHash)
-    const client = event !== undefined && peerId ? Buffer.from(peerId).toString('latin1') : undefined
-    const key = isKeyed ? passkey : undefined
-    const written = write({ event, seed, client, rttMs, peerId, lifetimeMs, ...(isKeyed && { key }) })
+    const { infoHash, isLibtorrent } = asked
+    const what = this.#announcementOf(asked, lifetimeMs)
+    const { key, peerId, event, seed } = what
+    const written = write(what)
     if (key === undefined || peerId === undefined) return written
     this.#keys.set(holderOf(ip), key)
     const bytes = [plausible(asked.uploaded), plausible(asked.downloaded)] as const
@@ -297,6 +314,11 @@ export class TrackerCore {
     if (!isRefusal(error)) return Math.min(interval, RETRY_SECONDS.fault)
     return (error.details.interval as number | undefined) ?? Math.min(interval, RETRY_SECONDS.policy)
   }
+}
+
+function queryOf({ ip }: Endpoint, { event, isSeed, protocol, rttMs, max = -1 }: AnnounceRequest): PeerQuery {
+  const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
+  return { max: wanted, family: familyOf(ip), seedsFirst: !isSeed, protocol, rttMs }
 }
 
 /** The counts of a scrape by info-hash, as the HTTP and WebSocket trackers send them (BEP 48). */

@@ -1,7 +1,9 @@
 // The trackers' store of swarms (the peers of each torrent) for a tracker object that keeps its peers. It serves them from Halley objects
 // that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
+
 import { LruMap } from '@halley/model'
 import { compactList, type Endpoint } from '../addresses.ts'
+import { inTime } from '../busy.ts'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
 import type { Announcement, Offer, PeerQuery, SwarmCounts, Swarms, TrackerSwarms } from '../swarms.ts'
 import { MAX_PEER_IDS } from './limits.ts'
@@ -24,11 +26,11 @@ export class ObjectSwarms implements TrackerSwarms {
 
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     if (what.peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
-    return this.#swarms.announce(infoHash, peer, what)
+    return inTime(this.#swarms.announce(infoHash, peer, what))
   }
 
   async offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<Offer> {
-    const peers = await this.#swarms.peers(infoHash, requester, want)
+    const peers = await inTime(this.#swarms.peers(infoHash, requester, want))
     const cached = this.#swarms.counts(infoHash, want.family)
     // The cached counts may lack peers that have just joined, and are offered.
     const seeds = peers.filter(({ seed }) => seed).length
@@ -43,10 +45,8 @@ export class ObjectSwarms implements TrackerSwarms {
   /** `offer` reads an object itself if the cache is stale. */
   async catchUp(): Promise<void> {}
 
-  async scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {
-    const all: SwarmCounts[] = []
-    for (const infoHash of hashes) all.push(await this.#swarms.scrape(infoHash, ip))
-    return all
+  scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {
+    return inTime(Promise.all(hashes.map((infoHash) => this.#swarms.scrape(infoHash, ip))))
   }
 
   peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined {

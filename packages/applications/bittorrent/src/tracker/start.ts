@@ -2,6 +2,7 @@
 //
 // They only parse requests and format answers, and `TrackerCore` decides for all. The table has all swarms in memory, and the ledger replicates it between the
 // gateways. If the core stores its swarms in that table, the UDP tracker serves announcements in the ledger's batches.
+
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { steadyMs } from '@halley/clock'
@@ -9,6 +10,7 @@ import { type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
 import { BittorrentError, invalidAddress } from '../errors.ts'
 import { closeHttp, listenHttp, resolveEndpoint } from '../http.ts'
 import type { Ledger } from '../ledger/ledger.ts'
+import type { GatewayLoad } from '../load/gateway-load.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 import { ConnectionIds } from './connection-ids.ts'
@@ -22,6 +24,8 @@ import { WebTracker } from './web-tracker.ts'
 export interface TrackerOptions extends Omit<CoreOptions, 'acceptsLocal' | 'now'> {
   /** For browsers and full scrapes. Default: there are neither. */
   readonly shared?: { readonly table: SwarmTable; readonly ledger: Ledger }
+  /** Watches the sockets. Default: nothing does. */
+  readonly load?: GatewayLoad
   /** The secrets of connection ids. Default: a random one. */
   readonly secrets?: () => readonly string[]
   /**
@@ -72,7 +76,7 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
       )
       const isDualStack = endpoint.ip === '::' && !hasIpv4Listener
       const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape })
-      opened.push(await listenBoth(server, udp, endpoint, isDualStack))
+      opened.push(await listenBoth(server, udp, endpoint, isDualStack, options.load))
     }
   } catch (error) {
     await stop()
@@ -108,12 +112,14 @@ async function listenBoth(
   server: Server,
   tracker: UdpTracker,
   { ip, port }: Endpoint,
-  isDualStack: boolean
+  isDualStack: boolean,
+  load: GatewayLoad | undefined
 ): Promise<Listening> {
+  load?.watch(server)
   for (let tries = 1; ; tries++) {
     const at = { ip, port: await listenHttp(server, { ip, port }, isDualStack) }
     try {
-      const socket = await tracker.listen(at, isDualStack)
+      const socket = await tracker.listen(at, isDualStack, load?.listen)
       return { at, stop: () => Promise.all([closeHttp(server), socket.close()]) }
     } catch (error) {
       await new Promise((resolve) => server.close(resolve))

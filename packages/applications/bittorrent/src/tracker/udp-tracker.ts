@@ -53,13 +53,13 @@ export class UdpTracker {
   }
 
   /** @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
-  async listen(at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
+  async listen(at: Endpoint, isDualStack: boolean, open = listenUdp): Promise<UdpSocket> {
     const received = (packet: Buffer, { address, port }: Sender, via?: string) => {
       // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
       const send = (answer: Buffer) => socket.send(answer, { ip: address, port, via })
       this.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
     }
-    const socket = await listenUdp(at, received, this.#core.counts.fault, isDualStack)
+    const socket = await open(at, received, this.#core.counts.fault, isDualStack)
     return socket
   }
 

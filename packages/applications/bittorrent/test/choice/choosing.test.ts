@@ -1,4 +1,5 @@
 // What a tracker object is told, what its answers mean, how its states are kept, and how its clients wait.
+import { MAX_WAIT_MS, UNHURRIED } from '../../src/load/backlog.ts'
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -9,7 +10,7 @@ import { type Chooser, chosenSwarms } from '../../src/choice/chooser.ts'
 import { peersFor, readReply } from '../../src/choice/exchange.ts'
 import { NEAR_PEERS, nearPeers } from '../../src/choice/near-peers.ts'
 import { checkTrackerCode, ObjectChooser } from '../../src/choice/tracker-object.ts'
-import { MAX_WAIT_MS, SLOTS, Turns } from '../../src/choice/turns.ts'
+import { SLOTS, Turns } from '../../src/choice/turns.ts'
 import { PROXIMITY } from '../../src/mainline/limits.ts'
 import type { PeerQuery, SwarmPeer, Swarms } from '../../src/swarms.ts'
 import { atPort, hash, idle, portsOf, range, WANT } from '../swarm/stub-node.ts'
@@ -210,7 +211,7 @@ test('an object’s lines are logged, and one that is replaced serves only the c
 
 test('a client that has waited too long for a slow policy is refused, and costs no run', async () => {
   let now = 0
-  const turns = new Turns(() => now)
+  const turns = new Turns({ ...UNHURRIED, now: () => now })
   const ask = () => turns.run('a', 'address 1', 0, async () => idle().then(() => (now += MAX_WAIT_MS / 2)))
   const outcomes = await Promise.all(
     range(5).map(() =>
@@ -225,7 +226,7 @@ test('a client that has waited too long for a slow policy is refused, and costs 
 })
 
 test('swarms take turns, and a crowded swarm or address leaves room for the others', async () => {
-  const turns = new Turns(() => 0)
+  const turns = new Turns()
   const served: string[] = []
   const fill = (swarmOf: (at: number) => string, addressOf: (at: number) => number, most = SLOTS) => {
     let at = 0

@@ -63,7 +63,7 @@ test('an announcement that never reaches its object is offered elsewhere, also i
       .commit()
       .then(there.offered)
       .then(({ length }) => length)
-  t.mock.method(here.keeper, 'announce', async () => {})
+  t.mock.method(here.keeper, 'defer', () => {})
   network.fails = () => true
   await here.swarms.announce(HASH, peer(1), {})
   await assert.rejects(here.ledger.commit())
@@ -84,14 +84,16 @@ test('a chooser sees a deferred peer whose address has four stored ones', async 
   assert.deepEqual(names(await chosen.peers(HASH, REQUESTER, WANT)), names([5, 1, 2, 3].map(at)))
 })
 
-test('announcements are put at once if the queue is full, or beside an earlier release', async (t) => {
+test('an announcement stays in the ledger if the queue is full, and is put at once beside an earlier release', async (t) => {
   const network = new MemoryNetwork(t)
   const [mixed, full] = [await busyGateway(t, network, 'a', false), await busyGateway(t, network, 'b')]
   for (let at = 0; at < DEFERRED.swarms; at++) await full.swarms.announce(hash(at), peer(1), {})
-  for (const { swarms, puts } of [full, mixed]) {
-    await swarms.announce(HASH, peer(1), {})
-    assert.deepEqual(puts, [[KEY, 1]])
-  }
+  for (const { swarms } of [full, mixed]) await swarms.announce(HASH, peer(1), {})
+  assert.deepEqual(
+    [full.puts, mixed.puts, full.keeper.remembered.swarms],
+    [[], [[KEY, 1]], CALM_RATE.size + DEFERRED.swarms]
+  )
+  assert.deepEqual(await full.offered(), names([peer(1)]))
 })
 
 test('unknown and unchanged swarms cost no get, but what a program has put is found', async (t) => {

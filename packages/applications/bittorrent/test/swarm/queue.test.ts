@@ -1,6 +1,8 @@
 // The queue of the announcements that wait for their objects, under a clock that the test sets.
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { OVERLOADED } from '../../src/load/backlog.ts'
 import type { KeeperOptions } from '../../src/swarm/keeper.ts'
 import { BATCH_PEERS, CALM_RATE, DEFERRED, OUTAGE_MS, SILENT_MS } from '../../src/swarm/limits.ts'
 import { WriteBehind, type WriteBehindParts } from '../../src/swarm/write-behind.ts'
@@ -13,13 +15,12 @@ const TURN_MS = CALM_RATE.everyMs
 function queue(t: TestContext, options: Partial<KeeperOptions> = {}) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const stub = stubbedKeeper(options)
-  const announce = (swarm: number, port: number, what: Announcement = DHT, isDeferred = false) =>
-    stub.keeper
-      .announce(hash(swarm), atPort(port), what, isDeferred ? () => {} : undefined)
-      .catch((error) => error.code)
+  const announce = (swarm: number, port: number, what: Announcement = DHT) =>
+    stub.keeper.announce(hash(swarm), atPort(port), what).catch((error) => error.code)
   return Object.assign(stub, {
     announce,
-    defer: (swarm: number, port: number, what: Announcement = DHT) => void announce(swarm, port, what, true),
+    defer: (swarm: number, port: number, what: Announcement = DHT) =>
+      stub.keeper.defer(hash(swarm), atPort(port), what, () => {}),
     /** @returns the puts of that time, as `swarm:ports` */
     async after(ms: number) {
       await idle()
@@ -48,7 +49,7 @@ test('deferred swarms take turns, each with one put, unless a client waits for o
 test('only a peer’s latest deferred announcement is kept, and is told of its put', async (t) => {
   const { keeper, after } = queue(t)
   const told: unknown[] = []
-  for (const at of [1, 2]) await keeper.announce(hash(1), atPort(1), DHT, (error) => told.push([at, error]))
+  for (const at of [1, 2]) keeper.defer(hash(1), atPort(1), DHT, (error) => told.push([at, error]))
   assert.deepEqual([await after(TURN_MS), told], [['1:1'], [[2, undefined]]])
   assert.deepEqual(portsOf(await keeper.peers(hash(1), CLIENT, WANT)), [1])
 })
@@ -143,14 +144,14 @@ test('the deferred peers are limited, and so are the repeated ones', async (t) =
 
 test('a public address keeps its latest peers, and a private one all', async (t) => {
   const { keeper, puts, after } = queue(t, { peersPerAddress: 2 })
-  for (const port of [1, 2, 1, 3]) void keeper.announce(hash(1), atPort(port, '203.0.113.1'), DHT, () => {})
-  for (const port of [4, 5]) void keeper.announce(hash(1), atPort(port), DHT, () => {})
-  void keeper.announce(hash(2), atPort(6, '203.0.113.1'), DHT, () => {})
+  for (const port of [1, 2, 1, 3]) keeper.defer(hash(1), atPort(port, '203.0.113.1'), DHT, () => {})
+  for (const port of [4, 5]) keeper.defer(hash(1), atPort(port), DHT, () => {})
+  keeper.defer(hash(2), atPort(6, '203.0.113.1'), DHT, () => {})
   await keeper.announce(hash(1), atPort(6), DHT)
   assert.deepEqual([puts[0]!.ports, puts[0]!.gone], [[1, 3, 4, 5, 6], [2]])
   await after(0)
   assert.deepEqual(portsOf(await keeper.peers(hash(1), CLIENT, WANT)).sort(), [1, 3, 4, 5, 6])
-  await keeper.announce(hash(1), atPort(7, '203.0.113.1'), DHT, () => {})
+  keeper.defer(hash(1), atPort(7, '203.0.113.1'), DHT, () => {})
   await after(TURN_MS)
   await after(TURN_MS)
   assert.deepEqual(portsOf(await keeper.peers(hash(1), CLIENT, WANT)).sort(), [3, 4, 5, 6, 7])
@@ -162,20 +163,21 @@ function writeBehind(t: TestContext, deferred: number[], seed = false) {
   const peers = deferred.map((port) => ({ ...atPort(port), seed }))
   const table = {
     isFull: false,
+    has: (_hash: unknown, { port }: typeof CLIENT) => deferred.includes(port),
     peers: (_hash: unknown, _client: unknown, { max }: typeof WANT) => peers.slice(0, max),
     allPeers: () => peers,
     sample: () => [hash(1), hash(2)],
     announceBehind: t.mock.fn(),
     expireBehind: t.mock.fn()
   }
-  const [onFailure, onFull] = [t.mock.fn(), t.mock.fn()]
-  const parts = { keeper: stub.keeper, table, mayDefer: () => true, now: () => stub.now, onFailure, onFull }
+  const onFailure = t.mock.fn()
+  const parts = { keeper: stub.keeper, table, mayDefer: () => true, now: () => stub.now, onFailure }
   const swarms = new WriteBehind(parts as unknown as WriteBehindParts)
   const offered = async (max: number) => {
     stub.now += 10_000
     return swarms.peers(hash(1), CLIENT, { ...WANT, max })
   }
-  return Object.assign(stub, { swarms, table, offered, onFailure, onFull })
+  return Object.assign(stub, { swarms, table, offered, onFailure })
 }
 
 test('deferred peers get a quarter of a full answer, and half of one that was not full', async (t) => {
@@ -224,18 +226,34 @@ test('deferred peers are offered if their object cannot be reached, but not if i
   await assert.rejects(gateway.offered(8), { code: 'SWARM_REFUSED' })
 })
 
-test('a gateway stays busy while puts are deferred, and reports one that fails or finds no room', async (t) => {
+test('a gateway stays busy while puts are deferred, and reports one that fails', async (t) => {
   const gateway = writeBehind(t, [])
-  const { swarms, table, after, onFailure, onFull } = gateway
+  const { swarms, table, after, onFailure } = gateway
   gateway.defer(1, 1)
   await swarms.announce(hash(1), atPort(2), DHT)
   table.isFull = true
   await swarms.announce(hash(2), atPort(1), DHT)
-  assert.deepEqual([await after(0), onFull.mock.callCount()], [['2:1'], 1])
+  assert.deepEqual(await after(0), ['2:1'])
   gateway.onPut = () => fail('REFUSED')
   assert.deepEqual(await after(TURN_MS), ['1:1,2'])
   assert.deepEqual(
     [table.announceBehind, table.expireBehind, onFailure].map(({ mock }) => mock.callCount()),
     [1, 0, 1]
   )
+})
+
+test('beyond its budget of puts, a gateway with a full table only renews peers', async (t) => {
+  const { swarms, table, puts } = writeBehind(t, [1])
+  table.isFull = true
+  for (const swarm of range(CALM_RATE.size)) await swarms.announce(hash(swarm), atPort(2), DHT)
+  await assert.rejects(swarms.announce(hash(0), atPort(2), DHT), { code: 'SWARM_BUSY' })
+  await swarms.announce(hash(0), atPort(1), DHT)
+  assert.deepEqual([puts.length, table.announceBehind.mock.callCount()], [CALM_RATE.size, 1])
+})
+
+test('a put that got no turn is deferred', async (t) => {
+  const { swarms, keeper, after } = writeBehind(t, [])
+  t.mock.method(keeper, 'announce', () => Promise.reject(OVERLOADED))
+  await swarms.announce(hash(1), atPort(1), DHT)
+  assert.deepEqual(await after(TURN_MS), ['1:1'])
 })

@@ -4,7 +4,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { aligned, CliError, type StopRequest, type Terminal } from '@halley/cli-kit'
-import { wallMs } from '@halley/clock'
+import { meterOf, wallMs } from '@halley/clock'
 import { type BackupOptions, ScheduledBackups } from '@halley/exports'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
 import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
@@ -75,7 +75,13 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       if (bittorrent !== undefined) {
         const { startBittorrent } = await import('@halley/bittorrent')
         const onNotice = (line: string): void => warn('tracker', line)
-        torrents = await startBittorrent(running, { ...bittorrent, folder: options.data, onFault, onNotice })
+        torrents = await startBittorrent(running, {
+          ...bittorrent,
+          folder: options.data,
+          meter: meterOf(running),
+          onFault,
+          onNotice
+        })
       }
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)

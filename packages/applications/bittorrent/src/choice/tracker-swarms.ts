@@ -1,0 +1,93 @@
+// The trackers' table of swarms, with a chooser in front of it. Near peers are chosen once the client is stored. A tracker object may refuse the
+// client, so it is asked first.
+import { compactList, type Endpoint, holderOf, showEndpoint } from '../addresses.ts'
+import { BittorrentError, isRefusal, tolerateOutage } from '../errors.ts'
+import type { Load } from '../load/backlog.ts'
+import { type Announcement, type Offer, type PeerQuery, swarmName, type TrackerSwarms } from '../swarms.ts'
+import type { SwarmTable } from '../table/swarm-table.ts'
+import { type Choice, candidatesOf, chosenSwarms, clientOf, drawFrom } from './chooser.ts'
+import { NEAR_PEERS } from './near-peers.ts'
+import type { ObjectChooser, Verdict } from './tracker-object.ts'
+import { Turns } from './turns.ts'
+
+export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
+  const { timing, peers } = chosenSwarms(table, NEAR_PEERS)
+  const turns = new Turns(load)
+  return {
+    ...withoutPeers(table),
+    timing,
+    async offer(infoHash, requester, want) {
+      // The choice is wrapped, so that a far client's delay does not hold up the queue.
+      const choose = async () => ({ choice: peers(infoHash, requester, want) })
+      const { choice } = await turns.run(swarmName(infoHash, want.family), holderOf(requester.ip), 0, choose)
+      return offerOf(table, infoHash, await choice, want)
+    }
+  }
+}
+
+export function guardedSwarms(table: SwarmTable, object: ObjectChooser): TrackerSwarms {
+  /** The latest verdict that each peer waits for. */
+  const pending = new Map<string, Promise<unknown>>()
+  return {
+    ...withoutPeers(table),
+    timing: object.timing,
+    async admit(infoHash, peer, want, announcementOf) {
+      const name = swarmName(infoHash, want.family) + showEndpoint(peer)
+      const draw = () =>
+        candidatesOf(peer, drawFrom(table, infoHash, peer, want, object.sample), object.sample)
+      const apply = (verdict: Verdict) => {
+        // A client for which the object has failed stays, or a mistake would empty all swarms.
+        const interval = verdict instanceof BittorrentError ? undefined : verdict.interval
+        const what = isRefusal(verdict) ? LEAVES : announcementOf(interval)
+        return { verdict, stored: storeAtOnce(table, infoHash, peer, what) }
+      }
+      // The object is not asked for a client that wants no peers. But its departure must not overtake its arrival.
+      const decided =
+        want.max === 0
+          ? Promise.allSettled([pending.get(name)]).then(() => apply([]))
+          : object.decide(infoHash, clientOf(peer, want), 0, draw, apply)
+      pending.set(name, decided)
+      const { verdict, stored } = await decided.finally(() => {
+        if (pending.get(name) === decided) pending.delete(name)
+      })
+      const outage = await stored
+      if (verdict instanceof BittorrentError) throw verdict
+      return { offer: offerOf(table, infoHash, verdict, want), outage }
+    }
+  }
+}
+
+const LEAVES: Announcement = { event: 'stopped' }
+
+/** The next run of the object has to see the change, and cannot wait for the round that makes it durable. @returns the outage, if there is one */
+async function storeAtOnce(table: SwarmTable, infoHash: Uint8Array, peer: Endpoint, what: Announcement) {
+  if (peer.port === 0 || (what === LEAVES && !table.has(infoHash, peer))) return undefined
+  try {
+    const durable = table.announce(infoHash, peer, what)
+    // Only the round may count a download.
+    table.announceBehind(infoHash, peer, what.event === 'stopped' ? what : { ...what, event: undefined })
+    await durable
+    return undefined
+  } catch (error) {
+    return tolerateOutage(error)
+  }
+}
+
+/** The table, offering nobody by itself. */
+function withoutPeers(table: SwarmTable): TrackerSwarms {
+  return {
+    announce: table.announce.bind(table),
+    catchUp: table.catchUp.bind(table),
+    scrapeAll: table.scrapeAll.bind(table),
+    peerIdOf: table.peerIdOf.bind(table),
+    offer: (infoHash, _requester, want) => offerOf(table, infoHash, [], want)
+  }
+}
+
+function offerOf({ index }: SwarmTable, infoHash: Uint8Array, choice: Choice, { family }: PeerQuery): Offer {
+  return {
+    peers: compactList(choice, family),
+    counts: index.countsOf(index.find(infoHash)),
+    interval: choice.interval
+  }
+}

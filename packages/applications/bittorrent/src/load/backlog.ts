@@ -1,0 +1,180 @@
+// The queue in front of each kind of costly work: runs of a tracker object, and gets and puts of objects. It limits how many jobs run at a time, and how
+// long the others wait.
+//
+//   fresh ──(FRESH_MS)──► late ──(MAX_WAIT_MS)──► refused
+//
+// A late job starts only if no fresh one can. So a burst is served in full, while under lasting overload all effort goes into answers that are still
+// prompt. Within each state, groups take turns, so that the burst of one does not delay the others.
+import { type Holder, Shares } from '@halley/membership'
+import { getOrInsert } from '@halley/model'
+import { BittorrentError } from '../errors.ts'
+
+/** A request may pass two queues, and should still be answered within two seconds. */
+export const FRESH_MS = 500
+/** Some clients of trackers give up after five seconds. */
+export const MAX_WAIT_MS = 3_000
+/** The interval at which waiting jobs are aged. While requests lie unread, it is also the time between two starts. */
+const TICK_MS = 20
+
+/** It is made once, because a stack trace would be most of a refusal's cost. */
+export const OVERLOADED = new BittorrentError('SWARM_BUSY', 'requests arrive faster than they can be served')
+
+/** What a queue knows of the gateway's load, and reports to it (gateway-load.ts). */
+export interface Load {
+  /** Whether requests have lain unread in the kernel for a while. They can be neither answered nor refused there, so reading them comes first. */
+  readonly isBehind: boolean
+  now(): number
+  /** As `LoadMeter.include`. */
+  include(waitMs: () => number): () => void
+  refused(): void
+}
+
+/** For work that no client waits for. Its clock stands still, so no job is ever late. */
+export const UNHURRIED: Load = { isBehind: false, now: () => 0, include: () => () => {}, refused() {} }
+
+export interface Job {
+  readonly group?: string | undefined
+  /** Whose share of the running jobs it takes. It is the same for a whole group. */
+  readonly holders?: readonly Holder[]
+  /** @param ended must be called once, and not before this has returned */
+  start(ended: () => void): void
+  refuse(error: BittorrentError): void
+}
+
+interface Waiting {
+  readonly job: Job
+  readonly since: number
+}
+
+export class Backlog {
+  readonly #running: Shares
+  readonly #load: Load
+  readonly #fresh = new Groups()
+  readonly #late = new Groups()
+  /** Set while jobs wait. */
+  #stopTicking: (() => void) | undefined
+  #startedAt = Number.NEGATIVE_INFINITY
+
+  constructor(maxRunning: number, load = UNHURRIED) {
+    this.#running = new Shares(maxRunning)
+    this.#load = load
+  }
+
+  add(job: Job): void {
+    this.#fresh.add({ job, since: this.#load.now() })
+    this.#advance()
+  }
+
+  /** @throws BittorrentError SWARM_BUSY, and what `work` throws */
+  run<T>(work: () => Promise<T>, whose: Pick<Job, 'group' | 'holders'> = {}): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    this.add({ ...whose, start: (ended) => work().then(resolve, reject).finally(ended), refuse: reject })
+    return promise
+  }
+
+  #advance(): void {
+    this.#age()
+    this.#startFrom(this.#fresh)
+    this.#startFrom(this.#late)
+    if (this.#oldest !== undefined) this.#stopTicking ??= this.#tick()
+    else {
+      this.#stopTicking?.()
+      this.#stopTicking = undefined
+    }
+  }
+
+  get #oldest(): Waiting | undefined {
+    return this.#late.oldest ?? this.#fresh.oldest
+  }
+
+  /** Jobs that wait for a node that does not answer are no sign of a lack of CPU, so the meter hears only of a queue that moves. */
+  get #isMoving(): boolean {
+    return this.#load.now() - this.#startedAt < FRESH_MS
+  }
+
+  #tick(): () => void {
+    const timer = setInterval(() => this.#advance(), TICK_MS)
+    const exclude = this.#load.include(() => (this.#isMoving ? this.#load.now() - this.#oldest!.since : 0))
+    return () => {
+      clearInterval(timer)
+      exclude()
+    }
+  }
+
+  #age(): void {
+    const now = this.#load.now()
+    for (const waiting of this.#fresh.takeBefore(now - FRESH_MS)) this.#late.add(waiting)
+    for (const { job } of this.#late.takeBefore(now - MAX_WAIT_MS)) {
+      if (this.#isMoving) this.#load.refused()
+      job.refuse(OVERLOADED)
+    }
+  }
+
+  get #mayStart(): boolean {
+    const isYielding = this.#load.isBehind && this.#load.now() - this.#startedAt < TICK_MS
+    return !isYielding && this.#running.hasRoomFor([])
+  }
+
+  #startFrom(groups: Groups): void {
+    for (const waiting of groups.heads()) {
+      if (!this.#mayStart) return
+      const { job } = waiting
+      const release = this.#running.tryTake(job.holders ?? [])
+      if (release === undefined) continue
+      groups.remove(waiting)
+      groups.sendBack(job.group)
+      this.#startedAt = this.#load.now()
+      job.start(() => {
+        release()
+        groups.sendBack(job.group)
+        this.#advance()
+      })
+    }
+  }
+}
+
+/** Waiting jobs, both by age and by group. */
+class Groups {
+  readonly #byAge = new Set<Waiting>()
+  /** The next group comes first. No list is empty. */
+  readonly #byGroup = new Map<Job['group'], Waiting[]>()
+
+  get oldest(): Waiting | undefined {
+    return this.#byAge.values().next().value
+  }
+
+  add(waiting: Waiting): void {
+    this.#byAge.add(waiting)
+    getOrInsert(this.#byGroup, waiting.job.group, () => []).push(waiting)
+  }
+
+  /** The oldest job of each group. A group that is sent back meanwhile comes again. */
+  *heads(): Iterable<Waiting> {
+    for (const list of this.#byGroup.values()) yield list[0]!
+  }
+
+  /** @param head the oldest of its group */
+  remove(head: Waiting): void {
+    const list = this.#byGroup.get(head.job.group)!
+    list.shift()
+    if (list.length === 0) this.#byGroup.delete(head.job.group)
+    this.#byAge.delete(head)
+  }
+
+  sendBack(group: Job['group']): void {
+    const list = this.#byGroup.get(group)
+    if (list === undefined) return
+    this.#byGroup.delete(group)
+    this.#byGroup.set(group, list)
+  }
+
+  takeBefore(time: number): Waiting[] {
+    const taken: Waiting[] = []
+    for (const waiting of this.#byAge) {
+      if (waiting.since >= time) break
+      this.remove(waiting)
+      taken.push(waiting)
+    }
+    return taken
+  }
+}

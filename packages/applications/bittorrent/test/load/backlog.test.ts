@@ -1,0 +1,120 @@
+// The queues in front of costly work, under a clock that the test sets.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { inTime } from '../../src/busy.ts'
+import { Backlog, FRESH_MS, MAX_WAIT_MS, OVERLOADED } from '../../src/load/backlog.ts'
+import { droppedIn } from '../../src/load/dropped-packets.ts'
+import { BATCH_PEERS, MAX_CONCURRENT_GETS, MAX_CONCURRENT_PUTS } from '../../src/swarm/limits.ts'
+import { atPort, CLIENT, hash, idle, range, stubbedKeeper, WANT } from '../swarm/stub-node.ts'
+import { coreOver } from '../tracker/recorded.ts'
+
+function loaded(t: TestContext) {
+  t.mock.timers.enable({ apis: ['setInterval', 'Date'] })
+  const queues = new Set<() => number>()
+  const load = {
+    isBehind: false,
+    now: () => Date.now(),
+    refused: t.mock.fn(),
+    include(waitMs: () => number) {
+      queues.add(waitMs)
+      return () => queues.delete(waitMs)
+    }
+  }
+  const backlog = new Backlog(1, load)
+  const served: number[] = []
+  const refused: number[] = []
+  const running: (() => void)[] = []
+  const add = () => {
+    const since = Date.now()
+    const start = (ended: () => void) => {
+      served.push(Date.now() - since)
+      running.push(ended)
+    }
+    backlog.add({ start, refuse: () => refused.push(Date.now() - since) })
+  }
+  const endAfter = (ms: number) => {
+    t.mock.timers.tick(ms)
+    running.shift()?.()
+  }
+  return { load, served, refused, add, endAfter, waits: () => [...queues].map((waitMs) => waitMs()) }
+}
+
+test('at twice its peak a queue serves its peak promptly, refuses the rest in time, and tells the meter', (t) => {
+  const { load, served, refused, add, endAfter, waits } = loaded(t)
+  for (const _ of range(100)) {
+    add()
+    add()
+    endAfter(100)
+  }
+  assert.deepEqual([served.length, Math.max(...served), waits()], [101, FRESH_MS, [MAX_WAIT_MS]])
+  for (const _ of range(30)) endAfter(100)
+  assert.deepEqual([served.length + refused.length, waits()], [200, []])
+  assert.deepEqual([Math.max(...refused), load.refused.mock.callCount()], [MAX_WAIT_MS + 100, refused.length])
+})
+
+test('a burst is served in full', (t) => {
+  const { served, add, endAfter } = loaded(t)
+  range(30).forEach(add)
+  for (const _ of range(30)) endAfter(100)
+  assert.equal(served.length, 30)
+})
+
+test('jobs behind one that hangs are refused, and count as no lack of CPU', (t) => {
+  const { load, refused, add, waits } = loaded(t)
+  range(3).forEach(add)
+  t.mock.timers.tick(MAX_WAIT_MS)
+  assert.deepEqual([refused, waits()], [[], [0]])
+  t.mock.timers.tick(20)
+  assert.deepEqual([refused.length, load.refused.mock.callCount()], [2, 0])
+})
+
+test('jobs slow down while requests lie unread, but do not stop', (t) => {
+  const { load, served, add, endAfter } = loaded(t)
+  load.isBehind = true
+  range(3).forEach(add)
+  for (const _ of range(40)) endAfter(1)
+  assert.deepEqual(served, [0, 20, 40])
+})
+
+test('gets and puts that have waited too long are refused, and cost no request', async (t) => {
+  const stub = stubbedKeeper({ load: loaded(t).load })
+  const { keeper } = stub
+  stub.onPut = () => new Promise(() => {})
+  stub.onGet = () => new Promise(() => {})
+  for (const at of range(MAX_CONCURRENT_PUTS)) void keeper.announce(hash(at), atPort(1), {})
+  for (const at of range(MAX_CONCURRENT_GETS)) void keeper.allPeers(hash(at), 4, 1)
+  for (const port of range(BATCH_PEERS)) void keeper.announce(hash(1), atPort(port), {})
+  const errors: unknown[] = []
+  const watch = (request: unknown) => Promise.resolve(request).catch((error) => errors.push(error))
+  watch(keeper.peers(hash(100), CLIENT, WANT))
+  watch(coreOver(keeper).announce(CLIENT, { infoHash: hash(101) }))
+  await idle()
+  t.mock.timers.tick(MAX_WAIT_MS + 20)
+  watch(keeper.announce(hash(1), CLIENT, {}))
+  await idle()
+  assert.deepEqual(errors, [OVERLOADED, OVERLOADED, OVERLOADED])
+  assert.deepEqual([stub.puts.length, stub.gets.length], [MAX_CONCURRENT_PUTS, MAX_CONCURRENT_GETS])
+})
+
+test('a client waits less than five seconds for an object', async (t) => {
+  loaded(t)
+  const outcome = inTime(new Promise(() => {})).catch(({ code }) => code)
+  t.mock.timers.tick(4_500)
+  assert.equal(await Promise.race([outcome, idle()]), 'SWARM_UNREACHABLE')
+})
+
+test('dropped packets are those of the listener’s own sockets', () => {
+  const line = (local: string, drops: number) =>
+    ` 7: ${local} 00000000:0000 07 00000000:00000000 00:00000000 00000000 0 0 99 2 0000000000000000 ${drops} \n`
+  const dual =
+    line('0100007F:1AE1', 1) +
+    line('0200007F:1AE1', 2) +
+    line('0100007F:1AE2', 4) +
+    line(`${'0'.repeat(32)}:1AE1`, 8)
+  const apart = dual + line('00000000:1AE1', 16)
+  const at = (table: string, ip: string) => droppedIn(table, { ip, port: 6881 })
+  assert.deepEqual(
+    [at(dual, '127.0.0.1'), at(dual, '::'), at(apart, '::'), at(apart, '0.0.0.0'), at('', '::')],
+    [1, 11, 8, 19, 0]
+  )
+})
