@@ -255,6 +255,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Mainline DHT',
     load: () => import('./suites/mainline.ts')
   },
+  swarms: {
+    what: 'what one and three BitTorrent gateways answer at twice their peak, and how soon they recover',
+    takes: '4 min',
+    input: 'rows, of one,three and plain,policy and udp,http,dht; a choice is not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'An overloaded gateway',
+    load: () => import('./suites/swarms.ts')
+  },
   'web-cache': {
     what: 'requests a second of `halley serve web-cache` beside nginx; needs wrk and nginx',
     takes: '1 min',

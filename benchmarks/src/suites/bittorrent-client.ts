@@ -236,7 +236,7 @@ const NODE_ID = randomBytes(20).toString('latin1')
 const bytesOf = (text: string): Buffer => Buffer.from(text, 'latin1')
 
 /** @param more bencoded arguments after the info-hash */
-function dhtQuery(transaction: number, method: string, hash: Buffer, more = ''): Buffer {
+export function dhtQuery(transaction: number, method: string, hash: Buffer, more = ''): Buffer {
   const args = `d2:id20:${NODE_ID}9:info_hash20:${hash.toString('latin1')}${more}e`
   const packet = bytesOf(`d1:a${args}1:q${method.length}:${method}1:t4:____1:y1:qe`)
   packet.writeUInt32BE(transaction, packet.lastIndexOf('____'))
@@ -266,6 +266,12 @@ export function peerQueries(port: number, swarms?: Swarms): RequestKind {
   }
 }
 
+/** The token of an answer with its key, in bencode. */
+export function tokenIn(packet: Buffer): string | undefined {
+  const token = /5:token(\d+):/.exec(packet.toString('latin1'))
+  return token?.input.slice(token.index, token.index + token[0].length + Number(token[1]))
+}
+
 /** Each slot of a flood alternates between `get_peers` of a random swarm, or a new one, and `announce_peer` with the token of that answer. */
 export function dhtAnnouncements(port: number, swarms?: Swarms): RequestKind {
   const lookups = peerQueries(port)
@@ -290,9 +296,8 @@ export function dhtAnnouncements(port: number, swarms?: Swarms): RequestKind {
     read: (packet) => {
       const answer = lookups.read(packet)
       const slot = answer && slots.get(answer.transaction >>> 16)
-      const token = /5:token(\d+):/.exec(packet.toString('latin1'))
-      if (slot && token)
-        slot.token = token.input.slice(token.index, token.index + token[0].length + Number(token[1]))
+      const token = tokenIn(packet)
+      if (slot && token) slot.token = token
       return answer
     }
   }
