@@ -1,5 +1,5 @@
 // Runs a release's real health checks on a simulated node. They ask other nodes after each suspicion, so they are part of the work that a failure creates.
-import type { LoadMeter } from '@halley/clock/load'
+import type { LoadMeter } from '@halley/clock'
 import type { Prng } from '@halley/model'
 import type { Node } from '@halley/request-path'
 import type { World } from '@halley/simulator'

@@ -2,6 +2,7 @@
 import type { TestContext } from 'node:test'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createIdentity, parsePrivateKey } from '../src/identity.ts'
+import { sendHeartbeats } from '../src/libp2p/heartbeats.ts'
 import { createHost, type Host, type HostSettings } from '../src/libp2p/host.ts'
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../src/network.ts'
 import { tuned } from '../src/options.ts'
@@ -37,7 +38,7 @@ export async function startNode(
 
 /** A libp2p host with Halley's settings and nothing above it. It is not started. */
 export async function plainHost(settings: Partial<HostSettings> = {}): Promise<Host> {
-  return createHost({
+  const host = await createHost({
     privateKey: parsePrivateKey((await createIdentity()).privateKey),
     listen: ['/ip4/127.0.0.1/tcp/0'],
     ports: [],
@@ -48,6 +49,8 @@ export async function plainHost(settings: Partial<HostSettings> = {}): Promise<H
     tuning: tuned({}),
     ...settings
   })
+  sendHeartbeats(host, settings.tuning ?? tuned({}))
+  return host
 }
 
 /** A plain host that runs until the end of the test. */
