@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestQueue } from '../src/request-queue.ts'
+import { RequestWindow } from '../src/request-window.ts'
 
 interface Asked {
   readonly source?: string
@@ -130,16 +131,6 @@ test('requests that wait for something else than the CPU are not held back, and 
   assert.ok(server.count('served', 6_500) > 0)
 })
 
-test('requests to distant nodes are not refused because other programs delay the node', () => {
-  const queue = new RequestQueue()
-  const ends = new Map<number, ((now: number) => void) | undefined>()
-  for (let now = 0; now < 10_000; now += 10) {
-    ends.get(now)?.(now)
-    ends.set(now + 800, queue.tryStart(now) ?? assert.fail(`a request waits after ${now} ms`))
-    if (now % 100 === 0) queue.sampled(50, now)
-  }
-})
-
 test('a burst is not refused because smaller ones have come before it', () => {
   const server = new Server()
   server.foreignLagMs = 10
@@ -155,4 +146,70 @@ test('a pool of clients that starts up slowly is not refused', () => {
   const client = (): void => server.ask({ next: client })
   server.pass(8_000, () => server.now % 20 === 0 && client()).pass(3_000)
   assert.equal(server.count('refused'), 0)
+})
+
+test('a second burst is not refused because the first one is still being served', () => {
+  const server = new Server()
+  for (const burst of [2_000, 3_000]) {
+    for (let count = 0; count < burst; count++) server.ask()
+    server.pass(2_500, () => server.now % 10 === 0 && server.ask())
+  }
+  assert.equal(server.count('refused'), 0)
+})
+
+test('a level backlog is overload if more requests wait where they cannot be counted', () => {
+  const server = new Server()
+  const client = (): void => server.ask({ next: client })
+  server.pass(1_000, client).pass(3_000, () => server.queue.overflowed(server.now))
+  assert.ok(server.count('refused') > 0)
+})
+
+/** Starts a request every 10 ms, and fails if one has to wait. */
+function assertNoneWaits(latencyAt: (now: number) => number, lagAt: (now: number) => number): void {
+  const queue = new RequestQueue()
+  const running = new Set<{ dueAt: number; ended: (now: number) => void }>()
+  for (let now = 0; now < 10_000; now += 10) {
+    for (const request of running) if (request.dueAt <= now && running.delete(request)) request.ended(now)
+    const ended = queue.tryStart(now) ?? assert.fail(`a request waits after ${now} ms`)
+    running.add({ dueAt: now + latencyAt(now), ended })
+    if (now % 100 === 0) queue.sampled(lagAt(now), now)
+    assert.equal(queue.window, Number.POSITIVE_INFINITY, `after ${now} ms`)
+  }
+}
+
+test('requests to distant nodes are not held back because other programs delay the node', () => {
+  assertNoneWaits(
+    () => 800,
+    () => 50
+  )
+})
+
+test('requests are not held back because a disk gets slower', () => {
+  assertNoneWaits(
+    (now) => now / 5,
+    () => 6
+  )
+})
+
+test('a backlog that has grown while the CPU was idle does not make a moment of lag a surge', () => {
+  assertNoneWaits(
+    (now) => now / 5,
+    (now) => (now === 5_000 ? 50 : 0)
+  )
+})
+
+test('a backlog that is served within a quarter of a second is no surge, although it grows', () => {
+  assertNoneWaits(
+    (now) => Math.min(200, 10 + now / 10),
+    () => 50
+  )
+})
+
+test('requests that hang give up their room within a second', () => {
+  const window = new RequestWindow()
+  window.size = 1
+  window.enter(0)
+  assert.equal(window.hasRoom, false)
+  for (let now = 100; now <= 1_000; now += 100) window.sampled(0, now)
+  assert.equal(window.hasRoom, true)
 })
