@@ -262,16 +262,17 @@ function forgottenChanges(module: ObjectModule): Finding[] {
 /** The functions that can run in an event: those that the default export leads to, unless they are called while the module loads. */
 function runByHandlers(module: ObjectModule): ReadonlySet<Node | undefined> {
   const running = new Set<Node>()
-  /** A bit for each way in which a node was visited. */
-  const seen = new Map<Node, number>()
+  // A node is visited once in each of the four ways, because each way leads to different functions.
+  const visitedBy = new Map<string, Set<Node>>()
   // `isLoading`: the node is evaluated while the module loads. `isCalled`: it is the callee or an argument of a call.
   const open = [{ node: module.exported, isLoading: true, isCalled: false }]
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { node, isCalled } = next
     const isLoading = next.isLoading && (isCalled || !isFunction(node))
-    const [visits, visit] = [seen.get(node) ?? 0, 1 << (2 * Number(isLoading) + Number(isCalled))]
-    if (visits & visit) continue
-    seen.set(node, visits | visit)
+    const way = `${isLoading ? 'loading' : 'running'}, ${isCalled ? 'called' : 'named'}`
+    const visited = visitedBy.get(way) ?? new Set()
+    if (visited.has(node)) continue
+    visitedBy.set(way, visited.add(node))
     if (!isLoading && isFunction(node)) running.add(node)
     const initialiser = module.initialiserOf(node)
     if (initialiser !== undefined)

@@ -1,6 +1,6 @@
 // Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user. A flow is a
 // route that leads to a phone over the connection that the phone opened (flows.ts).
-// The proxy signs the routes that name it (`own`). `endOf` gives a flow's phone, and nothing for a route that only keeps the proxy in a call.
+// The proxy signs the routes that name it. `endOf` gives a flow's phone, and nothing for a route that only keeps the proxy in a call.
 import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
@@ -36,30 +36,33 @@ export class Targets {
 
   /** The targets of a request, in groups that ring one after the other. @throws SipError */
   async of({ request, from }: ServerTransaction): Promise<Target[][]> {
-    const own = this.#flows.take(request)
+    const ownRoutes = this.#flows.take(request)
     const uri = readUri(request.uri)
     if (uri === undefined) throw new SipError(416, 'Unsupported URI Scheme')
-    const signed = own.filter((route) => this.#flows.isSigned(route, request))
+    const signedRoutes = ownRoutes.filter((route) => this.#flows.isSigned(route, request))
+
     // Of two routes, the first faces the sender and the second the receiver (RFC 5658).
-    const last = own.at(-1)
-    const end = last && endOf(last)
-    // A flow leads on to its phone, unless the request has just come from that phone. With two signed routes, the last is always the receiver's.
-    const isOutward = end !== undefined && (signed.length > 1 || nameOf(end) !== nameOf(from))
-    if (isOutward && (signed.includes(last!) || (await this.#isRegistered(last!, request))))
-      return [[{ uri: request.uri, party: end, isFlow: true }]]
+    const lastRoute = ownRoutes.at(-1)
+    const phone = lastRoute && endOf(lastRoute)
+    if (lastRoute !== undefined && phone !== undefined) {
+      // A flow leads on to its phone, unless the request has just come from that phone. With two signed routes, the last is always the receiver's.
+      const isForPhone = signedRoutes.length > 1 || nameOf(phone) !== nameOf(from)
+      if (isForPhone && (signedRoutes.includes(lastRoute) || (await this.#isRegistered(lastRoute, request))))
+        return [[{ uri: request.uri, party: phone, isFlow: true }]]
+    }
 
     const [route] = request.all('Route')
     if (route === undefined && (!request.isInCall || this.#flows.isOwn(uri)))
       return this.#phonesOf(uri.user, request)
     // Do not act as an open relay: forward only along a route that this proxy has signed, or from or to a registered phone.
-    const next = route === undefined ? uri : readUri(uriOf(route))
-    if (next === undefined || !(signed.length > 0 || (await this.#isKnown(request, from, uri))))
+    const nextUri = route === undefined ? uri : readUri(uriOf(route))
+    if (nextUri === undefined || !(signedRoutes.length > 0 || (await this.#isKnown(request, from, uri))))
       throw new SipError(403, 'Forbidden')
-    const party = await partyAt(next)
-    if (party === undefined) throw new SipError(480, 'Temporarily Unavailable')
+    const nextHop = await partyAt(nextUri)
+    if (nextHop === undefined) throw new SipError(480, 'Temporarily Unavailable')
     // The request's host name may resolve to this proxy.
-    const isForUs = route === undefined && this.#flows.isOwn({ ...uri, host: party.address })
-    return isForUs ? this.#phonesOf(uri.user, request) : [[{ uri: request.uri, party }]]
+    const isForUs = route === undefined && this.#flows.isOwn({ ...uri, host: nextHop.address })
+    return isForUs ? this.#phonesOf(uri.user, request) : [[{ uri: request.uri, party: nextHop }]]
   }
 
   async #phonesOf(name: string, request: Message): Promise<Target[][]> {
@@ -81,8 +84,8 @@ export class Targets {
     // A request line has no place for the headers of a URI.
     const uri = written.replace(/\?[^@]*$/, '')
     const through = readUri(flow)
-    const end = through && this.#flows.isOwn(through) ? endOf(through) : undefined
-    if (end !== undefined) return { uri, party: end, isFlow: true }
+    const phone = through && this.#flows.isOwn(through) ? endOf(through) : undefined
+    if (phone !== undefined) return { uri, party: phone, isFlow: true }
     // Without the node at which it registered, the phone may still answer at its own address.
     const isUp = through && this.#node.peers().some(({ id, connected }) => id === node && connected)
     const party = await partyAt(isUp ? through : readUri(uri)!)
