@@ -10,7 +10,7 @@ export const NETWORK_OPTIONS = {
   maxFrameBytes: { default: 1 << 20, range: [64, 1 << 26] },
   /** The room for frames that wait for one peer. What exceeds it is undeliverable. */
   maxQueuedBytes: { default: 8 << 20, range: [1024, 1 << 30] },
-  /** The time to find an address, dial, encrypt and open a stream, all together. Longer while the node is starved of CPU (libp2p/patience.ts). */
+  /** The time to find an address, dial, encrypt and open a stream, all together. Longer while the node is starved of CPU (libp2p/timeouts.ts). */
   dialTimeoutMs: { default: 5_000, range: [50, 120_000] },
   /** If both nodes opened a stream: how long the losing one may take to end before it is aborted. */
   settleTimeoutMs: { default: 5_000, range: [100, 60_000] },

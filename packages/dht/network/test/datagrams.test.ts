@@ -32,13 +32,13 @@ const VISITOR = { role: { ...ALWAYS_HOME, stores: false } }
 
 function start(first?: Network, options: Tuning = {}, events = new Recorder()): Promise<Network> {
   const agent = formatPeerVersion(ownPeerVersion('test'))
-  const patience = { lookupTimeoutMs: LIMIT_MS, joinTimeoutMs: LIMIT_MS }
+  const timeouts = { lookupTimeoutMs: LIMIT_MS, joinTimeoutMs: LIMIT_MS }
   return startNode(events, {
     agent,
     cluster: CLUSTER,
     bootstrap: first?.addresses() ?? [],
     smallNetwork: 0,
-    ...patience,
+    ...timeouts,
     ...options
   })
 }

@@ -23,17 +23,17 @@ interface Gate {
 export const SHARED = 0
 
 /** Whether a turn may go ahead of those that have stepped aside. @param isNext whether it is the first in the queue */
-type MayPass = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
+type MayOvertake = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
 
 export class Mailboxes {
   readonly #max: number
-  readonly #mayPass: MayPass
+  readonly #mayOvertake: MayOvertake
   readonly #gates = new TransitMap<Key, Gate>()
 
   /** @param max events that one object may have at a time, waiting and running */
-  constructor(max: number, mayPass: MayPass) {
+  constructor(max: number, mayOvertake: MayOvertake) {
     this.#max = max
-    this.#mayPass = mayPass
+    this.#mayOvertake = mayOvertake
   }
 
   /**
@@ -69,7 +69,10 @@ export class Mailboxes {
   enter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
     const { inside, aside, queue } = gate
-    if (inside !== undefined || (aside !== undefined && !this.#mayPass(turn, queue.length === 0, aside))) {
+    if (
+      inside !== undefined ||
+      (aside !== undefined && !this.#mayOvertake(turn, queue.length === 0, aside))
+    ) {
       queue.push(turn)
       return false
     }
@@ -142,7 +145,7 @@ export class Mailboxes {
   }
 
   #takePassing(queue: number[], aside: ReadonlySet<number>): number | undefined {
-    const index = queue.findIndex((turn, at) => aside.has(turn) || this.#mayPass(turn, at === 0, aside))
+    const index = queue.findIndex((turn, at) => aside.has(turn) || this.#mayOvertake(turn, at === 0, aside))
     return index < 0 ? undefined : queue.splice(index, 1)[0]
   }
 }

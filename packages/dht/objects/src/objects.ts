@@ -183,7 +183,7 @@ export class Objects {
     this.#emit = emit
     this.#seeds = new Seeds(init.secret)
     this.#owners = new Owners(init.isSigned)
-    this.#mailboxes = new Mailboxes(options.mailboxEvents, (...asked) => this.#mayPass(...asked))
+    this.#mailboxes = new Mailboxes(options.mailboxEvents, (...asked) => this.#mayOvertake(...asked))
     this.#chains = new Chains({ self, options, counts: this.counts, emit })
     this.#reads = new Reads({ options, counts: this.counts, emit, ready: (turn) => this.#reenter(turn) })
     this.spending = new Spending(options, this.counts, wall, owe)
@@ -446,7 +446,7 @@ export class Objects {
    * Whether a turn may overtake those that wait for other instances (`aside`). A read by another instance always may. A watcher may overtake other watchers,
    * so that they wait in parallel, but only from the front of the queue, so that watchers cannot starve a call.
    */
-  #mayPass(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
+  #mayOvertake(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
     const { request } = this.#turns.get(id) as Turn
     const isWatcher = (one: number): boolean => isForWatcher((this.#turns.get(one) as Turn).request)
     return isRead(request) || (isNext && isWatcher(id) && aside.values().every(isWatcher))

@@ -12,7 +12,7 @@
 //   contacts              when this node was out of touch with each other home, which may then have missed a write instead of deleting it
 //   outages               remembers homes that went down together, so that their keys are not reported as "not found"
 //   roles, senders        what a peer may list and read here, and whose records are merged without the object's handlers
-//   vigil                 on an open network: pings the neighbours that may leave, so that their copies are restored within seconds
+//   failureDetector       on an open network: pings the neighbours that may leave, so that their copies are restored within seconds
 //   recordCheck           reads each stored copy periodically, to find disk corruption
 import {
   clientTimeOf,
@@ -41,13 +41,13 @@ import { Contacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import { countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
+import { FailureDetector } from './repair/failure-detector.ts'
 import { HomeRanges } from './repair/home-ranges.ts'
 import { Leftovers } from './repair/leftovers.ts'
 import { Absence, Quarantine } from './repair/long-absence.ts'
 import { Outages } from './repair/outages.ts'
 import { RecordCheck } from './repair/record-check.ts'
 import { repairKey } from './repair/repair-key.ts'
-import { Vigil } from './repair/vigil.ts'
 import { Vouching } from './repair/vouching.ts'
 import type { Copy } from './replica/copy.ts'
 import { isOld } from './replica/grace.ts'
@@ -113,7 +113,7 @@ export class Background {
   readonly #absence: Absence
   readonly #contacts: Contacts
   readonly #quarantine: Quarantine
-  readonly #vigil: Vigil
+  readonly #failureDetector: FailureDetector
   #ranges: Ranges | undefined
   /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
   #isVacating = false
@@ -150,7 +150,7 @@ export class Background {
       options,
       (ranges, now, all) => {
         this.rangesChanged(ranges, now, all)
-        if (options.isOpenNetwork) this.#vigil.rangesChanged([ranges, all], now)
+        if (options.isOpenNetwork) this.#failureDetector.rangesChanged([ranges, all], now)
       },
       (up, settledAt) => {
         // First, because `outages` stores the uptime record.
@@ -158,7 +158,7 @@ export class Background {
         this.outages.update(up, settledAt)
       }
     )
-    this.#vigil = new Vigil({ ...parts, homeRanges: this.homeRanges })
+    this.#failureDetector = new FailureDetector({ ...parts, homeRanges: this.homeRanges })
 
     this.#contacts = new Contacts({
       graceMs,
@@ -228,7 +228,7 @@ export class Background {
       this.merges,
       this.#absence,
       this.homeRanges,
-      this.#vigil,
+      this.#failureDetector,
       this.outages,
       this.timers,
       throttle,
@@ -299,7 +299,7 @@ export class Background {
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
     this.#contacts.heard(from, message)
-    this.#vigil.heard(from, now)
+    this.#failureDetector.heard(from, now)
     return this.outages.receive(from, message) || this.#serving.receive(from, message)
   }
 
@@ -348,7 +348,7 @@ export class Background {
   // ── time ──
 
   lostTime(ms: Millis): void {
-    this.#vigil.lostTime(ms)
+    this.#failureDetector.lostTime(ms)
   }
 
   deadline(): Deadline | undefined {
@@ -361,7 +361,7 @@ export class Background {
     this.handoff.tick(now)
     this.#absence.running(now, this.#init.wall())
     this.homeRanges.tick(now)
-    this.#vigil.tick(now)
+    this.#failureDetector.tick(now)
     this.#exchanges.tick(now)
     this.outages.tick(now)
     this.#leftovers.tick(now)

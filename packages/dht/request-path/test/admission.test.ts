@@ -57,7 +57,7 @@ describe('admission', () => {
   const table: [string, number, number, (run: Run) => void][] = [
     ['refuses nobody while there is capacity', 1, 800, ({ refused }) => assert.equal(refused, 0)],
     [
-      'lets the wait settle about the patience where a fast server is flooded',
+      'lets the wait settle near the target where a fast server is flooded',
       1,
       4_000,
       ({ slowest }) => {
@@ -65,7 +65,7 @@ describe('admission', () => {
       }
     ],
     [
-      'lets the wait settle about the patience where a slow server is flooded',
+      'lets the wait settle near the target where a slow server is flooded',
       20,
       500,
       ({ slowest, allowed }) => {

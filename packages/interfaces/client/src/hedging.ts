@@ -303,8 +303,8 @@ class Call {
       // The write has missed its quorum, but an always-writable instance keeps the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
       // Status 503 is a fault of this node that another may not have. The request has an id, so it is safe to try there.
-      const mayPass = retryOf(error) === 'now' || outcome.status === 503
-      if (mayPass && !isRemembered(error)) return this.#retry(at, error)
+      const isRetryable = retryOf(error) === 'now' || outcome.status === 503
+      if (isRetryable && !isRemembered(error)) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
       const isUnrecorded = isAboutCaller(error) || outcome.status === 500 || outcome.status === 507
       if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)

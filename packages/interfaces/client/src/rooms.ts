@@ -340,8 +340,8 @@ class Joined implements RoomLink {
       return { type: 'left', reason: 'refused', error: new HalleyError('ROOMS_ABSENT', message) }
     }
     // Another node may answer properly, and the application's function `jwt` may work again.
-    const mayPass = recoveryOf(error) === 'now' || code === 'JWT_UNAVAILABLE'
-    const isLost = details.reason === undefined ? mayPass : details.reason === 'lost'
+    const isRetryable = recoveryOf(error) === 'now' || code === 'JWT_UNAVAILABLE'
+    const isLost = details.reason === undefined ? isRetryable : details.reason === 'lost'
     return { type: 'left', reason: isLost ? 'lost' : 'refused', error }
   }
 

@@ -175,14 +175,14 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     const cause = causeOf({ code })
     const continuesElsewhere = cause === 'connection' || cause === 'leader'
     const mayRenew = this.#client.jwts?.isRenewable && recovery === 'login'
-    const mayPass = mayRenew || recovery === 'now' || recovery === 'later'
+    const isRetryable = mayRenew || recovery === 'now' || recovery === 'later'
     // A node of an earlier version sends only whole values.
     if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
     else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
     else if (!continuesElsewhere) {
       // At the start, the error is thrown, so that a program with a mistake fails.
       const isEstablished = this.#hasBegun || this.#isInterrupted
-      if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && mayPass)) throw error
+      if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && isRetryable)) throw error
       if (code === 'JWT_INVALID') this.#refusals++
       this.#show(error)
       return error

@@ -139,8 +139,8 @@ export async function retried<T>(act: () => Promise<T>, also?: string): Promise<
       const { code } = error as HalleyError
       // An attempt that ends with NO_MAJORITY has already waited for 8 s.
       if (code === 'NO_MAJORITY') attempt += 4
-      const mayPass = isTransient(error as HalleyError) || (also !== undefined && code === also)
-      if (attempt >= ATTEMPTS || !mayPass) throw error
+      const isRetryable = isTransient(error as HalleyError) || (also !== undefined && code === also)
+      if (attempt >= ATTEMPTS || !isRetryable) throw error
       await delay(Math.min(100 * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2))
     }
   }

@@ -66,7 +66,7 @@ export interface OverlayInit {
   readonly dial?: (id: NodeId) => void
   readonly after: (ms: Millis, run: () => void) => void
   /** Like `after`, but later while the node is starved of CPU. It times the lookups of the node's own position, which no request waits for. */
-  readonly afterPatience?: (ms: Millis, run: () => void) => void
+  readonly afterAdaptiveTimeout?: (ms: Millis, run: () => void) => void
   readonly now: () => Millis
 }
 
@@ -328,7 +328,7 @@ export class Overlay {
 
   #run({ target, width, isFull, until, isAwaited }: Search, done: OnSearched): void {
     const { roster, options, positionOf, now } = this.#init
-    const after = (target === this.#own && this.#init.afterPatience) || this.#init.after
+    const after = (target === this.#own && this.#init.afterAdaptiveTimeout) || this.#init.after
     const seeds = this.#seedsFor(target.position)
     const lookup = new Lookup<NodeId>({
       seeds,

@@ -362,9 +362,9 @@ export class Standing {
     const hasSuccessor = homes >= this.#init.options.quorum.n
     // A large group takes long to move, and shows no progress meanwhile.
     const stalled = handover.isForGood ? HANDOVER_MS.most : HANDOVER_MS.stalled
-    const patience = hasSuccessor ? stalled : HANDOVER_MS.lonely
+    const timeoutMs = hasSuccessor ? stalled : HANDOVER_MS.lonely
     const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
-    const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + patience)
+    const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + timeoutMs)
     const isAwaited = now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
     // When all nodes stop together, nobody is left to take anything.
     if (!isLate && (isAwaited || (left > 0 && homes > 0))) return

@@ -38,7 +38,7 @@ import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interfa
 import { hangUp } from '../faults.ts'
 import { openStream } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
-import { afterPatience } from '../libp2p/patience.ts'
+import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
 import {
@@ -417,7 +417,7 @@ export class Gate {
     exchange = new Exchange(stream),
     isEarly = false
   ): Promise<void> {
-    const cancel = afterPatience(this.#tuning.dialTimeoutMs, () =>
+    const cancel = afterAdaptiveTimeout(this.#tuning.dialTimeoutMs, () =>
       stream.abort(new Error('the handshake took too long'))
     )
     try {

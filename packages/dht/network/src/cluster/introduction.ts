@@ -13,8 +13,8 @@ import { peerAddresses, withinLimit } from '../addresses.ts'
 import { isUnsupportedProtocol } from '../errors.ts'
 import type { Host } from '../libp2p/host.ts'
 import { acceptance } from '../libp2p/optimistic.ts'
-import { forHearsay } from '../libp2p/passers-by.ts'
-import { afterPatience } from '../libp2p/patience.ts'
+import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
+import { forUnverifiedAddresses } from '../libp2p/transient-peers.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 
@@ -68,7 +68,7 @@ export class Introductions {
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
-      const cancel = afterPatience(Math.min(WAIT_MS, this.#timeoutMs), () => resolve(undefined))
+      const cancel = afterAdaptiveTimeout(Math.min(WAIT_MS, this.#timeoutMs), () => resolve(undefined))
       return promise.finally(() => {
         cancel()
         this.#awaited.delete(connection)
@@ -96,7 +96,7 @@ export class Introductions {
   }
 
   async #exchange(stream: Stream, connection: Connection, onSent?: OnSent): Promise<Introduced> {
-    const cancel = afterPatience(this.#timeoutMs, () =>
+    const cancel = afterAdaptiveTimeout(this.#timeoutMs, () =>
       stream.abort(new Error('the introduction took too long'))
     )
     try {
@@ -137,7 +137,7 @@ export class Introductions {
     connection: Connection
   ): Promise<IdentifyResult> {
     const { services } = this.#host
-    const peerStore = forHearsay(this.#host.peerStore)
+    const peerStore = forUnverifiedAddresses(this.#host.peerStore)
     const { remotePeer: peerId } = connection
     const { protocols, listenAddrs: multiaddrs, agentVersion } = told
     const metadata = {

@@ -3,7 +3,7 @@ import { memoize } from '@halley/model'
 import type { AbortOptions, Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { isUnsupportedProtocol } from '../errors.ts'
-import { withPatience } from './patience.ts'
+import { withAdaptiveTimeout } from './timeouts.ts'
 
 /** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
 export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
@@ -30,12 +30,14 @@ export function dialPeer(
 
 /** Opens a stream. Rejects if the peer has not accepted it within `ms`. */
 export function openStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
-  return withPatience(ms, (signal) => connection.newStream(protocol, { signal }))
+  return withAdaptiveTimeout(ms, (signal) => connection.newStream(protocol, { signal }))
 }
 
 /** Opens a stream without waiting for the peer to accept it, which saves a round trip. Its reader has to wait instead (optimistic.ts). */
 export function proposeStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
-  return withPatience(ms, (signal) => connection.newStream(protocol, { signal, negotiateFully: false }))
+  return withAdaptiveTimeout(ms, (signal) =>
+    connection.newStream(protocol, { signal, negotiateFully: false })
+  )
 }
 
 /** Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within `ms`. */

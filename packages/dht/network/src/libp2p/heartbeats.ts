@@ -12,7 +12,7 @@ import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
-import { afterPatience } from './patience.ts'
+import { afterAdaptiveTimeout } from './timeouts.ts'
 
 /**
  * A node with more connections than this pings one only when it has been silent for so many intervals, or when its round trip has to be
@@ -28,7 +28,7 @@ const BULK_BYTES = 64 * 1024
 /** Times a silence on a connection. Returns a function that cancels the call of `giveUp`. */
 export type SilenceTimer = (connection: Connection, ms: number, giveUp: () => void) => () => void
 
-const PLAIN_TIMER: SilenceTimer = (_connection, ms, giveUp) => afterPatience(ms, giveUp)
+const PLAIN_TIMER: SilenceTimer = (_connection, ms, giveUp) => afterAdaptiveTimeout(ms, giveUp)
 
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning, timer = PLAIN_TIMER): void {
   let connections = 0

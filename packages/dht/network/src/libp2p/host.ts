@@ -29,10 +29,10 @@ import { withLastPorts } from './last-ports.ts'
 import { findMovedPeers } from './moved-peers.ts'
 import { muxer } from './muxer.ts'
 import { proposing, withOptimisticStreams } from './optimistic.ts'
-import { limitPassersBy } from './passers-by.ts'
-import { MOST_GROWTH, withDialTimeout } from './patience.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
+import { MOST_GROWTH, withDialTimeout } from './timeouts.ts'
+import { limitTransientPeers } from './transient-peers.ts'
 import { withBuiltIn } from './transports.ts'
 import type { Components, TransportFactory } from './types.ts'
 import { webSockets } from './websocket.ts'
@@ -135,14 +135,14 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       ...settings.gater,
       // libp2p asks this before it reads the addresses of a peer.
       async denyDialPeer(peer): Promise<boolean> {
-        expectPasserBy(peer)
+        expectTransientPeer(peer)
         await directory.store(peer, host.peerStore)
         return false
       },
       // mDNS and the program's services store what they hear.
       filterMultiaddrForPeer: (_peer, address) => isStorable(address)
     },
-    // What a program has stored does not expire. passers-by.ts bounds the rest, and moved-peers.ts renews old addresses.
+    // What a program has stored does not expire. transient-peers.ts bounds the rest, and moved-peers.ts renews old addresses.
     peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
     // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
     transports: [
@@ -193,7 +193,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     // The default would tell anybody the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
-  const expectPasserBy = limitPassersBy(host)
+  const expectTransientPeer = limitTransientPeers(host)
   findMovedPeers(host, (peer) => directory.has(peer))
   pushChanges(host)
   cancelAddressUpdate(host)

@@ -21,7 +21,7 @@ import {
 import { peerAddresses } from '../addresses.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { withHandler, withParts } from './components.ts'
-import { forHearsay } from './passers-by.ts'
+import { forUnverifiedAddresses } from './transient-peers.ts'
 import type { Components } from './types.ts'
 
 /** How long a visiting node waits to identify a peer before it answers that peer. Two visiting nodes would otherwise wait for each other. */
@@ -85,7 +85,7 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
 /** The components through which identify passes on what a peer says. They leave out the addresses that are not usable. */
 function checked(components: Components): Components {
   const { addressManager, events, peerStore } = components
-  const { merge, patch } = forHearsay(peerStore)
+  const { merge, patch } = forUnverifiedAddresses(peerStore)
   return withParts(components, {
     addressManager: {
       getAddresses: () => addressManager.getAddresses(),

@@ -12,7 +12,7 @@ import { hasDescriptorsFor } from '../machine.ts'
 import type { NetworkTuning } from '../options.ts'
 import { isOwnProtocol } from '../protocol.ts'
 import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
-import { afterPatience } from './patience.ts'
+import { afterAdaptiveTimeout } from './timeouts.ts'
 
 /** How long a connection may stay pending: twice the time for which new nodes wait for their cluster's id, by default. */
 const PENDING_MS = 60_000
@@ -77,8 +77,8 @@ export class Inbound {
       const oldest = all.find((pending) => pending.source === source) ?? (all[0] as Pending)
       oldest.socket.abort(new Error('too many pending connections'))
     }
-    const cancel = afterPatience(PENDING_MS, () => socket.abort(new Error('not admitted in time')))
-    const onUpgraded = afterPatience(this.#handshakeMs, () =>
+    const cancel = afterAdaptiveTimeout(PENDING_MS, () => socket.abort(new Error('not admitted in time')))
+    const onUpgraded = afterAdaptiveTimeout(this.#handshakeMs, () =>
       socket.abort(new Error('the handshake took too long'))
     )
     const ends = [this.#pendingShares.take([source]), cancel, onUpgraded]

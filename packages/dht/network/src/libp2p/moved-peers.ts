@@ -3,7 +3,7 @@
 import { wallMs } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
-import { gainsAddress, storedPeer } from './passers-by.ts'
+import { gainsAddress, storedPeer } from './transient-peers.ts'
 import type { Components } from './types.ts'
 
 /** How long libp2p by default trusts an address. */

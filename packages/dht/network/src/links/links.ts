@@ -15,7 +15,7 @@ import { isUnsupportedProtocol, messageOf, NetworkError } from '../errors.ts'
 import { violation } from '../faults.ts'
 import { dialPeer } from '../libp2p/dial.ts'
 import { acceptance } from '../libp2p/optimistic.ts'
-import { withPatience } from '../libp2p/patience.ts'
+import { withAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
@@ -147,7 +147,7 @@ export class Links implements LinkParent {
   /** Gives the frames that wait for connected peers a moment to be delivered, then ends all streams. */
   async stop(): Promise<void> {
     this.#stopped = true
-    await withPatience(LAST_FRAMES_MS, (signal) =>
+    await withAdaptiveTimeout(LAST_FRAMES_MS, (signal) =>
       Promise.all([...this.#links.values()].map((link) => link.finish(signal)))
     )
     for (const link of this.#links.values()) link.abort(stoppedError())

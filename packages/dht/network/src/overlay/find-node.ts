@@ -5,7 +5,7 @@ import { lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { dialPeer, parsedPeerId } from '../libp2p/dial.ts'
 import { acceptance } from '../libp2p/optimistic.ts'
-import { afterPatience } from '../libp2p/patience.ts'
+import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { Components } from '../libp2p/types.ts'
 import type { NodeId } from '../port.ts'
 import { KAD_PROTOCOL } from '../protocol.ts'
@@ -51,7 +51,7 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, usua
       // A caller that loses interest leaves the request running. Ending it would break the stream for all other requests.
       const giveUp = (): void => resolve(undefined)
       const late = new AbortController()
-      const cancel = afterPatience(timeoutMs, () => late.abort())
+      const cancel = afterAdaptiveTimeout(timeoutMs, () => late.abort())
       for (const one of [signal, late.signal]) one.addEventListener('abort', giveUp)
       ask(peer, key, late.signal)
         .then((ids) => resolve([...new Set(ids)].filter((id) => id !== self && id !== peer)), giveUp)

@@ -4,7 +4,7 @@ import { steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, PATHS, type Roster } from '@halley/membership'
 import type { Datagrams } from '../datagrams/datagrams.ts'
 import { parsedPeerId } from '../libp2p/dial.ts'
-import { afterPatience } from '../libp2p/patience.ts'
+import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { Presence } from '../peers/presence.ts'
 import type { NodeId } from '../port.ts'
@@ -75,8 +75,8 @@ export class Overlay {
         const cancel = (): void => clearTimeout(timer)
         this.#timers.add(cancel)
       },
-      afterPatience: (ms, run) => {
-        const cancel = afterPatience(ms, () => this.#timers.delete(cancel) && run())
+      afterAdaptiveTimeout: (ms, run) => {
+        const cancel = afterAdaptiveTimeout(ms, () => this.#timers.delete(cancel) && run())
         this.#timers.add(cancel)
       },
       now: steadyMs
@@ -109,7 +109,7 @@ export class Overlay {
     const { promise, resolve } = Promise.withResolvers<Named>()
     const request = new AbortController()
     const { signal } = request
-    const cancel = afterPatience(timeoutMs, () => request.abort())
+    const cancel = afterAdaptiveTimeout(timeoutMs, () => request.abort())
     this.#requests.add(request)
     let dialled: Promise<void> | undefined
     const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))

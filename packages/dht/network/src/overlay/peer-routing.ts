@@ -1,7 +1,7 @@
 // What libp2p's `peerRouting` gets from the overlay.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PeerInfo, PeerRouting, PeerStore } from '@libp2p/interface'
-import { forHearsay } from '../libp2p/passers-by.ts'
+import { forUnverifiedAddresses } from '../libp2p/transient-peers.ts'
 
 const PAUSE_MS = 500
 
@@ -10,9 +10,10 @@ const PAUSE_MS = 500
  * next search at once. With nobody to ask, a search involves no I/O, so the walk would block the event loop for ever.
  */
 export function adaptRouting(routing: PeerRouting, peerStore: PeerStore): PeerRouting {
-  // libp2p would store the result itself, which would then count as the program's.
+  // The addresses are stored as unverified before libp2p stores them. Otherwise they would look like addresses that the embedding program has added,
+  // which are never evicted (libp2p/transient-peers.ts).
   const stored = async (peer: PeerInfo): Promise<PeerInfo> => {
-    await forHearsay(peerStore).merge(peer.id, { multiaddrs: peer.multiaddrs })
+    await forUnverifiedAddresses(peerStore).merge(peer.id, { multiaddrs: peer.multiaddrs })
     return peer
   }
   return {

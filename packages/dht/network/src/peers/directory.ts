@@ -1,13 +1,13 @@
 // The addresses of Halley's nodes. They enter libp2p's peer store only when their node is dialled.
 //
-// That store drops its oldest strangers when it is full (libp2p/passers-by.ts), whereas a member of a ring may be offline for days. So these
+// That store drops its oldest strangers when it is full (libp2p/transient-peers.ts), whereas a member of a ring may be offline for days. So these
 // addresses do not expire. Instead the number of nodes is limited.
 import type { Roster } from '@halley/membership'
 import { LruMap } from '@halley/model'
 import type { PeerId, PeerStore } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { PEER_ADDRESSES, peerAddresses, withinLimit } from '../addresses.ts'
-import { forHearsay, storedPeer } from '../libp2p/passers-by.ts'
+import { forUnverifiedAddresses, storedPeer } from '../libp2p/transient-peers.ts'
 import { NamedNodes } from '../overlay/named-nodes.ts'
 import type { NodeId } from '../port.ts'
 
@@ -61,7 +61,7 @@ export class Directory {
       ({ multiaddr, isCertified }) => isCertified || !outdated.includes(`${multiaddr}`)
     )
     const earlier = kept.map((one) => (reported.length > 0 ? { ...one, isCertified: false } : one))
-    const patched = await forHearsay(peerStore).patch(peer, {
+    const patched = await forUnverifiedAddresses(peerStore).patch(peer, {
       multiaddrs,
       addresses: [...reported, ...earlier]
     })

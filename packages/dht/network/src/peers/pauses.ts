@@ -13,7 +13,7 @@ import { connect } from 'node:net'
 import type { Connection } from '@libp2p/interface'
 import { isPlainTcp } from '../datagrams/datagrams.ts'
 import { onBytesOf, type SilenceTimer } from '../libp2p/heartbeats.ts'
-import { afterPatience } from '../libp2p/patience.ts'
+import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NodeId } from '../port.ts'
 import { endpointOf, ipOf } from '../reach/own-networks.ts'
 
@@ -48,16 +48,16 @@ export class Pauses {
     let trial: Trial | undefined
     const dial = (): void => {
       trial = this.#try(connection)
-      cancel = afterPatience(ms / 2, judge)
+      cancel = afterAdaptiveTimeout(ms / 2, judge)
     }
     const judge = (): void => {
       silentMs += ms
       const isPaused = trial?.end() === 'ignored'
       if (!isPaused || silentMs >= LONGEST_MS) return giveUp()
-      cancel = afterPatience(ms / 2, dial)
+      cancel = afterAdaptiveTimeout(ms / 2, dial)
       if (!this.has(connection)) this.#keep(connection)
     }
-    let cancel = afterPatience(ms / 2, dial)
+    let cancel = afterAdaptiveTimeout(ms / 2, dial)
     return () => {
       cancel()
       trial?.end()

@@ -23,7 +23,7 @@ import type { Gate } from '../cluster/gate.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { dialPeer, parsedPeerId, speaks } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
-import { withPatience } from '../libp2p/patience.ts'
+import { withAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
@@ -111,7 +111,7 @@ export class Presence {
     this.#tuning = tuning
     this.#redialer = new Redialer(
       tuning,
-      (target) => withPatience(tuning.dialTimeoutMs, (signal) => this.#dial(target, signal)),
+      (target) => withAdaptiveTimeout(tuning.dialTimeoutMs, (signal) => this.#dial(target, signal)),
       () => this.connected().length === 0
     )
     this.#stopExpiry = every(tuning.abandonAfterMs / 4, () => this.#expireParted())

@@ -33,7 +33,7 @@ import type { ReplicationOptions } from '../options.ts'
 type HomeRangesOptions = Pick<ReplicationOptions, 'standInAfterMs'>
 
 /**
- * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good (`mayVanish`), and is the interval of its pings (vigil.ts).
+ * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good (`mayVanish`), and is the interval of its pings (failure-detector.ts).
  */
 export function quickly({ standInAfterMs }: HomeRangesOptions): Millis {
   return Math.ceil(standInAfterMs / 5)

@@ -192,7 +192,7 @@ export class HalleyProvider {
     // A page that closes its editor has often just typed. The room sends a call before it leaves.
     const last = this.#maySend ? this.#unsent.inOneCall : undefined
     if (last !== undefined)
-      room.call.yjsWrite(last).catch((error) => isPassing(error) || this.#emit('error', error))
+      room.call.yjsWrite(last).catch((error) => isTransient(error) || this.#emit('error', error))
     this.#room = undefined
     void room.leave()
     this.#offline()
@@ -298,13 +298,13 @@ export class HalleyProvider {
         reported = undefined
       } catch (thrown) {
         const error = thrown as ProviderEvents['error']
-        const isRefusedEdit = loop === 'push' && !isPassing(error)
+        const isRefusedEdit = loop === 'push' && !isTransient(error)
         this.#isBehind ||= loop === 'pull'
         // The user may have deleted the cause while it was being sent.
         if (isRefusedEdit && this.#unsent.shrink()) continue
         // The pause begins first, because a listener may end it by undoing the edit.
         const paused = isRefusedEdit ? this.#hold(error, failures++) : pause(Math.min(failures++, 5))
-        if (!isPassing(error) && error.code !== reported) {
+        if (!isTransient(error) && error.code !== reported) {
           reported = error.code
           this.#emit('error', error)
         }
@@ -495,7 +495,7 @@ export class HalleyProvider {
 }
 
 /** Whether the failure is a matter of seconds, and not worth a report. The next attempt joins again, or begins the upload again. */
-function isPassing(error: Failed): boolean {
+function isTransient(error: Failed): boolean {
   return recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
 }
 
@@ -505,7 +505,7 @@ async function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
     try {
       return await read()
     } catch (error) {
-      if (room.status === 'left' || !isPassing(error as Failed)) throw error
+      if (room.status === 'left' || !isTransient(error as Failed)) throw error
       await pause(Math.min(failures, 5))
     }
   }

@@ -105,7 +105,7 @@ export function remedyOf(snapshot: Snapshot): string | undefined {
   return 'Wait: the nodes are making new copies by themselves'
 }
 
-export interface Solitude {
+export interface Isolation {
   /** Why a node of the cluster has refused this one, or the other way round. */
   readonly refusal: string | undefined
   /** What the last dial of each bootstrap address came to. */
@@ -117,7 +117,7 @@ export interface Solitude {
 /** Why a node without connections has none. Undefined if it is meant to run on its own. */
 export function whyAlone(
   view: QuorumView,
-  { refusal, bootstrap, remembered = [] }: Solitude
+  { refusal, bootstrap, remembered = [] }: Isolation
 ): string | undefined {
   const dials = [...bootstrap].slice(0, MAX_NAMED).map(([address, outcome]) => `${address} (${outcome})`)
   const alone = 'this node is alone, because'

@@ -25,11 +25,11 @@ import { GroupsMonitor } from './groups-monitor.ts'
 import { type HealthClock, MACHINE_CLOCK } from './health-clock.ts'
 import { lastingFindings } from './lasting-problems.ts'
 import {
+  isolationFinding,
   lossFindings,
   mismatchFindings,
   portFindings,
   STOPPING,
-  solitudeFinding,
   warningFindings
 } from './part-problems.ts'
 import { Refusals } from './refusals.ts'
@@ -167,7 +167,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 
   /** Why this node has no peers, if it has none and should. */
   get whyAlone(): string | undefined {
-    return this.#monitored && this.#solitude(this.#monitored)?.warning
+    return this.#monitored && this.#isolation(this.#monitored)?.warning
   }
 
   /** The result of the last count of copies. */
@@ -269,7 +269,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       this.#probedFindings(monitored, snapshot, warned),
       this.#monitor.growing,
       portFindings(monitored.network),
-      this.#solitude(monitored) ?? [],
+      this.#isolation(monitored) ?? [],
       this.#partFindings()
     )
   }
@@ -283,10 +283,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     ]
   }
 
-  #solitude(monitored: MonitoredNode): Finding | undefined {
+  #isolation(monitored: MonitoredNode): Finding | undefined {
     const { network, addressBook } = monitored
     if (network.peers().some(({ connected }) => connected)) return undefined
-    return solitudeFinding(network, this.#quorumView(monitored), [...addressBook.nodes.keys()])
+    return isolationFinding(network, this.#quorumView(monitored), [...addressBook.nodes.keys()])
   }
 
   #partFindings(): Finding[] {

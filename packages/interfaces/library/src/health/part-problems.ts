@@ -72,7 +72,7 @@ export function mismatchFindings(network: Connections): Finding[] {
 }
 
 /** Why this node has no peers, if it has none and should. @param remembered the nodes in the address book */
-export function solitudeFinding(
+export function isolationFinding(
   network: Connections,
   view: QuorumView,
   remembered: readonly string[]

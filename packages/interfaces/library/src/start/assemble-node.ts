@@ -164,8 +164,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     neighbours?.check()
     // A home with a data folder is expected back, unless it has only just joined. So it hands over only if it leaves for good: moving its copies
     // would cost more than its absence.
-    const isPassing = options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
-    let left = standing !== undefined && (isLeaving || isPassing) ? await requests.handOver(isLeaving) : 0
+    const isEphemeral = options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
+    let left = standing !== undefined && (isLeaving || isEphemeral) ? await requests.handOver(isLeaving) : 0
     // A handover has included the groups, and has had its time.
     if (standing?.role !== 'leaving') left = await requests.excuse()
     if (left > 0) health.log(handoverFailed(left))

@@ -454,7 +454,7 @@ const OBJECTS: readonly Mutation[] = [
     what: 'runs two events of an object at a time',
     caughtBy: 1,
     file: 'dht/objects/src/mailbox.ts',
-    find: 'if (inside !== undefined ||',
+    find: 'inside !== undefined ||',
     replace: 'if (inside === turn ||'
   },
   {
@@ -936,8 +936,8 @@ const CALLS: readonly Mutation[] = [
     what: 'runs the next event while a handler waits',
     caughtBy: 13,
     file: 'dht/objects/src/mailbox.ts',
-    find: 'if (inside !== undefined ||',
-    replace: 'if ((inside !== undefined && queue.length < 2) ||'
+    find: 'inside !== undefined ||',
+    replace: '(inside !== undefined && queue.length < 2) ||'
   }
 ]
 

@@ -109,12 +109,12 @@ export class NodeRooms implements RoomCommands {
     }
     run().catch((error: unknown) => {
       if (!(error instanceof HalleyError)) throw error
-      const isPassing = retryOf(error) !== 'no'
+      const isTransient = retryOf(error) !== 'no'
       const reads = access.reads.length
       // With `details.reads`, the client waits for a change. After a failed check it does so even if the new code refuses before its first read.
       const isFollowed = !waits && (reads > 0 || this.#refusals.get(session) !== undefined)
       if (isFollowed) remember()
-      connection.end(isPassing ? 'lost' : 'refused', joinError(error, name, isFollowed ? { reads } : {}))
+      connection.end(isTransient ? 'lost' : 'refused', joinError(error, name, isFollowed ? { reads } : {}))
     })
     return connection
   }

@@ -46,7 +46,7 @@ import {
   type Serial,
   sendError
 } from './format.ts'
-import { errorOf, isPassing, type OutboxParts } from './parts.ts'
+import { errorOf, isTransientFailure, type OutboxParts } from './parts.ts'
 import { counted } from './traffic.ts'
 import type { ClassResult } from './transport.ts'
 
@@ -167,7 +167,7 @@ export class Inbox {
       return [[name, RECEIVED.encode([...kept, [letter.serial, answer]])]]
     }
     const [instance, noClass] = split(found)
-    if (noClass !== undefined && isPassing(noClass)) return batch.done(noClass)
+    if (noClass !== undefined && isTransientFailure(noClass)) return batch.done(noClass)
     const argument = noClass?.code === 'OUTBOX_UNSUPPORTED' ? noClass : argumentOf(letter)
     if ('code' in argument) {
       store.append(record({ error: errorOf(argument) }))
@@ -193,7 +193,7 @@ export class Inbox {
           return [...record({ value, hasSent }), ...count]
         }
         obstacle = response.failure
-        if (isPassing(obstacle)) return []
+        if (isTransientFailure(obstacle)) return []
         const error = errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle)
         return record({ error, value: letter.method.startsWith(RUN_CALL) ? placeOf(obstacle) : undefined })
       },

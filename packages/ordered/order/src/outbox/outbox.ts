@@ -68,7 +68,7 @@ import {
   sendError
 } from './format.ts'
 import { Lanes, type Serve } from './lanes.ts'
-import { errorOf, isPassing, type OutboxParts } from './parts.ts'
+import { errorOf, isTransientFailure, type OutboxParts } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
 import { attemptsAt, BACKOFF, backoffMs, isTransient, judge, REQUEST_PAUSE_MS } from './retries.ts'
 import type { WebhookResult } from './transport.ts'
@@ -588,8 +588,8 @@ export class Outbox {
     /** Whether onAnswer needs no further attempt. */
     let isOver = false
     entry.triedSince ??= now()
-    // A transient failure is free only for PASSING_MS. After that it counts like any other, as when a handler always runs out of time.
-    const mayPass = attempts === 0 && now() - entry.triedSince < PASSING_MS
+    // A transient failure is free only for FREE_RETRY_MS. After that it counts like any other, as when a handler always runs out of time.
+    const isRetryFree = attempts === 0 && now() - entry.triedSince < FREE_RETRY_MS
     begin({
       request: { op: 'get', key, mail: { event: 'answer', argument: found.argument, allowance, born } },
       caller: { id: self },
@@ -601,7 +601,7 @@ export class Outbox {
         if (part === undefined || entry.isRemoved || (isLast && failure !== undefined))
           return isOver ? remove(failure && answerError(failure)) : []
         // A part of a stream is retried only after a transient failure, because a stream cannot wait for a deploy that fixes the handler.
-        if (failure !== undefined && mayPass && isPassing(failure)) return []
+        if (failure !== undefined && isRetryFree && isTransientFailure(failure)) return []
         if (failure !== undefined) entry.attempt?.close()
         return isAnswered ? [] : this.pending.answer(entry, BROKEN_OFF, allowance)
       },
@@ -612,7 +612,8 @@ export class Outbox {
           entry.attempt?.resume()
         }
         if (isOver || entry.isRemoved) return done(0)
-        if (failure === undefined || (mayPass && isPassing(failure))) return done(ANSWER_PAUSE_MS)
+        if (failure === undefined || (isRetryFree && isTransientFailure(failure)))
+          return done(ANSWER_PAUSE_MS)
         // A deploy may fix the handler. The sender's later answers do not wait for that.
         lane.delete(entry)
         const retry = (): void => {
@@ -755,7 +756,7 @@ const ANSWER_ATTEMPTS = 440
 const ANSWER_PAUSE_MS = 250
 
 /** How long such retries last in all, before the sender's later answers may overtake. A budget is renewed every minute. */
-const PASSING_MS = 120_000
+const FREE_RETRY_MS = 120_000
 
 const OVERFULL: Failure = {
   code: 'OUTBOX_FULL',

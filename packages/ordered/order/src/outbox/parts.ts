@@ -34,7 +34,7 @@ export interface OutboxParts extends LeaderParts {
  * Whether the failure is transient: the event failed for a reason that has nothing to do with its message or answer. A handler that
  * overfills its outbox or keeps calling has failed by itself, and retrying it would block the messages behind it.
  */
-export function isPassing(failure: Failure): boolean {
+export function isTransientFailure(failure: Failure): boolean {
   return retryOf(failure) !== 'no' && failure.code !== 'OUTBOX_FULL' && failure.code !== 'CHAIN_TIMEOUT'
 }
 

@@ -56,8 +56,8 @@ export function judge(
   const redirect = status >= 300 && status < 400 ? '; redirects are not followed' : ''
   const remark = isRunning ? '; an earlier attempt may still be running' : redirect
   const answer = { status, value, error: sendError('WEBHOOK_FAILED', said + remark) }
-  const mayPass = isTransient(status) || isRunning
-  return mayPass ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
+  const isRetryable = isTransient(status) || isRunning
+  return isRetryable ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
 }
 
 const MISSING: Record<MissingBody, string> = {

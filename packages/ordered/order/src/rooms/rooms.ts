@@ -52,7 +52,7 @@ import {
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, roomKey } from '../objects/format.ts'
 import type { Store } from '../objects/store.ts'
-import { isPassing } from '../outbox/parts.ts'
+import { isTransientFailure } from '../outbox/parts.ts'
 import type { RoomQuery, RoomResult } from '../questions.ts'
 import type { LeaderParts } from '../shared-parts.ts'
 import { type Announcement, type Cursor, LEASE_MS, LISTED_CONNECTIONS } from './messages.ts'
@@ -369,7 +369,7 @@ export class Rooms {
     this.#running++
     run(request, { id: self, connection: { id, event: 'leave' } }, (response) => {
       this.#running--
-      if (response === undefined || (!response.ok && mayPass(response.failure)))
+      if (response === undefined || (!response.ok && isRetryable(response.failure)))
         this.#postponed.push(connection)
       else if (!response.ok) this.#removeWithoutHook(connection)
       this.#changed()
@@ -501,8 +501,8 @@ function isAway({ gateway, graceMs }: StoredConnection): boolean {
   return gateway === NO_GATEWAY && graceMs !== undefined
 }
 
-function mayPass(failure: Failure): boolean {
-  return isPassing(failure) || failure.code === 'STORAGE_EXCEEDED'
+function isRetryable(failure: Failure): boolean {
+  return isTransientFailure(failure) || failure.code === 'STORAGE_EXCEEDED'
 }
 
 const TOO_MANY_GATEWAYS: Failure = {

@@ -8,12 +8,12 @@ import type { Deadline, Millis, NodeId, Ranges } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { type HomeRanges, quickly } from './home-ranges.ts'
 
-export interface VigilInit extends Parts {
+export interface FailureDetectorInit extends Parts {
   readonly homeRanges: HomeRanges
 }
 
-export class Vigil {
-  readonly #init: VigilInit
+export class FailureDetector {
+  readonly #init: FailureDetectorInit
   #watched: readonly NodeId[] = []
   /** Nodes that have not been heard since the last pings. */
   readonly #unheard = new Set<NodeId>()
@@ -23,7 +23,7 @@ export class Vigil {
   #isAwaiting = false
   #nextAt: Millis = 0
 
-  constructor(init: VigilInit) {
+  constructor(init: FailureDetectorInit) {
     this.#init = init
   }
 

@@ -13,7 +13,7 @@ const TICK_MS = 100
 export const MOST_GROWTH = 100
 
 /** Like `setTimeout`, without keeping the process alive. Returns a function that cancels the call. */
-export function afterPatience(ms: number, act: () => void): () => void {
+export function afterAdaptiveTimeout(ms: number, act: () => void): () => void {
   const ticks = Math.ceil(ms / TICK_MS)
   let left = ticks
   const timer = setInterval(
@@ -28,14 +28,14 @@ export function afterPatience(ms: number, act: () => void): () => void {
 }
 
 /** Runs an attempt, whose signal aborts after the timeout, or with `outer`. */
-export async function withPatience<T>(
+export async function withAdaptiveTimeout<T>(
   ms: number,
   attempt: (signal: AbortSignal) => Promise<T>,
   outer?: AbortSignal
 ): Promise<T> {
   const controller = new AbortController()
   const follow = (): void => controller.abort(outer?.reason)
-  const cancel = afterPatience(ms, () =>
+  const cancel = afterAdaptiveTimeout(ms, () =>
     controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'))
   )
   setMaxListeners(Number.POSITIVE_INFINITY, controller.signal)
@@ -55,7 +55,7 @@ export function withDialTimeout(create: TransportFactory, ms: number): Transport
     const transport = create(components)
     const dial = transport.dial.bind(transport)
     transport.dial = (address, options) =>
-      withPatience(ms, (signal) => dial(address, { ...options, signal }), options.signal)
+      withAdaptiveTimeout(ms, (signal) => dial(address, { ...options, signal }), options.signal)
     return transport
   }
 }

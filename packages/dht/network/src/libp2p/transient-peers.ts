@@ -1,7 +1,7 @@
 // Bounds the memory that strangers take in libp2p's peer store, which by itself keeps up to 80 KB for every id that ever connects.
 //
-// A passer-by has entered the store only through a connection or a dial. It ceases to be one when the embedding program gives it a tag, metadata
-// or an address, or dials it for a protocol of its own. When passers-by take too much memory, the oldest that are not connected are deleted.
+// A transient peer has entered the store only through a connection or a dial. It ceases to be one when the embedding program gives it a tag, metadata
+// or an address, or dials it for a protocol of its own. When transient peers take too much memory, the oldest that are not connected are deleted.
 import { getOrInsert, LruMap } from '@halley/model'
 import type { Libp2p, Peer, PeerData, PeerId, PeerStore, PeerUpdate } from '@libp2p/interface'
 import { isOwnProtocol } from '../protocol.ts'
@@ -15,12 +15,12 @@ const MAX_EXPECTED = 2_048
 const DIALLED = 'last-dial-success'
 const LIBP2P_METADATA = new Set(['AgentVersion', 'ProtocolVersion', DIALLED, 'last-dial-failure'])
 
-/** For each store, the writes of `forHearsay` that are in flight. */
-const hearsay = new WeakMap<PeerStore, Set<{ readonly peer: PeerId }>>()
+/** For each store, the writes of `forUnverifiedAddresses` that are in flight. */
+const unverifiedWrites = new WeakMap<PeerStore, Set<{ readonly peer: PeerId }>>()
 
 /** The methods by which Halley stores what peers say. An address that arrives otherwise is the program's. */
-export function forHearsay(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'patch'> {
-  const writes = getOrInsert(hearsay, peerStore, () => new Set())
+export function forUnverifiedAddresses(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'patch'> {
+  const writes = getOrInsert(unverifiedWrites, peerStore, () => new Set())
   const noting = (method: 'merge' | 'patch') => (peer: PeerId, data: PeerData) => {
     const write = { peer }
     writes.add(write)
@@ -30,11 +30,11 @@ export function forHearsay(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'pat
 }
 
 /** Returns a function to be called before a peer is dialled. */
-export function limitPassersBy(host: Libp2p): (peer: PeerId) => void {
+export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
   const expected = new LruMap<string, true>(MAX_EXPECTED)
   const expect = (peer: PeerId): void => void expected.set(peer.toString(), true)
   const isConnected = (peer: PeerId): boolean => host.getConnections(peer).length > 0
-  /** The bytes of each passer-by, in the order of their last updates. */
+  /** The bytes of each transient peer, in the order of their last updates. */
   const sizes = new Map<string, number>()
   let total = 0
   const release = (id: string): void => {
@@ -54,21 +54,23 @@ export function limitPassersBy(host: Libp2p): (peer: PeerId) => void {
   host.addEventListener('peer:update', ({ detail: update }) => {
     const { peer, previous } = update
     const id = peer.id.toString()
-    const isHearsay = [...(hearsay.get(host.peerStore) ?? [])].some((write) => write.peer.equals(peer.id))
+    const isUnverified = [...(unverifiedWrites.get(host.peerStore) ?? [])].some((write) =>
+      write.peer.equals(peer.id)
+    )
     const wasExpected = previous === undefined && expected.take(id) === true
-    const hasArrived = previous === undefined && (wasExpected || isHearsay || isConnected(peer.id))
-    const wasPasserBy = hasArrived || sizes.has(id)
+    const hasArrived = previous === undefined && (wasExpected || isUnverified || isConnected(peer.id))
+    const wasTransient = hasArrived || sizes.has(id)
     release(id)
-    if (!wasPasserBy || isMarked(peer)) return
-    if (gainsAddress(update) && !isHearsay && !recordsDial(update)) return
+    if (!wasTransient || isMarked(peer)) return
+    if (gainsAddress(update) && !isUnverified && !recordsDial(update)) return
     sizes.set(id, sizeOf(peer))
     total += sizes.get(id)!
     for (const oldest of sizes.keys()) {
       if (total <= MAX_BYTES || oldest === id) return
-      const passerBy = parsedPeerId(oldest)
-      if (isConnected(passerBy)) continue
+      const transientPeer = parsedPeerId(oldest)
+      if (isConnected(transientPeer)) continue
       release(oldest)
-      void host.peerStore.delete(passerBy)
+      void host.peerStore.delete(transientPeer)
     }
   })
   return expect
