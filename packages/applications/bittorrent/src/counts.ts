@@ -115,7 +115,7 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     this.add('packetsOverflowed', count)
     this.#warn(
       address,
-      `the system has dropped ${total} packets to ${address} so far, because they came faster than the gateway read them; raise net.core.rmem_max to 4194304, or add gateways`
+      `the system has dropped ${total} packets to ${address} so far, because they came faster than the gateway read them; add gateways, or raise net.core.rmem_max if it is below 4194304`
     )
   }
 
