@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { createPrng } from '@halley/model'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { Journal } from '../src/crawl/journal.ts'
@@ -194,6 +195,37 @@ it('believes a silence if a witness answers, although most known nodes have left
   for (const address of 'cdef') outcomes.push(await visit(address, 1_000))
   assert.deepEqual(outcomes, ['up', 'TIMEOUT', 'TIMEOUT', 'TIMEOUT', 'TIMEOUT', 'OFFLINE'])
   assert.equal(close.mock.callCount(), 3)
+})
+
+for (const [who, count, stays] of [
+  ['the first node', 40, 'a'],
+  ['one in the middle', 12, 'n2']
+] as const)
+  it(`is not offline if the nodes that it has just visited leave, and ${who} stays`, async (t) => {
+    const ids = ['a', ...Array.from({ length: count }, (_, at) => `n${at}`), 'gone']
+    const net = world(t, {})
+    Object.assign(net.walker, { start: ids.map((address) => ({ address })) })
+    net.fault = (address) => node(address)
+    await net.run(0, 0)
+    let steady = 0
+    net.clock.mockImplementation(() => steady)
+    net.walker.open = async (address) => {
+      if (address === 'gone') {
+        // All other visits end first.
+        await setImmediate()
+        steady += 2_000
+      }
+      return steady === 0 || address === stays ? node(address) : { outcome: 'TIMEOUT' }
+    }
+    await net.run(10, 10)
+    assert.deepEqual(net.statuses(), ['complete', 'complete'])
+    assert.ok(net.sessions().includes('gone ?0-5 ended'))
+  })
+
+it('dials again if its link may have returned while it asked the witnesses', async (t) => {
+  const walker = walkerOf({ a: [{ outcome: 'TIMEOUT' }, node('a')], e: [node('e')] })
+  const open = checkingUplink(walker, ['b', 'c', 'd', 'e'])
+  assert.partialDeepStrictEqual(await open('a', { requests: 0, timeouts: 0 }, t.signal), { id: 'a' })
 })
 
 it('dates a visit by its start, but a session of the first crawl by the start of that', async (t) => {

@@ -7,28 +7,35 @@ import type { Walker } from '../walker.ts'
 
 /** Shorter than any visit that times out. */
 const RECENT_MS = 1_000
-/** The addresses that are kept as witnesses, and how many of them are asked at a time. They take turns, so that none is asked too often. */
+/** The addresses that are kept as witnesses, and how many of them are asked first. They take turns, so that none is asked too often. */
 const WITNESSES = { kept: 24, asked: 3 }
+
+/** `up again`: the first witnesses were silent, so either they have left or the link was down for a while. */
+type Uplink = 'up' | 'up again' | 'down'
 
 /** For one crawl. @param known addresses that have answered in earlier crawls: the witnesses until a node answers in this one */
 export function checkingUplink(walker: Walker, known: readonly string[]): Walker['open'] {
   let witnesses = known.slice(0, WITNESSES.kept)
   let answeredAt = Number.NEGATIVE_INFINITY
   let answers = 0
-  let asking: Promise<void> | undefined
+  /** Usually the start address. It remains a witness, because the nodes that were visited last may leave together. */
+  let firstToAnswer: string[] = []
+  let asking: Promise<Uplink> | undefined
 
   const open: Walker['open'] = async (address, ...rest) => {
     const link = await walker.open(address, ...rest)
     if ('outcome' in link) return link
     // Many nodes of earlier crawls may have left since.
-    if (answers++ === 0) witnesses = []
+    if (answers++ === 0) {
+      witnesses = []
+      firstToAnswer = [address]
+    }
     answeredAt = steadyMs()
     witnesses = [address, ...witnesses.filter((other) => other !== address)].slice(0, WITNESSES.kept)
     return link
   }
 
-  const askWitnesses = async (stop: AbortSignal): Promise<void> => {
-    const asked = witnesses.slice(0, WITNESSES.asked)
+  const ask = async (asked: readonly string[], stop: AbortSignal): Promise<void> => {
     const enough = new AbortController()
     const signal = AbortSignal.any([stop, enough.signal])
     await Promise.all(
@@ -39,7 +46,17 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
         await link.close?.()
       })
     )
-    witnesses = [...witnesses.filter((address) => !asked.includes(address)), ...asked]
+  }
+
+  const askWitnesses = async (stop: AbortSignal): Promise<Uplink> => {
+    const before = answers
+    const asked = witnesses.slice(0, WITNESSES.asked)
+    const isUnasked = (address: string) => !asked.includes(address)
+    await ask(asked, stop)
+    witnesses = [...witnesses.filter(isUnasked), ...asked]
+    if (answers > before) return 'up'
+    if (!stop.aborted) await ask([...new Set([...firstToAnswer, ...witnesses])].filter(isUnasked), stop)
+    return answers > before ? 'up again' : 'down'
   }
 
   return async (address, traffic, stop) => {
@@ -50,7 +67,7 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
     asking ??= askWitnesses(stop).finally(() => {
       asking = undefined
     })
-    await asking
+    if ((await asking) === 'up again') return open(address, traffic, stop)
     return answers > before
       ? link
       : { outcome: 'OFFLINE', detail: `${link.outcome}, and no other node answers` }
