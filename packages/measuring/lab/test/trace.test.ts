@@ -247,6 +247,35 @@ it('warns of nodes whose names differ only in their letter case or a final dot',
   assert.match(warnings.join(), /'b' and 'B\.' count as two nodes/)
 })
 
+it('warns of sessions that a # in an unused first column turns into comments', (t) => {
+  const read = warningsOf(t)
+  const sessions = [[{ from: 0, to: 9_000 }]]
+  for (const text of [
+    'note,node,start,end\nx,a,0,9\n# check,b,0,9\n#2,c,0,',
+    ';node;start;end\n;a;0;9\n# check;b;0;9\n#2;c;0;',
+    'note,state,start_known,node,start,end\n,ended,true,a,0,9\n# check,ended,true,b,0,9\n#2,open,true,c,0,'
+  ]) {
+    assert.deepEqual(read(text).sessions, sessions, text)
+    assert.match(read(text).warnings.join(), /begin with # \(2, the first in line 3\)/, text)
+  }
+  for (const text of ['a,0,9\n# b,0,9', 'note,node,start,end\nx,a,0,9\n# a remark\n# see,rows,2,and 3'])
+    assert.deepEqual(read(text), { sessions, warnings: [] }, text)
+})
+
+it('warns of rounded Unix times in any notation, even if only one is rounded', (t) => {
+  const read = warningsOf(t)
+  for (const text of ['a,1.80144E+9,inf', 'a;1,801441e+12;inf', 'a,1801430001,1.80144E+09'])
+    assert.match(read(text).warnings.join(), /rounded Unix times, such as 1.80144/, text)
+  assert.throws(() => read('a,1.80144E+9,1.80144E+9'), /rounded Unix times/)
+  for (const text of ['a,1e3,1e9', 'a,1.801440001e+09,inf', 'node,start,duration\na,1801440001,1e3'])
+    assert.deepEqual(read(text).warnings, [], text)
+})
+
+it('has the same sessions after sorting, with the nodes in the order of their first rows', (t) => {
+  const read = reader(t, readTrace)
+  assert.deepEqual(read('b,7,8\na,0,9\nb,1,2'), read('a,0,9\nb,1,2\nb,7,8').reverse())
+})
+
 /** A crawler sees 20 nodes, ten seconds apart. */
 const CRAWLED = `peer,first_seen,last_seen\n${Array.from({ length: 20 }, (_, at) => `${at},${10 * at},`).join('\n')}`
 

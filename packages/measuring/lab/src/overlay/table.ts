@@ -2,7 +2,7 @@
 // UTF-8, UTF-16 or Windows-1252, separated by tabs, semicolons, commas, bars or spaces, with a title, comments, totals and empty rows.
 import { readFileSync } from 'node:fs'
 import { decodeText } from '@halley/model'
-import { cellsOf, isComment, isDelimiterHint, rowsOf, unquoted } from '../spreadsheet/cells.ts'
+import { cellsOf, isComment, isDelimiterHint, type Row, rowsOf, unquoted } from '../spreadsheet/cells.ts'
 import { plainText } from '../spreadsheet/numbers.ts'
 
 export interface Line {
@@ -18,6 +18,8 @@ export interface Table {
   readonly titles: readonly string[]
   /** The cells of the last of these, which may be a header. */
   readonly comment: readonly string[]
+  /** All comments, split into the same columns as the lines. */
+  readonly skipped: readonly Line[]
 }
 
 const TOTAL = /^(?:(?:grand )?totals?|sum|summe|gesamt|average|mean|median):?$/i
@@ -34,9 +36,8 @@ export function readTable(path: string): Table {
   const all = rowsOf(text.normalize('NFKC'))
   const written = all.filter(({ text }) => text.trim() !== '' && !isRemark(text) && !isDelimiterHint(text))
   const separator = separatorOf(written.map(({ text }) => text))
-  const lines = written
-    .map(({ number, text }) => ({ number, cells: split(text, separator) }))
-    .filter(({ cells }) => cells.some((cell) => cell !== ''))
+  const lineOf = ({ number, text }: Row): Line => ({ number, cells: split(text, separator) })
+  const lines = written.map(lineOf).filter(({ cells }) => cells.some((cell) => cell !== ''))
   // A title is a single text, in the first column. A lone number is a row of a sparse table.
   const isTitle = ({ cells: [first = '', ...rest] }: Line) =>
     /\p{L}/u.test(first) && rest.every((cell) => cell === '')
@@ -44,7 +45,11 @@ export function readTable(path: string): Table {
   if (table.length === 0) throw new RangeError(`${path} is empty`)
   const titles = all.filter(({ number }) => number < (table[0] as Line).number).map(({ text }) => text)
   const comment = split(titles.at(-1)?.replace(/^\s*#+ */, '') ?? '', separator)
-  return { lines: withoutMargins(withoutTotals(table)), titles, comment }
+  const data = withoutTotals(table)
+  const { from, to } = filledColumnsOf(data)
+  const withoutMargins = ({ number, cells }: Line): Line => ({ number, cells: cells.slice(from, to) })
+  const skipped = all.filter(({ text }) => isComment(text)).map(lineOf)
+  return { lines: data.map(withoutMargins), titles, comment, skipped: skipped.map(withoutMargins) }
 }
 
 /** The lines with only these columns, in this order. */
@@ -96,13 +101,13 @@ function split(row: string, separator: string): string[] {
   return cells.map((cell) => plainText(unquoted(cell)))
 }
 
-/** Drops the columns on the left and on the right that are empty in all lines. */
-function withoutMargins(lines: readonly Line[]): Line[] {
+/** The range that leaves out the columns on the left and on the right that are empty in all lines. */
+function filledColumnsOf(lines: readonly Line[]): { from: number; to: number } {
   let from = Number.POSITIVE_INFINITY
   let to = 0
   for (const { cells } of lines) {
     from = Math.min(from, cells.findIndex(Boolean))
     to = Math.max(to, cells.findLastIndex(Boolean) + 1)
   }
-  return lines.map(({ number, cells }) => ({ number, cells: cells.slice(from, to) }))
+  return { from, to }
 }

@@ -60,6 +60,8 @@ const REMARK = /\s*(?:#|\/\/|[([][^)\]]*\d).*/
 const ZERO_DATE = /^0001-01-01/
 /** A spreadsheet saves a long number as it shows it, with six digits at most. */
 const ROUNDED = /^\d(?:\.\d{1,5})?E\+\d\d$/
+/** Other programs write the exponent differently, or keep a seventh digit. */
+const MAYBE_ROUNDED = /^\d(?:\.\d{1,6})?e\+?\d+$/i
 /** Ten years. No experiment lasts as long, so a trace that begins later has dates or Unix times. */
 const ABSOLUTE_MS = 3.15e11
 
@@ -89,7 +91,15 @@ interface Body {
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const { sessions, names, continued } = chooseReading(readTable(path), path, warn)
+  const { sessions, names, continued, hidden, rounded } = chooseReading(readTable(path), path, warn)
+  if (hidden[0] !== undefined)
+    warn?.(
+      `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].number}). To replay them, remove the # or move its column to the right.`
+    )
+  if (rounded !== undefined)
+    warn?.(
+      `The trace ${path} seems to have rounded Unix times, such as ${rounded}, so sessions may have the wrong length or be skipped. Save the times with all their digits.`
+    )
   if (continued > 0)
     warn?.(
       `In the trace ${path}, ${continued} of the nodes return after a censored session, which therefore continues with their next one.`
@@ -108,8 +118,11 @@ function chooseReading(table: Table, path: string, warn?: (text: string) => void
   const body = splitHeader(table)
   const read = (part: Body) => sessionsOf(part, table, path)
   const origin = originOfTrace(body.header, body.rows)
-  if (origin.kind === 'crawl')
-    return read({ ...body, header: CRAWLED, rows: withColumns(body.rows, origin.columns), isCrawled: true })
+  if (origin.kind === 'crawl') {
+    const rows = withColumns(body.rows, origin.columns)
+    const skipped = withColumns(table.skipped, origin.columns)
+    return sessionsOf({ ...body, header: CRAWLED, rows, isCrawled: true }, { ...table, skipped }, path)
+  }
   if (origin.kind === 'incomplete crawl')
     warn?.(
       `The trace ${path} looks like the sessions of a crawl, but lacks the column ${origin.lacking}. So a pause of the crawler counts as the departure of all nodes.`
@@ -158,7 +171,8 @@ function plainPartOf(table: Table): Body {
 /** `reading` says how the columns were understood. @throws RangeError */
 function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, path: string) {
   if (rows.length === 0) throw new RangeError(`${path} has no sessions`)
-  const { node, start, end, isDuration } = columnsOf(header, rows, path)
+  const columns = columnsOf(header, rows, path)
+  const { node, start, end, isDuration } = columns
   const times = withColumns(rows, [start, end])
   const mark = decimalMarkOf(times, path, table.lines)
   const plain = (cell = '') => withPlainNumber(cell, mark)
@@ -198,9 +212,16 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
   const lasting = (isCrawled ? withoutPauses(parsed) : parsed).filter(({ from, to }) => to > from)
   const nodes = Map.groupBy(lasting, (row) => row.node)
   const earliest = lasting.reduce((least, { from }) => Math.min(least, from), Number.POSITIVE_INFINITY)
+  const rounded = parsed
+    .filter(({ from }) => from > ABSOLUTE_MS)
+    .flatMap(({ cells }) => (isDuration ? [cells[start]] : [cells[start], cells[end]]))
+    .find((cell) => MAYBE_ROUNDED.test(plain(cell)))
+  const isAllRounded = earliest > ABSOLUTE_MS && rows.every(({ cells }) => ROUNDED.test(plain(cells[start])))
+  if (rounded !== undefined && (isAllRounded || nodes.size === 0))
+    throw new RangeError(
+      `${path} has rounded Unix times, such as ${rounded}: save them with all their digits`
+    )
   if (nodes.size === 0) throw new RangeError(`${path} has no sessions`)
-  if (earliest > ABSOLUTE_MS && rows.every(({ cells }) => ROUNDED.test(plain(cells[start]))))
-    throw new RangeError(`${path} has rounded Unix times, such as ${first}: save them with all their digits`)
   const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
   const sessions = [...nodes.values()].map((ofNode) =>
     merged(ofNode).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
@@ -220,7 +241,14 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
         !Number.isFinite(to) && sessions[at]!.some((one) => Number.isFinite(one.to) && one.to > from - zero)
     )
   ).length
-  return { sessions, names: [...nodes.keys()], reading, continued }
+  const hidden = table.skipped.filter(({ cells }) => isIntactSession(cells, columns))
+  return { sessions, names: [...nodes.keys()], reading, continued, hidden, rounded }
+}
+
+/** Whether the # of a comment is outside the cells of a session. It may then begin a note, and not be meant to hide the row. */
+function isIntactSession(cells: Line['cells'], { node, start, end }: Columns): boolean {
+  const isNodeHidden = node !== undefined && cells[node]?.startsWith('#')
+  return !isNodeHidden && isTime(cells[start]) && (isTime(cells[end]) || isOpenEnd(cells[end]))
 }
 
 /** Crawlers mark a session as open, and give their last visit as its end. @param times the columns that cannot be the mark */
