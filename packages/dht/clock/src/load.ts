@@ -111,7 +111,8 @@ export interface Metered {
   readonly load: LoadMeter
 }
 
-/** Undefined for a node of the test network, which has no CPU of its own. */
+/** Undefined for a node of the test network, which has no CPU of its own, and for a proxy that forwards only a node's methods. */
 export function meterOf(node: object): LoadMeter | undefined {
-  return (node as Partial<Metered>).load
+  const { load } = node as Partial<Metered>
+  return typeof load === 'object' ? load : undefined
 }
