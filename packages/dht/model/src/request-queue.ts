@@ -56,6 +56,12 @@ interface Growth {
   high: number
   /** Requests that have left the queue unserved. They still count towards the backlog. */
   dropped: number
+  /** How long the growth has to last to be overload. */
+  overloadMs: Millis
+}
+
+function growthFrom(now: Millis, backlog: number): Growth {
+  return { since: now, highAt: now, high: backlog, dropped: 0, overloadMs: OVERLOAD_MS }
 }
 
 export class RequestQueue {
@@ -65,7 +71,7 @@ export class RequestQueue {
   readonly #window = new RequestWindow()
   /** Whether the window has held a request back since the last sample. */
   #wasFull = false
-  #growth: Growth = { since: 0, highAt: 0, high: 0, dropped: 0 }
+  #growth: Growth = growthFrom(0, 0)
   /** When a request last had to wait. */
   #queuedAt = Number.NEGATIVE_INFINITY
 
@@ -107,6 +113,12 @@ export class RequestQueue {
     this.#growth.highAt = now
   }
 
+  /** The requests of the last `ms` may have been sent at once, and were only discovered one by one. The growth has to outlast them. */
+  mayBeBurst(ms: Millis): void {
+    if (this.#state === 'overloaded') return
+    this.#growth.overloadMs = Math.max(this.#growth.overloadMs, ms + LEVEL_MS)
+  }
+
   /** Starts waiting requests. To be called after a request was added or has ended, and after each sample. */
   advance(now: Millis): void {
     const state = this.#state
@@ -127,7 +139,7 @@ export class RequestQueue {
     // A short backlog reaches new highs by chance.
     const isShort = this.#backlog <= window.endedLately
     if (hasSpareCpu || isShort || now - highAt > LEVEL_MS || now - since > REVIEW_MS)
-      this.#growth = { since: now, highAt: now, high: window.running + this.#waiting, dropped: 0 }
+      this.#growth = growthFrom(now, window.running + this.#waiting)
     const isSteady = this.#state === 'steady'
     const isUnused = this.#waiting === 0 && now - this.#queuedAt > LEVEL_MS
     if (isUnused && (isSteady || !window.isTooLarge)) window.size = Number.POSITIVE_INFINITY
@@ -137,12 +149,12 @@ export class RequestQueue {
   }
 
   get #state(): 'steady' | 'surging' | 'overloaded' {
-    const { since, highAt, high } = this.#growth
+    const { since, highAt, high, overloadMs } = this.#growth
     const grownMs = highAt - since
     if (grownMs < SURGE_MS || high <= FEW_REQUESTS / 4) return 'steady'
     // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for over a second.
     const isLong = high > Math.max(FEW_REQUESTS, 4 * this.#window.endedLately)
-    return grownMs >= OVERLOAD_MS && isLong ? 'overloaded' : 'surging'
+    return grownMs >= overloadMs && isLong ? 'overloaded' : 'surging'
   }
 
   get #backlog(): number {

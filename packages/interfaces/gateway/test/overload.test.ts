@@ -71,6 +71,24 @@ test('a burst beyond the limit on requests in flight succeeds, and a health chec
   assert.ok((await check) < 300, `the check came after ${await check} puts`)
 })
 
+test('a burst succeeds although the node takes seconds to accept its connections', async () => {
+  let isAnswered = false
+  const puts = await whilePaused(() =>
+    Array.from({ length: 450 }, (_, at) => put(`slow${at}`, { value: at }))
+  )
+  const answers = Promise.all(puts).finally(() => {
+    isAnswered = true
+  })
+  // For four seconds, the node gets a small share of the CPU.
+  for (let slice = 0; slice < 40 && !isAnswered; slice++) {
+    await setTimeout(4)
+    node.process.kill('SIGSTOP')
+    await setTimeout(100)
+    node.process.kill('SIGCONT')
+  }
+  assert.deepEqual(new Set((await answers).map(({ status }) => status)), new Set([200]))
+})
+
 test('a lasting surge gets BUSY, and the operator sees it while it lasts', async (t) => {
   // The node takes far longer to write this value as JSON than the client takes to drop it.
   await put('costly', { value: Array.from({ length: 20_000 }, (_, at) => ({ at })) })

@@ -108,6 +108,7 @@ export class Overload {
       if (why === 'refused') this.#load.refused()
       reject(ERRORS[why])
     }
+    if (this.acceptQueue.mayBeBurst) this.#queue.mayBeBurst(this.acceptQueue.waitMs)
     this.#queue.add({ source: sourceOf(address), connection, isGone, start, drop }, steadyMs())
     this.#schedule()
     return promise

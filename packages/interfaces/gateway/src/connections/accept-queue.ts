@@ -6,12 +6,16 @@ import type { Server } from 'node:net'
 import type { LoadMeter } from '@halley/clock'
 import { steadyMs } from '@halley/clock'
 
+/** The default `backlog` of `server.listen`, and the one more that Linux allows. */
+const CAPACITY = 512
+
 export class AcceptQueue {
   /** Connections accepted so far. */
   accepted = 0
   readonly #load: LoadMeter
   /** When the first connection of the current run may have arrived. Undefined while the queue is empty. */
   #since: number | undefined
+  #acceptedBeforeRun = 0
   #acceptedByLastRound = 0
 
   constructor(load: LoadMeter) {
@@ -23,11 +27,17 @@ export class AcceptQueue {
     return this.#since === undefined ? 0 : steadyMs() - this.#since
   }
 
+  /** Whether the kernel may have held all connections of the current run from its start. */
+  get mayBeBurst(): boolean {
+    return this.accepted - this.#acceptedBeforeRun <= CAPACITY
+  }
+
   watch(server: Server): void {
     server.on('connection', () => {
       this.accepted++
       if (this.#since !== undefined) return
       this.#since = steadyMs() - this.#load.unreadMs
+      this.#acceptedBeforeRun = this.accepted - 1
       setImmediate(this.#endRound)
     })
   }
