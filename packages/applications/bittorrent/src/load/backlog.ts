@@ -93,7 +93,8 @@ export class Backlog {
   }
 
   #tick(): () => void {
-    const timer = setInterval(() => this.#advance(), TICK_MS)
+    // Jobs behind one that never ends must not keep a stopped gateway's process alive.
+    const timer = setInterval(() => this.#advance(), TICK_MS).unref()
     const exclude = this.#load.include(() => (this.#isMoving ? this.#load.now() - this.#oldest!.since : 0))
     return () => {
       clearInterval(timer)
