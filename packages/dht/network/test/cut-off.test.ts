@@ -6,6 +6,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { hangUp } from '../src/faults.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
+import { BandwidthLimit } from '../src/reach/relay.ts'
 import { ROUTES } from './routes.ts'
 import { stopAll } from './world.ts'
 
@@ -83,4 +84,18 @@ it('a writer that waits to close its stream learns that the connection is dead',
   hangUp(connection, 'silent')
   assert.equal(writer.status, 'reset')
   await hasFailed
+})
+
+it('a relay passes on the bytes that it holds back when their sender stops', {
+  timeout: 60_000
+}, async (t) => {
+  t.after(stopAll)
+  const { near, open } = await connectOver('a relay')
+  const { writer, reader } = await open()
+  const throttle = t.mock.method(BandwidthLimit.prototype, 'spend', () => 500)
+  writer.send(new Uint8Array(100_000))
+  await writer.close()
+  await near.network.stop()
+  throttle.mock.restore()
+  assert.deepEqual(await read(reader), { bytes: 100_003, hasFailed: false })
 })

@@ -173,7 +173,9 @@ export class Relay {
     from.addEventListener('end', () => from.status === 'open' && end())
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
-        end(error)
+        // After an orderly close, the bytes that the throttle holds back are still passed on.
+        if (error === undefined && from.readBufferLength > 0) from.addEventListener('end', () => end())
+        else end(error)
         // The other peer could otherwise hold the slot forever, by never closing its side.
         setTimeout(() => to.abort(new Error('the other end is gone')), RELAY_ANSWER_MS).unref()
         resolve()
