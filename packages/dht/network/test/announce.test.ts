@@ -3,9 +3,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { after, test } from 'node:test'
+import { tcp } from '@libp2p/tcp'
+import { multiaddr } from '@multiformats/multiaddr'
 import { freePort } from '../../../../test/support/program.ts'
+import type { TransportFactory } from '../src/libp2p/types.ts'
 import { bytes, Recorder } from './recorder.ts'
-import { startNode, stopAll } from './world.ts'
+import { startHost, startNode, stopAll } from './world.ts'
 
 after(stopAll)
 
@@ -55,6 +58,27 @@ test('others learn the announced addresses, and no other, whoever dialled whom',
   for (const node of [b, c])
     for (const address of addressesOf(node, a.self)) assert.equal(address.replace(/\/p2p\/.*/, ''), outside)
   assert.ok(addressesOf(c, a.self).length > 0, 'C knows where A is')
+})
+
+test('a public address is advertised if `listen` names it, and not for a wildcard', async (t) => {
+  const address = '/ip4/44.9.0.1/tcp/4001'
+  // This transport reports the public address, but listens on loopback. No peer learns of it.
+  const pretending: TransportFactory = (components) => {
+    const transport = tcp()(components)
+    const createListener = transport.createListener.bind(transport)
+    transport.createListener = (options) => {
+      const listener = createListener(options)
+      const listen = listener.listen.bind(listener)
+      listener.listen = () => listen(multiaddr(`/ip4/${LISTEN_HOST}/tcp/0`))
+      listener.getAddrs = () => [multiaddr(address)]
+      return listener
+    }
+    return transport
+  }
+  const named = await startHost(t, { transports: [pretending], listen: [address] })
+  assert.deepEqual(named.getMultiaddrs().map(String), [`${address}/p2p/${named.peerId}`])
+  const wildcard = await startHost(t, { transports: [pretending], listen: ['/ip4/0.0.0.0/tcp/4001'] })
+  assert.deepEqual(wildcard.getMultiaddrs(), [])
 })
 
 function addressesOf(node: Awaited<ReturnType<typeof startNode>>, peer: string): readonly string[] {

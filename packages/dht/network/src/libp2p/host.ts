@@ -9,7 +9,7 @@ import type { Address, ConnectionGater, Libp2p, Logger, PrivateKey, StreamHandle
 import type { KadDHT } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
-import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
+import { isPrivate, loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { isStorable } from '../addresses.ts'
@@ -19,6 +19,7 @@ import type { NetworkTuning } from '../options.ts'
 import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
 import { Directory } from '../peers/directory.ts'
 import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
+import { ipOf } from '../reach/own-networks.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { signingOnce } from './ciphers.ts'
 import { withHandler, withParts } from './components.ts'
@@ -195,6 +196,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   })
   const expectTransientPeer = limitTransientPeers(host)
   findMovedPeers(host, (peer) => directory.has(peer))
+  confirmNamedAddresses(host, settings.listen)
   pushChanges(host)
   cancelAddressUpdate(host)
   return host
@@ -216,6 +218,22 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
     const address = listen.join(', ')
     throw new NetworkError('LISTEN_FAILED', `cannot listen on ${address}: ${refusal}`, { address }, error)
   }
+}
+
+/**
+ * libp2p advertises a public address only once AutoNAT has confirmed it, which Halley does not run. So one that `listen` names is confirmed here.
+ * Those of a wildcard are not: peers in a private network would dial them first, and a firewall may drop such dials.
+ */
+function confirmNamedAddresses(host: Host, listen: readonly string[]): void {
+  const { components } = host as unknown as { components: Components }
+  const named = new Set(listen.map(ipOf))
+  host.addEventListener('transport:listening', ({ detail: listener }) => {
+    for (const address of listener.getAddrs()) {
+      const ip = ipOf(address)
+      if (ip !== undefined && named.has(ip) && !isPrivate(address))
+        components.addressManager.confirmObservedAddr(address, { type: 'transport' })
+    }
+  })
 }
 
 /** Tells the peers of new handlers and addresses. libp2p would also push to all of them a second after the start, when nothing has changed. */
