@@ -634,6 +634,10 @@ class Libp2pNetwork implements Network {
     return this.#reachability.isUndialable
   }
 
+  get isLoopbackOnly(): boolean {
+    return this.#reachability.isLoopbackOnly
+  }
+
   get closedUdpPort(): number | undefined {
     return this.#reachability.isClosed ? undefined : this.#datagrams?.closedPort
   }

@@ -91,6 +91,8 @@ export interface Network {
   readonly awaitsAddress?: boolean
   /** Whether this node's peers in other networks cannot dial it, and none relays for it. */
   readonly isUndialable?: boolean
+  /** Whether this node has peers on other machines, but no address beyond loopback. */
+  readonly isLoopbackOnly?: boolean
   /** A UDP port at which the lookups of other nodes should arrive, and do not. */
   readonly closedUdpPort?: number | undefined
   /** The UDP ports that this node wants, and another program has. */

@@ -78,7 +78,7 @@ describe('a node awaits an address', () => {
   const foreign = '/ip4/203.0.113.5/tcp/1'
 
   /** A node with one peer, which does not relay, and never answers a request to dial back. */
-  function meeting(
+  function afterMeeting(
     t: TestContext,
     {
       listen = [own, foreign],
@@ -106,6 +106,11 @@ describe('a node awaits an address', () => {
       listenAddrs: [],
       observedAddr: multiaddr(seenAs)
     })
+    return reachability
+  }
+
+  function meeting(t: TestContext, settings: Parameters<typeof afterMeeting>[1]) {
+    const reachability = afterMeeting(t, settings)
     return { awaits: reachability.awaitsAddress, isUndialable: reachability.isUndialable }
   }
 
@@ -130,6 +135,13 @@ describe('a node awaits an address', () => {
     t.mock.method(OwnNetworks.prototype, 'isNear', () => true)
     assert.deepEqual(meeting(t, {}), { awaits: false, isUndialable: false })
     assert.deepEqual(meeting(t, { listen: [own] }), { awaits: true, isUndialable: false })
+  })
+
+  it('and knows if it has none for its peers on other machines', (t) => {
+    assert.equal(afterMeeting(t, { listen: [own] }).isLoopbackOnly, true)
+    assert.equal(afterMeeting(t, { listen: [] }).isLoopbackOnly, true)
+    assert.equal(afterMeeting(t, { listen: [own, `${foreign}/p2p-circuit`] }).isLoopbackOnly, false)
+    assert.equal(afterMeeting(t, { listen: [own], peer: own }).isLoopbackOnly, false)
   })
 
   it('until a bootstrap node has answered', async (t) => {

@@ -149,6 +149,11 @@ export class Reachability {
     return !isInRoutedLan && this.addresses.every((address) => TESTABLE.test(address))
   }
 
+  /** Whether this node has peers on other machines, but no address beyond loopback, not even at a relay. */
+  get isLoopbackOnly(): boolean {
+    return this.#eligible.spanMachines && this.addresses.map(ipOf).every(isLoopbackIp)
+  }
+
   /** Whether this node is not known to have an address that others can dial, and may yet get one. */
   get awaitsAddress(): boolean {
     if (this.#relays.size > 0 || this.#announced.length > 0) return false

@@ -143,6 +143,18 @@ test('a node that nobody can dial announces nothing, and says so after the wait'
   assert.deepEqual(await world.outcome(ann.announce('chat')), ['done', 0])
 })
 
+test('a node that only its own machine can dial is announced, with one warning', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  const world = new World()
+  await (await world.peer('ben')).announce('chat')
+  assert.equal(warn.mock.callCount(), 0)
+  const ann = await world.peer('ann', { isLoopbackOnly: () => true })
+  await ann.announce('chat')
+  await ann.announce('news')
+  assert.equal(warn.mock.callCount(), 1)
+  assert.match(warn.mock.calls[0]?.arguments[0], /other machines cannot dial this node/)
+})
+
 test('if not all addresses fit, relayed and public ones go first, and loopback last', async () => {
   const world = new World()
   const many = (prefix: string) => Array.from({ length: 45 }, (_, at) => `/ip4/${prefix}.${at}/tcp/1`)
