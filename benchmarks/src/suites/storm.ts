@@ -39,7 +39,7 @@ export function show({ plan, rows }: StormResult): string {
     `Requests arrive at half of each cluster's own peak, whether or not earlier ones have been answered. The peak is the rate with ${IN_FLIGHT} requests in flight. There are ${count(plan.keys)} keys of 1 KB, one request in five writes, and a client gives up after ${PATIENCE_MS / 1_000} s. All nodes share one core, and the clients have another.`,
     'Each cluster was measured once, at the time shown: `storm=ROW,ROW` replaces only those rows. To detect lost writes, two new keys a second are written during the events, and the acknowledged ones are read at the end.',
     tableOfRecords(names.map((name) => clusterRecord(name, rows[name]!))),
-    `An event lasts ${plan.eventSeconds} s. A node that no client uses is paused, or is killed and then restarted, or the rate surges to twice the peak, or a node joins. A cluster has recovered once 99 % of requests succeed within ${TIMELY_MS} ms in each of ${plan.healthySeconds} consecutive seconds. The figures cover the event, the recovery and those seconds. A percentile says "failed" if it falls among the failed requests.`,
+    `An event lasts ${plan.eventSeconds} s. A node that no client uses is paused, or is killed and then restarted, or the rate surges to twice the peak, or a node joins. A cluster has recovered once 99 % of requests succeed within ${TIMELY_MS} ms in each of ${plan.healthySeconds} consecutive seconds. The figures cover the event, the recovery and those seconds. A percentile says "failed" if it falls among the failed requests. If a cluster serves most of a surge, its peak was measured too low, and all its events were lighter than they should be.`,
     table(
       [
         'event',
