@@ -455,7 +455,7 @@ const OBJECTS: readonly Mutation[] = [
     caughtBy: 1,
     file: 'dht/objects/src/mailbox.ts',
     find: 'inside !== undefined ||',
-    replace: 'if (inside === turn ||'
+    replace: 'inside === turn ||'
   },
   {
     what: 'writes although another event has changed the object since the read',
