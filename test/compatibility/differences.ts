@@ -8,6 +8,12 @@ export interface Difference {
   readonly reason: string
 }
 
+/** Private names that the release's tests import, and what they are called today. */
+export const RENAMED: ReadonlyMap<string, string> = new Map([
+  ['FORMS', 'LEVELS'],
+  ['OWN_FORMS', 'OWN_LEVEL']
+])
+
 export const DIFFERENCES: readonly Difference[] = [
   {
     file: 'packages/tools/cli/test/backup-folder.test.ts',

@@ -5,7 +5,7 @@
 //   npm run compatibility -- --release    the same for the tests that wait for a release
 //   npm run compatibility -- --all        everything
 //   npm run compatibility -- FILE …       these files of the release
-import { globSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -16,7 +16,7 @@ import { summarize } from '../runner/summary.ts'
 import * as tiers from '../runner/tiers.ts'
 import { graftOn, ROOT } from '../upgrade/checkout.ts'
 import { RELEASES } from '../upgrade/releases.ts'
-import { DIFFERENCES } from './differences.ts'
+import { DIFFERENCES, RENAMED } from './differences.ts'
 import { retainedTests, withChangedInputs } from './retained.ts'
 
 /** What comes from the release, as pathspecs of git. The rest is today's. */
@@ -39,6 +39,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () =>
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'halley-compatibility-')))
 const releasedFiles = await graftOn(RELEASES.at(-1)!, RELEASED, folder)
+for (const file of releasedFiles) if (file.endsWith('.ts')) applyRenames(join(folder, file))
 // The tests run in the release's own test process, because they may rely on how it loads them.
 const { jobOfFiles }: typeof import('../runner/job.ts') = await import(
   pathToFileURL(join(folder, 'test/runner/job.ts')).href
@@ -68,6 +69,12 @@ console.log(text)
 process.chdir(ROOT)
 if (hasPassed) rmSync(folder, { recursive: true, force: true })
 else process.exitCode = 1
+
+function applyRenames(file: string): void {
+  const released = readFileSync(file, 'utf8')
+  const renamed = released.replace(/\w+/g, (name) => RENAMED.get(name) ?? name)
+  if (renamed !== released) writeFileSync(file, renamed)
+}
 
 /** Many of these tests would fail only by a timeout, or depend on a race, so they do not run. */
 function withoutDifferences(job: Job): Job {

@@ -1,7 +1,7 @@
 // The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and listen on the same ports throughout.
 // Strangers have a new identity each, and last for one turn.
 import { noise } from '@chainsafe/libp2p-noise'
-import { formatPeerVersion, OWN_FORMS, type Prng } from '@halley/model'
+import { formatPeerVersion, OWN_LEVEL, type Prng } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Connection, Libp2p, PrivateKey, Stream, Upgrader } from '@libp2p/interface'
@@ -144,7 +144,7 @@ export class Peers {
     )
   }
 
-  #host(privateKey: PrivateKey, localAddress: string, listens: boolean, forms = OWN_FORMS): Promise<Host> {
+  #host(privateKey: PrivateKey, localAddress: string, listens: boolean, forms = OWN_LEVEL): Promise<Host> {
     // The types of libp2p lack this option of `net.connect`.
     const dialOpts = { localAddress, noDelay: true }
     return createLibp2p({

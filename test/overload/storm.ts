@@ -77,6 +77,7 @@ export class Storm {
     this.#settings = { ...STORM_DEFAULTS, ...changes }
     const { nodes, seed, placement } = this.#settings
     this.#rules = rules
+    const level = rules.model.ownPeerVersion('').forms
     this.#prng = createPrng(seed)
     this.#names = Array.from({ length: nodes }, (_, at) => `n${at}`)
     this.#world = emptyWorld({
@@ -86,7 +87,7 @@ export class Storm {
       node: { ...rules.cores.NODE_DEFAULTS, probationMs: 0, placement },
       links: { latency: { leastMs: 0.5, spreadMs: 1, slowChance: 0, slowMs: 0 } },
       overlay: { refreshMs: 60_000 },
-      presence: { forms: Object.fromEntries(this.#names.map((name) => [name, rules.model.OWN_FORMS])) },
+      presence: { forms: Object.fromEntries(this.#names.map((name) => [name, level])) },
       build: (init) => new rules.cores.Node(init),
       listen: (event) => this.#note(event)
     })

@@ -1,5 +1,5 @@
 // Hole punching: the conversation over a relayed connection, begun by either side, and the packets to the node's UDP socket.
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { PUNCH_PROTOCOL, RELAYED_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
@@ -38,7 +38,7 @@ export const punch: Prepare = async (session, peers) => {
     let key = await keyFrom(turn.random)
     while (node.id < peerIdFromPrivateKey(key).toString() !== isFollower) key = await keyFrom(turn.random)
     // A node that was dialled begins only with an earlier release.
-    const stranger = await peers.stranger(turn, key, isFollower ? FORMS.release07 : undefined)
+    const stranger = await peers.stranger(turn, key, isFollower ? LEVELS.release07 : undefined)
     const relay = await peers.borrow(turn)
     const stream = await peers.stream(turn, node, RELAYED_PROTOCOL, relay)
     const wire = Wire.over(turn, stream)

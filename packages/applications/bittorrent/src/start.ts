@@ -10,7 +10,7 @@
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, guarded, type LoadMeter, steadyMs, wallMs } from '@halley/clock'
-import { defined, FORMS } from '@halley/model'
+import { defined, LEVELS } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { checkTrackerCode } from './choice/tracker-object.ts'
@@ -218,7 +218,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     mainline: mainline?.addresses ?? [],
     admin: new TrackerAdmin({
       ...{ policy, ledger, table, traffic, feed, now },
-      isUpgraded: () => node.status().programs.readByAll >= FORMS.release07,
+      isUpgraded: () => node.status().programs.readByAll >= LEVELS.release07,
       enforced: () => enforcement.done().then(() => keyEnforcement.done()),
       endObjects: (infoHash) => Promise.all(stores.keepers.map((keeper) => keeper.end(infoHash)))
     }),

@@ -1,11 +1,11 @@
 // Which protocol level a node may use, as its peers come and go.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OLDEST_PEER, OWN_FORMS } from '@halley/model'
+import { OLDEST_PEER, OWN_LEVEL } from '@halley/model'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
 const OLD = OLDEST_PEER
-const NEW = { version: '0.5.0', forms: OWN_FORMS }
+const NEW = { version: '0.5.0', forms: OWN_LEVEL }
 
 const MINUTE = 60_000
 
@@ -26,8 +26,8 @@ it('a peer that is still being probed is answered in its own forms, but is no me
   versions.claimed('new', NEW)
   versions.claimed('old', OLD)
   assert.deepEqual(
-    [versions.reads('new', OWN_FORMS), versions.readByAll(), versions.hasMet('new')],
-    [true, OWN_FORMS, false]
+    [versions.reads('new', OWN_LEVEL), versions.readByAll(), versions.hasMet('new')],
+    [true, OWN_LEVEL, false]
   )
 })
 
@@ -37,7 +37,7 @@ for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
 
     it('a single node reads all that it writes', () => {
       const versions = started(cluster)
-      assert.equal(versions.readByAll(), OWN_FORMS)
+      assert.equal(versions.readByAll(), OWN_LEVEL)
     })
 
     it('the level rises with the last upgrade, and falls with the first downgrade', () => {
@@ -54,7 +54,7 @@ for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
         versions.met(node, version)
         return versions.readByAll()
       })
-      assert.deepEqual(levels, [OLD.forms, OLD.forms, OLD.forms, OWN_FORMS, OLD.forms])
+      assert.deepEqual(levels, [OLD.forms, OLD.forms, OLD.forms, OWN_LEVEL, OLD.forms])
     })
   })
 
@@ -79,11 +79,11 @@ describe('versions in a ring', () => {
   it('a node counts from when it joins until it is removed', () => {
     const versions = ringOf([])
     versions.met('a', OLD)
-    assert.equal(versions.readByAll(), OWN_FORMS)
+    assert.equal(versions.readByAll(), OWN_LEVEL)
     versions.ringChanged(['self', 'a'])
     assert.deepEqual([versions.readByAll(), [...versions.stored]], [OLD.forms, [['a', OLD]]])
     versions.ringChanged(['self'])
-    assert.deepEqual([versions.readByAll(), [...versions.stored]], [OWN_FORMS, []])
+    assert.deepEqual([versions.readByAll(), [...versions.stored]], [OWN_LEVEL, []])
   })
 
   it('no number of strangers makes the node forget a member', () => {
@@ -107,7 +107,7 @@ describe('versions in the overlay', () => {
       versions.tick(MINUTE)
       assert.deepEqual(
         [versions.readByAll(), versions.stored.size, versions.deadline()],
-        [OWN_FORMS, 0, undefined]
+        [OWN_LEVEL, 0, undefined]
       )
     }
   })
@@ -124,7 +124,7 @@ describe('versions in the overlay', () => {
     versions.met('a', OLD)
     assert.deepEqual([versions.readByAll(), versions.stored.size], [OLD.forms, 0])
     versions.lost('a', 0)
-    assert.equal(versions.readByAll(), OWN_FORMS)
+    assert.equal(versions.readByAll(), OWN_LEVEL)
   })
 })
 
@@ -135,5 +135,5 @@ it('a private overlay that has opened forgets a lost node at once, but a ring do
     versions.lost('a', 0)
     return versions.readByAll()
   })
-  assert.deepEqual(levels, [OWN_FORMS, OLD.forms])
+  assert.deepEqual(levels, [OWN_LEVEL, OLD.forms])
 })

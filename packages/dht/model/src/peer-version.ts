@@ -2,12 +2,12 @@
 //
 //   halley/0.8.0 forms/40
 //
-// A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
+// A release has one protocol level, which it raises if it adds formats of messages or records. A node uses the new formats only
 // once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER.
 
 export interface PeerVersion {
   readonly version: string
-  /** The protocol level: the peer reads all forms up to this number. */
+  /** The protocol level. It is called `forms` in the announcement, and in a node's status, which contains this object. */
   readonly forms: number
 }
 
@@ -18,7 +18,7 @@ export const FIRST_RELEASE: PeerVersion = { version: '0.1.0', forms: 1 }
 export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
 
 /** The protocol level that introduced a feature. */
-export const FORMS = {
+export const LEVELS = {
   /** Ordered objects. Only the command line asks, because it also talks to the nodes of earlier releases of Halley. */
   ordered: 14,
   /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
@@ -33,10 +33,10 @@ export const FORMS = {
   release08: 40
 } as const
 
-export const OWN_FORMS: number = FORMS.release08
+export const OWN_LEVEL: number = LEVELS.release08
 
 export function ownPeerVersion(version: string): PeerVersion {
-  return { version, forms: OWN_FORMS }
+  return { version, forms: OWN_LEVEL }
 }
 
 /** Why a node that announces this text is too old for a cluster with this release, or undefined. */

@@ -1,7 +1,7 @@
 // Compatibility levels of the sandbox's behaviour, called revisions of its rules. A new release of Halley must not change what deployed code does, or how a
 // workflow's journal replays. So a change that code could notice becomes a new revision, which applies only to bundles that declare it
 // (docs/internals/workflows.md#rules).
-import { FORMS } from './peer-version.ts'
+import { LEVELS } from './peer-version.ts'
 
 export const RULES = {
   /** Up to release 0.3.0. */
@@ -27,8 +27,8 @@ export function nameOfRules(rules: number): string {
 
 /** The latest revision that nodes of this protocol level have. */
 export function rulesOfLevel(level: number): number {
-  if (level >= FORMS.release05) return RULES.declaredCleanup
-  return level >= FORMS.fields ? RULES.standards : RULES.first
+  if (level >= LEVELS.release05) return RULES.declaredCleanup
+  return level >= LEVELS.fields ? RULES.standards : RULES.first
 }
 
 /** A bundle's declaration of its revision, or the empty place for one, before the line that asks for globals (bundle.ts). Releases up to 0.3.0 wrote none. */

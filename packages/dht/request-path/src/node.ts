@@ -37,10 +37,10 @@ import {
   type Deadline,
   earliestOf,
   type Failure,
-  FORMS,
   isOrdered,
   isOwned,
   type Key,
+  LEVELS,
   type Message,
   type Millis,
   type NodeId,
@@ -198,7 +198,7 @@ export class Node {
         tenures,
         isDown: (node) => this.isDown(node),
         isFresh: init.uptime === undefined,
-        readsEarly: (node) => this.peers.versions.reads(node, FORMS.release05),
+        readsEarly: (node) => this.peers.versions.reads(node, LEVELS.release05),
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
       })
@@ -256,9 +256,10 @@ export class Node {
       },
       limits: digestOfLimits(options),
       isDown: (node: NodeId) => this.isDown(node),
-      lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.release05),
+      lendsLocks: (node: NodeId) => this.peers.versions.reads(node, LEVELS.release05),
       // A node that has announced no version yet does not count as earlier. That is safe, because it is sent no tagged fields at all.
-      isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.release05) < FORMS.release05,
+      isEarlier: (node: NodeId) =>
+        (this.peers.versions.of(node)?.forms ?? LEVELS.release05) < LEVELS.release05,
       levelOf: (node: NodeId) => this.peers.versions.of(node)?.forms,
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),

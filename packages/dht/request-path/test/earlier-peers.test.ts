@@ -1,7 +1,7 @@
 // A node of 0.4.0 would show what it does not know to its handlers and its clients, so it is sent none of that.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { FORMS, type Message } from '@halley/model'
+import { LEVELS, type Message } from '@halley/model'
 import { actor } from '../../model/test/words.ts'
 import { NODE_DEFAULTS, Node } from '../src/index.ts'
 import type { Input } from '../src/inputs.ts'
@@ -19,8 +19,8 @@ function beside(forms: number): (input: Input) => Message[] {
 }
 
 for (const [forms, fields] of [
-  [FORMS.fields, []],
-  [FORMS.release05, ['isInDoubt', 'quorum']]
+  [LEVELS.fields, []],
+  [LEVELS.release05, ['isInDoubt', 'quorum']]
 ] as const)
   it(`a coordinator of level ${forms} gets ${fields.length} new fields of a caller`, () => {
     const step = beside(forms)
@@ -34,8 +34,8 @@ for (const [forms, fields] of [
   })
 
 for (const [forms, mark] of [
-  [FORMS.fields, undefined],
-  [FORMS.release05, '']
+  [LEVELS.fields, undefined],
+  [LEVELS.release05, '']
 ] as const)
   it(`an origin of level ${forms} gets ${mark === undefined ? 'no' : 'the'} mark of a decline`, () => {
     const step = beside(forms)

@@ -2,7 +2,7 @@
 // A, B and C are the homes of every key, and A is the coordinator.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import { Cluster } from '../../../../test/support/cluster.ts'
 
 const code = 'export default { onTimer () {} }'
@@ -18,7 +18,7 @@ for (const [what, earlier, options, coordinator] of [
     const handlers = () => ({ handlers: ['onTimer'] })
     const cluster = new Cluster('ABCD', { isOpenNetwork: true, timerEveryMs: 1e9, handlers })
     for (const peer of earlier)
-      cluster.feed('A', { type: 'peer.connected', peer, version: { version: '0.4.0', forms: FORMS.fields } })
+      cluster.feed('A', { type: 'peer.connected', peer, version: { version: '0.4.0', forms: LEVELS.fields } })
     const response = cluster.put('D', 'k', {}, { code, ...options })
     assert.equal(response.ok && response.coordinator, coordinator)
   })

@@ -1,13 +1,13 @@
 // A node of 0.6.0 knows no owners of objects. It is never asked to check one, and is sent no response that it could not read.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { type ClientResponse, FORMS, toResponseOf06 } from '@halley/model'
+import { type ClientResponse, LEVELS, toResponseOf06 } from '@halley/model'
 import { actor } from '../../model/test/words.ts'
 import { NODE_DEFAULTS, Node } from '../src/index.ts'
 
 const ownedBy = 'B'.repeat(43)
 
-for (const forms of [FORMS.release06, FORMS.release07])
+for (const forms of [LEVELS.release06, LEVELS.release07])
   it(`a demand for an owner at homes of level ${forms}`, () => {
     const options = { ...NODE_DEFAULTS, isOpenNetwork: true }
     const node = new Node({ self: 'A', actor: actor('a'), boot: 0, secret: 'A', options })
@@ -20,7 +20,7 @@ for (const forms of [FORMS.release06, FORMS.release07])
     const effects = JSON.stringify(node.step({ type: 'placement.found', key: 'k', list }, 0))
     assert.deepEqual(
       [effects.includes(ownedBy), effects.includes('CONDITIONS_UNSUPPORTED')],
-      forms === FORMS.release07 ? [true, false] : [false, true]
+      forms === LEVELS.release07 ? [true, false] : [false, true]
     )
   })
 

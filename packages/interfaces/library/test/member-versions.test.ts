@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { FORMS, OLDEST_PEER, OWN_FORMS, RULES } from '@halley/model'
+import { LEVELS, OLDEST_PEER, OWN_LEVEL, RULES } from '@halley/model'
 import { openLmdbStorage } from '@halley/storage'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
@@ -56,8 +56,8 @@ test('a ring of one version, with a member down', async (t) => {
     await nodes.stop('a')
     await nodes.start('a')
     const { version, others } = nodes.at('a').status().programs
-    assert.deepEqual(others, [{ version, forms: OWN_FORMS, nodes: 2 }])
-    await hasAllFeatures('restarted', OWN_FORMS)
+    assert.deepEqual(others, [{ version, forms: OWN_LEVEL, nodes: 2 }])
+    await hasAllFeatures('restarted', OWN_LEVEL)
   })
 
   for (const release of ['0.3.0', '0.2.0'] as const)
@@ -73,7 +73,7 @@ test('a ring of one version, with a member down', async (t) => {
 
   await t.test('the level rises when the member returns, and a downgrade forgets it', async () => {
     await nodes.start('c')
-    await until(() => nodes.at('a').status().programs.readByAll === OWN_FORMS, 'the member to be met')
+    await until(() => nodes.at('a').status().programs.readByAll === OWN_LEVEL, 'the member to be met')
     await nodes.stop('c')
     await nodes.stop('a')
     await downgradeFolder(nodes.folderOf('a'))
@@ -104,7 +104,7 @@ for (const placement of ['ring', 'xor'] as const)
     if (placement === 'ring') await eventually(() => nodes.at('a').leave(older))
     else await nodes.start('c')
     await until(
-      () => nodes.all.every((one) => one.status().programs.readByAll === OWN_FORMS),
+      () => nodes.all.every((one) => one.status().programs.readByAll === OWN_LEVEL),
       'the level to rise'
     )
   })
@@ -139,7 +139,7 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   }
   await assert.rejects(a.classes.deploy('cart', cart), { message: /several signals/ })
   endDowngrade()
-  const endRelease = announces(t, older, { version: '0.4.0', forms: FORMS.fields })
+  const endRelease = announces(t, older, { version: '0.4.0', forms: LEVELS.fields })
   await nodes.start('c')
   await until(
     () => a.status().programs.others.some(({ version }) => version === '0.4.0'),
@@ -164,7 +164,7 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   endRelease()
   await nodes.start('c')
   await eventually(() => a.classes.deploy('declared', declared))
-  await startAt(OWN_FORMS, 'upgraded')
+  await startAt(OWN_LEVEL, 'upgraded')
   await eventually(() => a.classes.deploy('cart', cart))
   await eventually(() => a.classes.deploy('reader', reader))
   assert.doesNotMatch(await warningsOf('upgraded'), /0\.3\.0/)
@@ -246,5 +246,5 @@ test('a node of 0.2.0 is refused, and the log and the health name the release to
     warnings.join('\n'),
     new RegExp(`${old.self} .* runs Halley 0.2.0, .* install 0.3.0 there first`)
   )
-  assert.deepEqual([node.status().peers, node.status().programs.readByAll], [0, OWN_FORMS])
+  assert.deepEqual([node.status().peers, node.status().programs.readByAll], [0, OWN_LEVEL])
 })

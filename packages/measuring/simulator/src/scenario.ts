@@ -21,7 +21,7 @@ import {
   type Millis,
   type Mutable,
   type NodeId,
-  OWN_FORMS,
+  OWN_LEVEL,
   type PutRequest,
   REPLICAS,
   SHARED_CODE_CHARACTERS
@@ -321,7 +321,7 @@ export function createSimulation(
     },
     groups: (node) => world.host(node).node?.groups,
     // A node that is down reports its own level, so that it refuses requests only for being down.
-    readByAll: (node) => world.host(node).node?.peers?.versions.readByAll() ?? OWN_FORMS,
+    readByAll: (node) => world.host(node).node?.peers?.versions.readByAll() ?? OWN_LEVEL,
     reaches: (node, peer) => world.host(node).node?.peers?.liveness.isDown(peer) === false,
     advance: (ms, stop) => world.agenda.pass(ms, stop),
     skip,

@@ -1,7 +1,7 @@
 // Tests the warnings about what a put or a deploy does to a single object. Similar but correct code gets none.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import { createOperatorKey, type Value, type WriteResult } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { announces } from '../../../dht/membership/test/older-peers.ts'
@@ -130,7 +130,7 @@ test('a counter is warned of only where its siblings would stay', async (t) => {
 })
 
 test('a node of 0.7.0 is sent no warning, which it could not read', async (t) => {
-  announces(t, 'n3', { version: '0.7.0', forms: FORMS.release07 })
+  announces(t, 'n3', { version: '0.7.0', forms: LEVELS.release07 })
   const { node } = await start(t)
   const { privateKey: ownerKey, publicKey } = createOperatorKey()
   for (const store of [node, node.ordered]) {

@@ -28,8 +28,8 @@ import {
   createPrng,
   type Deadline,
   type Failure,
-  FORMS,
   type Key,
+  LEVELS,
   LruMap,
   type Message,
   type Millis,
@@ -262,7 +262,7 @@ export class Order {
 
   #askAboutIndex(question: AnyIndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
-    const isLegacy = this.#init.placement.versions.readByAll() < FORMS.fields
+    const isLegacy = this.#init.placement.versions.readByAll() < LEVELS.fields
     const readable = isLegacy ? { ...question, types: undefined, spans: undefined } : question
     askAllGroups(this.#router, this.#indexServer, this.groups, readable, (answer) =>
       done('all' in answer ? answer : failureOf(answer))
@@ -438,7 +438,7 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
-    const sent = this.#init.placement.versions.reads(to, FORMS.release08)
+    const sent = this.#init.placement.versions.reads(to, LEVELS.release08)
       ? message
       : this.#forEarlier(to, message)
     if (sent === undefined) return
@@ -448,7 +448,7 @@ export class Order {
 
   /** The message for a node of an earlier release. If that may know no owners of objects, a request that names one fails, or is sent again once the node has announced its level. */
   #forEarlier(to: NodeId, message: GroupMessage): GroupMessage | undefined {
-    const knowsOwners = this.#init.placement.versions.reads(to, FORMS.release07)
+    const knowsOwners = this.#init.placement.versions.reads(to, LEVELS.release07)
     const toReadable = knowsOwners ? toResponseOf07 : toResponseOf06
     if (message.type === 'answer' && message.result.kind === 'response')
       return { ...message, result: { ...message.result, response: toReadable(message.result.response) } }
@@ -463,7 +463,7 @@ export class Order {
 
   readonly #sendPackets = (to: NodeId, messages: readonly GroupMessage[]): void => {
     const { emit, placement } = this.#init
-    const isLegacy = !placement.versions.reads(to, FORMS.fields)
+    const isLegacy = !placement.versions.reads(to, LEVELS.fields)
     for (const body of encodePackets({ groupSet: this.#groupSet, messages }, isLegacy))
       emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
   }
@@ -558,7 +558,7 @@ export class Order {
   #inform(node: NodeId, mayWait = false): void {
     const { self, allowances, placement } = this.#init
     if (node === self || allowances === undefined || this.#informed.get(node)) return
-    if (!placement.versions.reads(node, FORMS.release05)) return
+    if (!placement.versions.reads(node, LEVELS.release05)) return
     this.#informed.set(node, true)
     this.#unsent.add(node, { type: 'allows', group: 0, epoch: 0, allowances }, mayWait)
   }
@@ -667,7 +667,7 @@ export class Order {
         changed: (id) => this.#indexServer.changed(id),
         // A member of 0.3.0 could neither read the question nor enforce the answer.
         askAllGroups: (question, done) =>
-          placement.versions.readByAll() < FORMS.fields ? done(TOO_NEW) : this.#askAboutIndex(question, done)
+          placement.versions.readByAll() < LEVELS.fields ? done(TOO_NEW) : this.#askAboutIndex(question, done)
       },
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),

@@ -8,7 +8,7 @@
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
-import { type Failure, FORMS, KEY_BYTES, type Key } from '@halley/model'
+import { type Failure, KEY_BYTES, type Key, LEVELS } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import { INDEX_REQUEST, INDEX_RESULT, type IndexAnswer, type IndexQuestion } from './indexes/format.ts'
 import {
@@ -209,7 +209,7 @@ export const QUESTIONS = {
   /** Deletes dead letters. */
   discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count', changesSends: true },
   /** How many messages the group's instances have taken (outbox/traffic.ts). */
-  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: FORMS.release05, isExport: true }
+  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: LEVELS.release05, isExport: true }
 } as const satisfies Record<string, Declaration>
 
 /** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */

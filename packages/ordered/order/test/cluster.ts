@@ -11,7 +11,7 @@ import {
   type Failure,
   NO_USAGE,
   type NodeId,
-  OWN_FORMS,
+  OWN_LEVEL,
   orderedKey,
   type Sending,
   type Span
@@ -148,7 +148,7 @@ export class Cluster {
       disk,
       placement: {
         list: (group, found) => found(this.listOf(group)),
-        versions: { readByAll: () => OWN_FORMS, reads: (node) => !this.older.has(node), of: () => ({}) },
+        versions: { readByAll: () => OWN_LEVEL, reads: (node) => !this.older.has(node), of: () => ({}) },
         hasLeft: (node) => this.left.has(node),
         hasProved: (node) => !this.unproved.has(node),
         isMisfit: () => this.misfits.has(self)

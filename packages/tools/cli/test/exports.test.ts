@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { startGateway } from '@halley/gateway'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import type { ExportPage } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { FakeNode } from '../../../interfaces/gateway/test/fake-node.ts'
@@ -42,8 +42,8 @@ test('an older node among newer ones cannot vouch for an export of both key spac
   const status = node.status()
   const programs = {
     ...status.programs,
-    forms: FORMS.ordered - 1,
-    others: [{ version: '0.2.0', forms: FORMS.ordered, nodes: 2 }]
+    forms: LEVELS.ordered - 1,
+    others: [{ version: '0.2.0', forms: LEVELS.ordered, nodes: 2 }]
   }
   node.status = () => ({ ...status, programs })
   assert.match((await run('export', file)).err, /too old to see the ordered objects.*EXPORT_INCOMPLETE/)

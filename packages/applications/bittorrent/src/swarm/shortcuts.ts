@@ -1,6 +1,6 @@
 // Says which shortcuts a busy gateway may take around the objects of the DHT's swarms. That depends on its network.
 import { steadyMs } from '@halley/clock'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { CopyChecksums } from 'halley/copy-checksums'
 import { VIEW_MS } from './limits.ts'
@@ -35,7 +35,7 @@ function factsOf(node: HalleyNode) {
   const { programs, quorum, role, copies } = node.status()
   return {
     at: steadyMs(),
-    isUpgraded: programs.readByAll >= FORMS.release06,
+    isUpgraded: programs.readByAll >= LEVELS.release06,
     getsWrites: role === undefined && copies?.refusing === undefined,
     holdsAll: node.peers().filter(({ visitor }) => !visitor).length < quorum.n
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import { createNode } from 'halley'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
@@ -104,7 +104,7 @@ test('a gateway', async (t) => {
         await assert.rejects(admin.deploy(wrong), { code: 'REQUEST_INVALID' })
       await assert.rejects(admin.deploy(choosing('peers', 'false')), { code: 'CODE_INVALID' })
       const status = node.status()
-      t.mock.method(node, 'status', () => ({ ...status, programs: { readByAll: FORMS.release07 - 1 } }))
+      t.mock.method(node, 'status', () => ({ ...status, programs: { readByAll: LEVELS.release07 - 1 } }))
       await assert.rejects(admin.deploy(choosing('({ peers })')), { code: 'CODE_INVALID' })
       await admin.deploy(choosing('peers', '{ sample: 5 }').padEnd(256 * 1_024))
     }

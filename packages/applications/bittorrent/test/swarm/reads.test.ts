@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { hash as digest } from 'node:crypto'
 import { test } from 'node:test'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import type { HalleyNode, Value } from 'halley'
 import {
   CALM_RATE,
@@ -191,7 +191,7 @@ test('a busy gateway caches nothing for an unknown swarm', async () => {
 test('shortcuts: a copy counts only at a node that gets all writes, and its absence only at a home of every key', () => {
   const shortcuts = (status: object, peers: object[] = [{}, {}, { visitor: true }]) =>
     shortcutsOf({
-      status: () => ({ programs: { readByAll: FORMS.release06 }, quorum: { n: 3 }, ...status }),
+      status: () => ({ programs: { readByAll: LEVELS.release06 }, quorum: { n: 3 }, ...status }),
       peers: () => peers,
       copyChecksum: (key: string) => (key === 'stored' ? 7 : null)
     } as unknown as HalleyNode)
@@ -207,7 +207,7 @@ test('shortcuts: a copy counts only at a node that gets all writes, and its abse
   assert.deepEqual(checksums({}, [{}, {}, {}]), [7, undefined])
   for (const status of [{ role: 'visitor' }, { copies: { refusing: true } }])
     assert.deepEqual(checksums(status), [undefined, undefined])
-  const older = { programs: { readByAll: FORMS.release06 - 1 } }
+  const older = { programs: { readByAll: LEVELS.release06 - 1 } }
   assert.deepEqual([shortcuts({}).mayDefer(), shortcuts(older).mayDefer()], [true, false])
 })
 

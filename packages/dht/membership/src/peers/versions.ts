@@ -13,7 +13,7 @@ import {
   type Millis,
   type NodeId,
   OLDEST_PEER,
-  OWN_FORMS,
+  OWN_LEVEL,
   type PeerVersion
 } from '@halley/model'
 
@@ -56,8 +56,8 @@ export class PeerVersions {
   }
 
   /** Whether the node has announced this protocol level, or a higher one. */
-  reads(node: NodeId, form: number): boolean {
-    return (this.of(node) ?? OLDEST_PEER).forms >= form
+  reads(node: NodeId, level: number): boolean {
+    return (this.of(node) ?? OLDEST_PEER).forms >= level
   }
 
   /** The other members. */
@@ -84,7 +84,7 @@ export class PeerVersions {
     for (const node of this.members) this.lost(node, now)
   }
 
-  /** The version decides only the form of the messages to this peer. */
+  /** The version decides only the format of the messages to this peer. */
   claimed(node: NodeId, version: PeerVersion): void {
     this.#claimed.set(node, version)
   }
@@ -136,7 +136,7 @@ export class PeerVersions {
   #summarize() {
     if (this.#summary !== undefined) return this.#summary
     const stored = new Map<NodeId, PeerVersion>()
-    let readByAll = OWN_FORMS
+    let readByAll = OWN_LEVEL
     for (const [node, version] of this.#members) {
       // A member counts as at least OLDEST_PEER, because an older node would be refused. One that was never met counts as exactly that.
       readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))

@@ -10,7 +10,7 @@ import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { FORMS, LruMap, memoize, parsePeerVersion } from '@halley/model'
+import { LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { peerAddressText, withinLimit } from '../addresses.ts'
@@ -246,7 +246,7 @@ export function isPlainTcp(address: string): boolean {
 }
 
 function takesDatagrams(agent: string): boolean {
-  return parsePeerVersion(agent).forms >= FORMS.release06
+  return parsePeerVersion(agent).forms >= LEVELS.release06
 }
 
 /** Where a node with these addresses may take datagrams. Nowhere if it needs a relay. */

@@ -2,7 +2,7 @@
 //
 // A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
 // its addresses only to peers that it has identified, and that do not run 0.3.0. A peer that asks sooner gets an answer without addresses, and a push later.
-import { defined, FORMS, parsePeerVersion } from '@halley/model'
+import { defined, LEVELS, parsePeerVersion } from '@halley/model'
 import {
   type IdentifyComponents,
   type IdentifyInit,
@@ -118,7 +118,7 @@ function checked(components: Components): Components {
 }
 
 function ignoresRoles({ protocols, agentVersion = '' }: IdentifyResult): boolean {
-  return protocols.includes(HALLEY_PROTOCOL) && parsePeerVersion(agentVersion).forms < FORMS.fields
+  return protocols.includes(HALLEY_PROTOCOL) && parsePeerVersion(agentVersion).forms < LEVELS.fields
 }
 
 /** The handler of a second identify service, which sees no addresses and is not registered. */

@@ -1,7 +1,7 @@
 // Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
 // reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
-import { FORMS, parsePeerVersion } from '@halley/model'
+import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
 import { isPrivate } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -30,7 +30,7 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   const isLeader = ({ remotePeer }: Connection): boolean => host.peerId.toString() < remotePeer.toString()
   // The dialler is the first to finish the meeting. Releases before 0.8.0 leave the punch to the leader.
   const beginsPunch = (relayed: Connection, agent = ''): boolean =>
-    parsePeerVersion(agent).forms >= FORMS.release08 ? relayed.direction === 'outbound' : isLeader(relayed)
+    parsePeerVersion(agent).forms >= LEVELS.release08 ? relayed.direction === 'outbound' : isLeader(relayed)
   const hasDirect = ({ remotePeer }: Connection): boolean =>
     host.getConnections(remotePeer).some(isOpenAndDirect)
 

@@ -17,10 +17,10 @@ import {
   Counts,
   conditionsOf,
   type Failure,
-  FORMS,
   HEDGE_DECLINED,
   isGetOrCall,
   type Key,
+  LEVELS,
   LruMap,
   type Message,
   type MessageId,
@@ -368,8 +368,8 @@ export class Coordinator {
 }
 
 function readableAt(level: number, response: ClientResponse): ClientResponse {
-  if (level < FORMS.release07) return toResponseOf06(response)
-  return level < FORMS.release08 ? toResponseOf07(response) : response
+  if (level < LEVELS.release07) return toResponseOf06(response)
+  return level < LEVELS.release08 ? toResponseOf07(response) : response
 }
 
 function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {

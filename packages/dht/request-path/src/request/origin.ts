@@ -30,10 +30,10 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
-  FORMS,
   type GetRequest,
   type GetResponse,
   HEDGE_DECLINED,
+  LEVELS,
   type Millis,
   type NodeId,
   namesOwner,
@@ -179,9 +179,9 @@ const CANNOT_PIN: Failure = {
 function levelNeeded(
   request: ClientRequest
 ): { readonly level: number; readonly failure: Failure } | undefined {
-  if (namesOwner(request)) return { level: FORMS.release07, failure: OWNERS_UNSUPPORTED }
+  if (namesOwner(request)) return { level: LEVELS.release07, failure: OWNERS_UNSUPPORTED }
   const isPinnedDelete = request.op === 'delete' && request.pin !== undefined
-  return isPinnedDelete ? { level: FORMS.release06, failure: CANNOT_PIN } : undefined
+  return isPinnedDelete ? { level: LEVELS.release06, failure: CANNOT_PIN } : undefined
 }
 
 export class Origin {

@@ -16,9 +16,9 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
-  FORMS,
   type GetRequest,
   isOrdered,
+  LEVELS,
   LruMap,
   type Message,
   type MessageId,
@@ -202,7 +202,7 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
-    diskForm(this.#init.storage).mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.fields
+    diskForm(this.#init.storage).mayBegin = () => this.#init.node.peers.versions.readByAll() >= LEVELS.fields
     const sources = diskSources(this.#init.storage)
     guarded(() => sources.checkAll())()
     this.#inputs.prepend([...first, ...startupInputs(this.#init.storage, this.#init.counters)])
@@ -593,7 +593,7 @@ export class Driver {
     const traceMessage = this.#tracer.sent(to, message, request)
     this.#init.counters.add('messagesSent', traceMessage === undefined ? 1 : 2)
     if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
-    const isLegacy = !this.#init.node.peers.versions.reads(to, FORMS.fields)
+    const isLegacy = !this.#init.node.peers.versions.reads(to, LEVELS.fields)
     if (network.send(to, ...encodeMessageInPieces(message, isLegacy))) return
     // The peer's queue is full. Whoever waits for this message gets a failure instead: the peer, or this node.
     const substitute = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })

@@ -2,7 +2,7 @@
 //
 // A home that declines a request tells the next one which limits it has, and that it has run no earlier attempt (dht/request-path/src/request/declining.ts).
 // Nodes that announce a release before 0.5.0 are told neither. So the next home may write concurrently with the first, and stays in doubt about a retry.
-import { FORMS, type NodeId } from '@halley/model'
+import { LEVELS, type NodeId } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { homesOf } from './homes.ts'
 import { endOf, type Operation, type Story } from './story.ts'
@@ -12,7 +12,7 @@ export function wasPassedOnUnmarked(story: Story, plan: Plan, operation: Operati
   const { forms } = plan.world.presence
   if (forms === undefined) return false
   const { node: origin, request, askedAt } = operation
-  const isOlder = (node: NodeId): boolean => (forms[node] ?? FORMS.release05) < FORMS.release05
+  const isOlder = (node: NodeId): boolean => (forms[node] ?? LEVELS.release05) < LEVELS.release05
   const [first] = homesOf(story, plan, request.key)
   const asked = new Set<number>()
   for (const event of story.only('sent', 'received')) {

@@ -17,9 +17,9 @@ import {
   createPrng,
   decodeMessage,
   encodeMessage,
-  FORMS,
   type GetRequest,
   type Key,
+  LEVELS,
   type Message,
   type Millis,
   type NodeId,
@@ -514,7 +514,7 @@ export class World {
     }
     this.presence.sending(from, to)
     const { forms } = this.#options.presence
-    const isLegacy = Math.min(forms?.[from] ?? FORMS.fields, forms?.[to] ?? FORMS.fields) < FORMS.fields
+    const isLegacy = Math.min(forms?.[from] ?? LEVELS.fields, forms?.[to] ?? LEVELS.fields) < LEVELS.fields
     if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
     const bytes = encodeMessage(message, isLegacy)
     try {

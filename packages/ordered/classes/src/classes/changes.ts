@@ -10,7 +10,7 @@ import {
   hasReads,
   meaningOf,
   NO_ATTACHMENTS,
-  OWN_FORMS,
+  OWN_LEVEL,
   orderedKey,
   PLAIN_VALUE_BYTES,
   rulesOfLevel,
@@ -52,7 +52,7 @@ export async function changesOf(
     [...methods, ...queries].map((method) => method.name)
   const newMethods = without(methodsOf(next), methodsOf(former ?? next))
   const closed = without(methodsOf(former ?? next), methodsOf(next))
-  const readByAll = parts.readByAll?.() ?? OWN_FORMS
+  const readByAll = parts.readByAll?.() ?? OWN_LEVEL
   const warnings = [...bundlerWarnings(former?.code, next.code), ...changesOfMeaning(former, next, readByAll)]
   if (next.code.includes('.webhook(') && !former?.code?.includes('.webhook('))
     warnings.push(...(parts.closedPaths?.(name) ?? []))

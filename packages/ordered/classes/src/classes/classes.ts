@@ -17,11 +17,11 @@ import {
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
-  FORMS,
   isWorkflow,
+  LEVELS,
   LruMap,
   mergeTimers,
-  OWN_FORMS,
+  OWN_LEVEL,
   parseClassName,
   sha256,
   type Timer,
@@ -272,9 +272,9 @@ export class NodeClasses {
     const { code, warnings: aboutRules } = description.isWorkflow
       ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
       : { code: options.code, warnings: [] }
-    const readByAll = this.#parts.readByAll?.() ?? OWN_FORMS
+    const readByAll = this.#parts.readByAll?.() ?? OWN_LEVEL
     refuseNewerRules(code, readByAll)
-    if (readByAll < FORMS.fields) refuseNewerFeatures(description, code)
+    if (readByAll < LEVELS.fields) refuseNewerFeatures(description, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined, trial?: UpgradeTrial): ClassRecord => {
       const existing = unlessRemoved(before)

@@ -2,11 +2,11 @@
 // It searches the code for the features that have changed. That can only guess, so it only warns.
 import {
   declaredRules,
-  FORMS,
   hasIntl,
   hasReads,
   isWorkflow,
   JOIN_METHOD,
+  LEVELS,
   type Meaning,
   meaningOf,
   RULES,
@@ -117,7 +117,7 @@ export function changesOfMeaning(
   readByAll: number
 ): string[] {
   const warnings = CHANGES.flatMap((change) => warningOf(change, former?.code, next.code) ?? [])
-  const ignored = readByAll < FORMS.release06 ? changesIgnoredBefore06(next.code) : []
+  const ignored = readByAll < LEVELS.release06 ? changesIgnoredBefore06(next.code) : []
   if (ignored.length > 0)
     warnings.push(
       `a node of the cluster runs a release before 0.6.0, which treats ${ignored.join(', ')} differently, so ${next.isWorkflow ? 'a run that moves between nodes may fail with REPLAY_DIFFERS' : 'a result may depend on the node'}; upgrade all nodes first`

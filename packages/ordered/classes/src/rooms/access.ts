@@ -12,10 +12,10 @@
 import { HalleyError } from '@halley/local-client'
 import {
   type ClassVersion,
-  FORMS,
   hasReads,
+  LEVELS,
   meaningOf,
-  OWN_FORMS,
+  OWN_LEVEL,
   type SeenRead,
   seenRead
 } from '@halley/model'
@@ -146,7 +146,7 @@ export class Access {
   /** Ends the connection after a failed check. Changed info or an outage leaves the client its grace period. A refusal by `onJoin` does not. */
   #leaveAfter({ code, details }: HalleyError): void {
     const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
-    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.release05
+    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_LEVEL) >= LEVELS.release05
     this.#connection.leave(isRefused && isUnderstood ? 'refused' : 'expired')
   }
 

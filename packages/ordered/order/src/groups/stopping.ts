@@ -5,7 +5,7 @@
 //   member ◄── dismiss ─── leader     otherwise, once another node has taken its place
 //
 // The leader decides (reconfiguration.ts), because two members that stop together would each count on the other.
-import { FORMS, HANDOVER_AT_MOST_MS, type Millis, type NodeId } from '@halley/model'
+import { HANDOVER_AT_MOST_MS, LEVELS, type Millis, type NodeId } from '@halley/model'
 import type { Send } from '../group-messages.ts'
 import { isMajority, nodeOf } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
@@ -69,7 +69,7 @@ export class Stopping {
 
   #canExcuse(leader: NodeId): boolean {
     const { self, placement } = this.#init
-    return leader === self || placement.versions.reads(leader, FORMS.release06)
+    return leader === self || placement.versions.reads(leader, LEVELS.release06)
   }
 
   /** Whether the group may lose its majority with this node, and waiting can prevent that. */

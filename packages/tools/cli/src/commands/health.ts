@@ -9,7 +9,7 @@ import {
   type Target,
   type Terminal
 } from '@halley/cli-kit'
-import { FORMS } from '@halley/model'
+import { LEVELS } from '@halley/model'
 import { bySection } from '@halley/model/problems'
 import type { HealthView, ProgramsView } from 'halley'
 
@@ -58,7 +58,7 @@ function failuresOf({ failing, problems, beforeStop, warnings }: HealthView): re
 async function blindness(target: Target): Promise<string[]> {
   const { programs } = await getJson<{ programs?: Partial<ProgramsView> }>(target, '/v1/status')
   const { forms = 0, others = [] } = programs ?? {}
-  const isBlind = forms < FORMS.ordered && others.some((other) => (other.forms ?? 0) >= FORMS.ordered)
+  const isBlind = forms < LEVELS.ordered && others.some((other) => (other.forms ?? 0) >= LEVELS.ordered)
   const reason =
     'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
   return isBlind ? [reason] : []

@@ -12,9 +12,9 @@ import { wallMs } from '@halley/clock'
 import {
   bareKey,
   CLOCK_SKEW_MS,
-  FORMS,
   hashBits,
   isOrdered,
+  LEVELS,
   orderedKey,
   RESERVED_PREFIX
 } from '@halley/model'
@@ -103,7 +103,7 @@ export class Collector {
     const status = await this.#retries.ask<Status>({ method: 'GET', path: '/v1/status' })
     // The first release reports no programs.
     const { programs }: Partial<Status> = status.body
-    const lacksOrdered = (programs?.forms ?? 0) < FORMS.ordered
+    const lacksOrdered = (programs?.forms ?? 0) < LEVELS.ordered
     let checkpoint: Checkpoint = from ?? {
       ordered: this.#ordered,
       at: status.sentAt ?? wallMs(),
@@ -155,7 +155,7 @@ export class Collector {
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#minW, status.body.quorum.w)
-    const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
+    const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= LEVELS.ordered)
     const doubts = [
       lacksOrdered && hasNewer && checkpoint.ordered !== false && !part?.keys && BLIND,
       // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.

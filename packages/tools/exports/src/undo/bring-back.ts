@@ -22,7 +22,7 @@ import {
   type Terminal,
   unless
 } from '@halley/cli-kit'
-import { bareKey, FORMS, orderedKey } from '@halley/model'
+import { bareKey, LEVELS, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
 import type { ClassView, Disks, Status } from 'halley'
 import { HeldCut } from '../export/cut.ts'
@@ -106,7 +106,7 @@ export async function bringBack(
   await checkRoom(linesOf(wanted, first), retries)
   await checkImport(linesOf(wanted, first), contents, retries, options)
   const { action } = wanted
-  const whileHeld = (await levelOf(retries)) >= FORMS.release05
+  const whileHeld = (await levelOf(retries)) >= LEVELS.release05
   if (!whileHeld)
     warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
   const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {

@@ -16,8 +16,8 @@ import {
   withQuery
 } from '@halley/cli-kit'
 import {
-  FORMS,
   fromJson,
+  LEVELS,
   orderedKey,
   parseStub,
   RESERVED_PREFIX,
@@ -206,7 +206,7 @@ export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<Cl
 
 /** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
 export async function honoursPauses(retries: Retries): Promise<boolean> {
-  return (await levelOf(retries)) >= FORMS.fields
+  return (await levelOf(retries)) >= LEVELS.fields
 }
 
 /** The versions that instances get. During a canary, `percent` of them get the latest and the others `stable`. A paused rollout gives out only `stable`. */
