@@ -1,7 +1,7 @@
 // The queue in front of each kind of costly work: runs of a tracker object, and gets and puts of objects. It limits how many jobs run at a time, and how
 // long the others wait.
 //
-//   fresh ──(FRESH_MS)──► late ──(MAX_WAIT_MS)──► refused
+//   fresh ──(FRESH_MS)──► late ──(MAX_WAIT_MS, or OVERLOADED_WAIT_MS)──► refused
 //
 // A late job starts only if no fresh one can. So a burst is served in full, while under lasting overload all effort goes into answers that are still
 // prompt. Within each state, groups take turns, so that the burst of one does not delay the others.
@@ -13,6 +13,8 @@ import { BittorrentError } from '../errors.ts'
 export const FRESH_MS = 500
 /** Some clients of trackers give up after five seconds. */
 export const MAX_WAIT_MS = 3_000
+/** The limit under lasting overload. Some clients of the DHT give up after two seconds. */
+export const OVERLOADED_WAIT_MS = 1_500
 /** The interval at which waiting jobs are aged. While requests lie unread, it is also the time between two starts. */
 const TICK_MS = 20
 
@@ -53,6 +55,7 @@ export class Backlog {
   readonly #late = new Groups()
   /** Set while jobs wait. */
   #stopTicking: (() => void) | undefined
+  #maxWaitMs = MAX_WAIT_MS
   #startedAt = Number.NEGATIVE_INFINITY
 
   constructor(maxRunning: number, load = UNHURRIED) {
@@ -104,8 +107,15 @@ export class Backlog {
 
   #age(): void {
     const now = this.#load.now()
-    for (const waiting of this.#fresh.takeBefore(now - FRESH_MS)) this.#late.add(waiting)
-    for (const { job } of this.#late.takeBefore(now - MAX_WAIT_MS)) {
+    const lateSince = this.#late.oldest?.since
+    if (lateSince === undefined) this.#maxWaitMs = MAX_WAIT_MS
+    for (const waiting of this.#fresh.takeBefore(now - FRESH_MS)) {
+      this.#late.add(waiting)
+      // Jobs still turn late long after the first did. So this is no burst, and late jobs would wait in vain.
+      if (this.#isMoving && now - (lateSince ?? now) > OVERLOADED_WAIT_MS)
+        this.#maxWaitMs = OVERLOADED_WAIT_MS
+    }
+    for (const { job } of this.#late.takeBefore(now - this.#maxWaitMs)) {
       if (this.#isMoving) this.#load.refused()
       job.refuse(OVERLOADED)
     }

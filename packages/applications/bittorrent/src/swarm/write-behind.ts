@@ -9,7 +9,7 @@ import { withoutSpares } from '../address-limit.ts'
 import { type Endpoint, type Family, showEndpoint } from '../addresses.ts'
 import { within } from '../busy.ts'
 import { BittorrentError, isOutage } from '../errors.ts'
-import { MAX_WAIT_MS } from '../load/backlog.ts'
+import { OVERLOADED, OVERLOADED_WAIT_MS } from '../load/backlog.ts'
 import {
   type Announcement,
   type FoundPeers,
@@ -49,12 +49,17 @@ export class WriteBehind implements Swarms {
     const prefersPut = !keeper.hasDeferred || table.isFull
     const putsAtOnce = prefersPut && this.#budget.take(now())
     if (!putsAtOnce) return this.#defer(infoHash, peer, what)
-    await within(MAX_WAIT_MS, keeper.announce(infoHash, peer, what)).catch((error: unknown) => {
-      // A put that has failed has a cause, unlike one that is slow or got no turn.
-      const isLate = isOutage(error) && error.details.cause === undefined
-      if (!isLate) throw error
+    const put = keeper.announce(infoHash, peer, what)
+    try {
+      // Other gateways learn of a deferred peer up to a second later. So a calm gateway waits even for a slow put: its answer means that all find the peer.
+      await within(OVERLOADED_WAIT_MS, Promise.allSettled([put])).catch(() => {
+        if (keeper.hasDeferred) throw OVERLOADED
+      })
+      await put
+    } catch (error) {
+      if (error !== OVERLOADED) throw error
       this.#defer(infoHash, peer, what)
-    })
+    }
   }
 
   #defer(infoHash: Uint8Array, peer: Endpoint, what: Announcement): void {

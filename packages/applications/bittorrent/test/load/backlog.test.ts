@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { inTime } from '../../src/busy.ts'
-import { Backlog, FRESH_MS, MAX_WAIT_MS, OVERLOADED } from '../../src/load/backlog.ts'
+import { Backlog, FRESH_MS, MAX_WAIT_MS, OVERLOADED, OVERLOADED_WAIT_MS } from '../../src/load/backlog.ts'
 import { droppedIn } from '../../src/load/dropped-packets.ts'
 import { BATCH_PEERS, MAX_CONCURRENT_GETS, MAX_CONCURRENT_PUTS } from '../../src/swarm/limits.ts'
 import { atPort, CLIENT, hash, idle, range, stubbedKeeper, WANT } from '../swarm/stub-node.ts'
@@ -46,14 +46,22 @@ test('at twice its peak a queue serves its peak promptly, refuses the rest in ti
     add()
     endAfter(100)
   }
-  assert.deepEqual([served.length, Math.max(...served), waits()], [101, FRESH_MS, [MAX_WAIT_MS]])
+  assert.deepEqual([served.length, Math.max(...served), waits()], [101, FRESH_MS, [OVERLOADED_WAIT_MS]])
   for (const _ of range(30)) endAfter(100)
   assert.deepEqual([served.length + refused.length, waits()], [200, []])
-  assert.deepEqual([Math.max(...refused), load.refused.mock.callCount()], [MAX_WAIT_MS + 100, refused.length])
+  assert.deepEqual(
+    [Math.max(...refused), load.refused.mock.callCount()],
+    [OVERLOADED_WAIT_MS + 100, refused.length]
+  )
 })
 
-test('a burst is served in full', (t) => {
+test('a burst is served in full, also after an overload', (t) => {
   const { served, add, endAfter } = loaded(t)
+  for (const step of range(60)) {
+    if (step < 30) range(2).forEach(add)
+    endAfter(100)
+  }
+  served.length = 0
   range(30).forEach(add)
   for (const _ of range(30)) endAfter(100)
   assert.equal(served.length, 30)

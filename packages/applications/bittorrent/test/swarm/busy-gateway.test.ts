@@ -5,12 +5,14 @@ import { type TestContext, test } from 'node:test'
 import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
 import { chosenSwarms } from '../../src/choice/chooser.ts'
+import { MAX_WAIT_MS } from '../../src/load/backlog.ts'
 import { type KeeperNode, SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { CALM_RATE, DEFERRED, VIEW_STALE_MS } from '../../src/swarm/limits.ts'
 import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
 import { WriteBehind } from '../../src/swarm/write-behind.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 import { code, HASH, KEY, names, peer, REQUESTER } from './keepers.ts'
+import { idle, stubbedKeeper } from './stub-node.ts'
 
 const WANT = { max: 50, family: 4 } as const
 const hash = (at: number) => Buffer.from(at.toString(16).padStart(40, '0'), 'hex')
@@ -73,6 +75,29 @@ test('an announcement that never reaches its object is offered elsewhere, also i
   for (let port = 1; port <= 100; port++) await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
   await here.ledger.stop()
   assert.deepEqual([await countThere(), here.puts], [2 + 4, []])
+})
+
+test('only a busy gateway acknowledges an announcement whose put is slow', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const stub = stubbedKeeper()
+  stub.onPut = () => new Promise(() => {})
+  const { keeper } = stub
+  const { table } = new MemoryNetwork(t).gateway('a')
+  const swarms = new WriteBehind({
+    keeper,
+    table,
+    mayDefer: () => true,
+    now: () => 0,
+    onFailure: assert.ifError
+  })
+  const acknowledged: number[] = []
+  for (const at of [1, 2]) {
+    void swarms.announce(hash(at), peer(1), {}).then(() => acknowledged.push(at))
+    if (at === 2) keeper.defer(HASH, peer(1), {}, () => {})
+    t.mock.timers.tick(MAX_WAIT_MS)
+    await idle()
+  }
+  assert.deepEqual([acknowledged, table.has(hash(2), peer(1))], [[2], true])
 })
 
 test('a chooser sees a deferred peer whose address has four stored ones', async (t) => {
