@@ -1,5 +1,6 @@
 // Topics on real nodes. packages/measuring/testing/test/topics.test.ts has their rules.
 import assert from 'node:assert/strict'
+import dns from 'node:dns/promises'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { type ContentRouting, contentRoutingSymbol } from '@libp2p/interface'
@@ -104,4 +105,27 @@ test('an announcement under a new topic does not wait for a worker thread to sta
   await node.topics.announce('chat')
   assert.equal((await node.topics.find('chat', { includeSelf: true })).length, 1)
   assert.equal(started.mock.callCount(), 0)
+})
+
+const byName = (addresses: readonly string[]) =>
+  addresses.map((one) => one.replace('/ip4/127.0.0.1', '/dns4/localhost'))
+
+test('a node on loopback whose server in the LAN does not relay is announced, with a warning', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  // In this spelling, loopback counts as another machine.
+  t.mock.method(dns, 'lookup', async () => [{ address: '::ffff:127.0.0.1', family: 6 }])
+  t.mock.method(OwnNetworks.prototype, 'isNear', () => true)
+  const server = await startNode(t, { n: 1, relay: 0 })
+  const laptop = await startNode(t, { n: 1, visitor: true, bootstrap: byName(server.addresses()) })
+  await laptop.topics.announce('chat')
+  assert.equal((await server.topics.find('chat')).length, 1)
+  assert.match(warn.mock.calls.map((call) => call.arguments).join(), /other machines cannot dial this node/)
+})
+
+test("a failed lookup of the server's name is logged, and the node announces itself all the same", async (t) => {
+  t.mock.method(dns, 'lookup', () => Promise.reject(new Error('EAI_AGAIN')))
+  const server = await startNode(t, { n: 1 })
+  const laptop = await startNode(t, { n: 1, visitor: true, bootstrap: byName(server.addresses()) })
+  await laptop.topics.announce('chat')
+  assert.equal(laptop.logged('dns-lookup-failed')[0]?.message, 'cannot look up localhost: EAI_AGAIN')
 })

@@ -24,6 +24,7 @@ import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
+import { linger } from './libp2p/linger.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
 import { Lanes } from './links/lanes.ts'
@@ -215,6 +216,7 @@ class Libp2pNetwork implements Network {
   readonly #host: Host
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
+  readonly #events: NetworkEvents
   /** The gate runs the handshake of each connection. The roster has the homes that this node knows. */
   readonly #gate: Gate
   readonly #roster: Roster
@@ -256,6 +258,7 @@ class Libp2pNetwork implements Network {
     this.#host = host
     this.#services = services
     this.#tuning = tuning
+    this.#events = events
     this.#roster = new Roster({
       self: this.self,
       forgetAfterMs: tuning.forgetAfterMs,
@@ -507,7 +510,7 @@ class Libp2pNetwork implements Network {
   async openPorts(listen: readonly string[], ports: readonly number[], upnp: boolean): Promise<void> {
     const first = listen.findIndex((address) => !isRelayed(address))
     for (const [at, address] of listen.entries()) {
-      const host = ipOf(await withoutName(address))
+      const host = ipOf(await withoutName(address, this.#events))
       const port = ports[at]
       if (host === undefined || !port) continue
       const isForNat = at === first && !isLoopbackIp(host)
@@ -634,8 +637,8 @@ class Libp2pNetwork implements Network {
     return this.#reachability.isUndialable
   }
 
-  get isLoopbackOnly(): boolean {
-    return this.#reachability.isLoopbackOnly
+  get isLocalOnly(): boolean {
+    return this.#reachability.isLocalOnly
   }
 
   get closedUdpPort(): number | undefined {
@@ -686,7 +689,8 @@ class Libp2pNetwork implements Network {
     this.#silence.stop()
     this.#idle.stop()
     this.#datagrams?.stop()
-    await Promise.all([this.#links.stop(), this.#udp.close()])
+    const lingering = this.#host.getConnections().map((connection) => linger(connection))
+    await Promise.all([this.#links.stop(), this.#udp.close(), ...lingering])
     // Relayed connections end first, because their last frames travel on the others.
     await closeAll(this.#host.getConnections().filter(({ direct }) => !direct))
     await closeAll(this.#host.getConnections())

@@ -91,8 +91,8 @@ export interface Network {
   readonly awaitsAddress?: boolean
   /** Whether this node's peers in other networks cannot dial it, and none relays for it. */
   readonly isUndialable?: boolean
-  /** Whether this node has peers on other machines, but no address beyond loopback. */
-  readonly isLoopbackOnly?: boolean
+  /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
+  readonly isLocalOnly?: boolean
   /** A UDP port at which the lookups of other nodes should arrive, and do not. */
   readonly closedUdpPort?: number | undefined
   /** The UDP ports that this node wants, and another program has. */
@@ -194,6 +194,8 @@ export interface NetworkEvents {
   onListening?(ports: readonly number[]): void
   /** A bootstrap address that has never answered has failed again, and this node is still alone. Called once for each address. */
   onBootstrapFailed?(address: string, reason: string): void
+  /** A DNS lookup has failed. The name's connection or listener works, but serves neither hole punching nor lookups by UDP. */
+  onNameFailed?(failure: Error): void
   /** A UDP port could not be opened. Called again without a cause when it is open. */
   onUdpPortTaken?(port: number, cause: string | undefined): void
   /** A peer broke the protocol, and its connection was closed. */

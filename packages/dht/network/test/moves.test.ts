@@ -9,7 +9,8 @@ import { tuned } from '../src/options.ts'
 import { MOVED_PROTOCOL } from '../src/protocol.ts'
 import { Moves } from '../src/reach/moves.ts'
 import { OwnNetworks } from '../src/reach/own-networks.ts'
-import { startHost } from './world.ts'
+import { Recorder } from './recorder.ts'
+import { startHost, startNode, stopAll } from './world.ts'
 
 /** A laptop whose peer answers no ping, just after its interfaces have changed. */
 async function afterChange(t: TestContext, route: 'kept' | 'changed') {
@@ -82,4 +83,22 @@ test('a connection that has ended during its check says nothing about the next o
   await laptop.dial(peer.getMultiaddrs())
   await pass(2_500)
   assert.deepEqual(givenUp, [])
+})
+
+test('a laptop whose connection has died during a sleep gets its relay back, even if it is idle', async (t) => {
+  t.after(stopAll)
+  const relay = await startNode(new Recorder())
+  const laptop = await startNode(new Recorder(), {
+    listen: [],
+    heartbeatMs: 600_000,
+    bootstrap: relay.addresses()
+  })
+  const hasRelay = (): boolean => laptop.addresses().length > 0
+  await until(hasRelay, 'an address at the relay')
+  // The relay has forgotten the connection, so its system answers the next ping with a reset.
+  const [old] = laptop.libp2p.getConnections()
+  const { muxer, below } = byTimeline.get(old!.timeline)!
+  t.mock.method(muxer as Required<typeof muxer>, 'ping', async () => below.abort(new Error('ECONNRESET')))
+  await until(() => old!.status !== 'open', 'the check of the connection')
+  await until(() => laptop.libp2p.getConnections().length > 0 && hasRelay(), 'a new address at the relay')
 })

@@ -21,9 +21,11 @@ test("among a name's addresses, the far end has the connection's IP version, and
   assert.equal(farEnd('/ip6/2001:db8::9', '/ip4/192.0.2.2'), '/ip6/2001:db8::1/tcp/1')
 })
 
-test('a lookup that fails finds nothing, and an IP address needs none', async (t) => {
-  const lookup = t.mock.method(dns, 'lookup', () => Promise.reject(new Error('ENOTFOUND')))
-  assert.deepEqual(await lookUp('/dns4/node.example/tcp/1'), [])
-  assert.deepEqual(await lookUp('/ip4/192.0.2.1/tcp/1'), [])
-  assert.equal(lookup.mock.callCount(), 1)
+test('a lookup that fails is reported and finds nothing, and an IP address needs none', async (t) => {
+  t.mock.method(dns, 'lookup', () => Promise.reject(new Error('ENOTFOUND')))
+  const failures: string[] = []
+  const events = { onNameFailed: ({ message }: Error) => failures.push(message) }
+  assert.deepEqual(await lookUp('/dns4/node.example/tcp/1', events), [])
+  assert.deepEqual(await lookUp('/ip4/192.0.2.1/tcp/1', events), [])
+  assert.deepEqual(failures, ['cannot look up node.example: ENOTFOUND'])
 })

@@ -57,7 +57,7 @@ describe('a node that cannot be dialled', () => {
   })
 })
 
-it('a node with a relay leaves a busy peer alone for a minute', async (t) => {
+it('a node that others can dial leaves a busy peer alone for a minute', async (t) => {
   // Loopback stands for a network behind NAT.
   t.mock.method(OwnNetworks.prototype, 'isOwn', () => false)
   const ask = t.mock.method(DialBack.prototype, 'ask', () => Promise.reject(new Error('busy')))
@@ -67,9 +67,12 @@ it('a node with a relay leaves a busy peer alone for a minute', async (t) => {
   const asked = () =>
     ask.mock.calls.filter((call) => `${call.arguments[0]?.remotePeer}` === relay.self).length
   const before = asked()
-  // Each new peer makes the node check its reachability.
-  const other = await startNode(new Recorder(), { listen: [], bootstrap: laptop.addresses().slice(0, 1) })
-  await until(() => laptop.peers().some(({ id }) => id === other.self), 'the meeting')
+  // Each new peer makes the node check its reachability. The first also proves it, so the node gives up its relay before the second comes.
+  for (let peers = 0; peers < 2; peers++) {
+    const other = await startNode(new Recorder(), { listen: [], bootstrap: laptop.addresses().slice(0, 1) })
+    await until(() => laptop.peers().some(({ id }) => id === other.self), 'the meeting')
+  }
+  assert.deepEqual(relaysOf(laptop), [])
   assert.deepEqual([before > 0, asked()], [true, before])
 })
 
@@ -126,6 +129,8 @@ describe('a node awaits an address', () => {
     ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false, false],
     ['if it listens only on loopback', { listen: [own] }, true, true],
     ['but does not fail in a routed LAN', { listen: [own], peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
+    ['nor behind NAT within a LAN', { seenAs: foreign, peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
+    ['nor in a VPN', { listen: [own], peer: '/ip4/100.101.1.5/tcp/1' }, true, false],
     ['unless its peers do so too', { listen: [own], peer: own }, false, false],
     ['unless there is nobody to ask', { listen: [own], protocols: [] }, false, false]
   ] satisfies [string, Parameters<typeof meeting>[1], boolean, boolean][])
@@ -138,10 +143,11 @@ describe('a node awaits an address', () => {
   })
 
   it('and knows if it has none for its peers on other machines', (t) => {
-    assert.equal(afterMeeting(t, { listen: [own] }).isLoopbackOnly, true)
-    assert.equal(afterMeeting(t, { listen: [] }).isLoopbackOnly, true)
-    assert.equal(afterMeeting(t, { listen: [own, `${foreign}/p2p-circuit`] }).isLoopbackOnly, false)
-    assert.equal(afterMeeting(t, { listen: [own], peer: own }).isLoopbackOnly, false)
+    assert.equal(afterMeeting(t, { listen: [own] }).isLocalOnly, true)
+    assert.equal(afterMeeting(t, { seenAs: foreign }).isLocalOnly, true)
+    assert.equal(afterMeeting(t, { listen: [] }).isLocalOnly, true)
+    assert.equal(afterMeeting(t, { listen: [own, `${foreign}/p2p-circuit`] }).isLocalOnly, false)
+    assert.equal(afterMeeting(t, { listen: [own], peer: own }).isLocalOnly, false)
   })
 
   it('until a bootstrap node has answered', async (t) => {

@@ -107,10 +107,10 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
     it('a dial of the addresses of the peer reuses the connection, even if some of them are of no use', async () => {
       const closed = multiaddr(`/ip4/127.0.0.1/tcp/${await freePort()}/p2p/${near.host.peerId}`)
       const before = far.host.getConnections(near.host.peerId).map(({ id }) => id)
-      for (const addresses of [[closed, ...near.host.getMultiaddrs()], [closed]]) {
+      for (const addresses of [[closed, ...near.host.getMultiaddrs()], [closed], closed]) {
         const steps: string[] = []
         const { id } = await far.host.dial(addresses, { onProgress: ({ type }) => void steps.push(type) })
-        assert.ok(before.includes(id) && steps.includes('dial-queue:already-connected'))
+        assert.ok(before.includes(id) && !steps.includes('dial-queue:add-to-dial-queue'))
       }
       await assert.rejects(far.host.dial([closed], { force: true }))
       await assert.rejects(far.host.dial([closed, multiaddr(`/p2p/${far.host.peerId}`)]), /same peer id/)

@@ -29,6 +29,7 @@ import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
 import { lookUp, noteFarEnd } from '../reach/names.ts'
+import { directly } from '../reach/relayed-transport.ts'
 import { sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
@@ -291,7 +292,7 @@ export class Presence {
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
-    const ips = lookUp(connection.remoteAddr.toString())
+    const ips = lookUp(connection.remoteAddr.toString(), this.#parent.events)
     const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
     let tries = 0
     const needsIdentify = introduced?.hasMore ?? true
@@ -518,7 +519,7 @@ export class Presence {
     const { dialTimeoutMs } = this.#tuning
     const beganMs = steadyMs()
     try {
-      const connection = await this.#libp2p.dial(multiaddr(address), { signal })
+      const connection = await this.#libp2p.dial(multiaddr(address), directly(signal))
       this.#unanswered.delete(address)
       this.bootstrapDials.set(address, 'a node has answered there, but is not connected')
       return connection

@@ -13,7 +13,7 @@ import { HALLEY_PROTOCOL, isOwnProtocol, LARGE_PROTOCOL } from '../protocol.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
 import type { Punch } from './punch.ts'
 import type { IdentifyInfo } from './reachability.ts'
-import { isRelayed } from './relayed-transport.ts'
+import { directly, isRelayed } from './relayed-transport.ts'
 
 /** How often a replaced connection is checked. It is closed once no stream there carries data. */
 const CLOSE_MS = 2_000
@@ -66,7 +66,7 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
 async function dial(host: Host, addresses: Multiaddr[]): Promise<boolean> {
   if (addresses.length === 0) return false
   try {
-    const connection = await host.dial(addresses, { signal: AbortSignal.timeout(DIAL_MS) })
+    const connection = await host.dial(addresses, directly(AbortSignal.timeout(DIAL_MS)))
     return connection.direct
   } catch {
     // The relayed connection stays in use.

@@ -5,7 +5,11 @@ import dns from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
+import { messageOf } from '../errors.ts'
+import type { NetworkEvents } from '../port.ts'
 import { ipOf } from './own-networks.ts'
+
+type NameEvents = Pick<NetworkEvents, 'onNameFailed'>
 
 const NAME = /^\/dns([46]?)\/([^/]+)/
 /** A peer's admission waits for the lookup, which has to leave it most of a dial's five seconds. */
@@ -18,12 +22,21 @@ export function farEndOf(connection: Pick<Connection, 'remoteAddr'>): string {
   return farEnds.get(connection) ?? connection.remoteAddr.toString()
 }
 
-/** The IP addresses of the name in an address. There are none if it has no name, or if the lookup fails: the connection works without them. */
-export async function lookUp(address: string): Promise<LookupAddress[]> {
+/** The IP addresses of the name in an address, if it has one. A failed lookup is reported and finds none, because a connection works without them. */
+export async function lookUp(address: string, events: NameEvents): Promise<LookupAddress[]> {
   const [, family, name] = NAME.exec(address) ?? []
   if (name === undefined) return []
-  const found = dns.lookup(name, { family: Number(family), all: true }).catch(() => [])
-  return Promise.race([found, pause(LOOKUP_MS, [], { ref: false })])
+  try {
+    return await Promise.race([dns.lookup(name, { family: Number(family), all: true }), timeOut()])
+  } catch (error) {
+    events.onNameFailed?.(new Error(`cannot look up ${name}: ${messageOf(error)}`))
+    return []
+  }
+}
+
+async function timeOut(): Promise<never> {
+  await pause(LOOKUP_MS, undefined, { ref: false })
+  throw new Error(`no answer within ${LOOKUP_MS} ms`)
 }
 
 /**
@@ -43,8 +56,8 @@ export function noteFarEnd(
 }
 
 /** The address with its name's first IP address, on which a listener binds. */
-export async function withoutName(address: string): Promise<string> {
-  const [first] = await lookUp(address)
+export async function withoutName(address: string, events: NameEvents): Promise<string> {
+  const [first] = await lookUp(address, events)
   return withIp(address, first)
 }
 

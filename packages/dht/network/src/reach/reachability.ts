@@ -37,8 +37,9 @@ const RETRY_MS = 5_000
 /** A direct address of TCP or WebSocket. Dial-backs say nothing about other transports. */
 const TESTABLE = /^\/\w+\/[^/]+\/tcp\/\d+(\/ws)?(\/p2p\/\w+)?$/
 
-/** The private ranges of RFC 1918 and RFC 4193. */
-const IN_LAN = /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01]))\.|^\/ip6\/f[cd]\w\w:/
+/** The private ranges of RFC 1918 and RFC 4193, and the shared one of RFC 6598, which VPNs use. */
+const IN_LAN =
+  /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\.|^\/ip6\/f[cd]\w\w:/
 
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
@@ -141,17 +142,27 @@ export class Reachability {
     )
   }
 
-  /** Whether peers in other networks have no way to dial this node. Within one machine or LAN, that is never claimed. */
+  /**
+   * Whether peers on the internet have no way to dial this node. Within one machine or private network that is never claimed, not even behind
+   * NAT: the containers of one machine reach each other, and may meet through a server in their LAN.
+   */
   get isUndialable(): boolean {
-    if (this.#announced.length > 0 || !this.#eligible.spanNetworks || !this.isClosed) return false
-    const isInRoutedLan =
-      !this.#isBehindNat && this.#eligible.peers.every((one) => IN_LAN.test(farEndOf(one)))
-    return !isInRoutedLan && this.addresses.every((address) => TESTABLE.test(address))
+    const { spanNetworks, peers } = this.#eligible
+    return spanNetworks && this.#lacksRelay && !peers.every((one) => IN_LAN.test(farEndOf(one)))
   }
 
-  /** Whether this node has peers on other machines, but no address beyond loopback, not even at a relay. */
-  get isLoopbackOnly(): boolean {
-    return this.#eligible.spanMachines && this.addresses.map(ipOf).every(isLoopbackIp)
+  /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
+  get isLocalOnly(): boolean {
+    return this.#eligible.spanMachines && (this.#lacksRelay || this.addresses.map(ipOf).every(isLoopbackIp))
+  }
+
+  /** Whether this node needs a relay, and has neither that nor another transport. */
+  get #lacksRelay(): boolean {
+    return (
+      this.#announced.length === 0 &&
+      this.isClosed &&
+      this.addresses.every((address) => TESTABLE.test(address))
+    )
   }
 
   /** Whether this node is not known to have an address that others can dial, and may yet get one. */
@@ -333,8 +344,8 @@ export class Reachability {
   #toAsk(): Connection[] {
     const results = this.#eligibleResults()
     const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
-    // A node with a relay can wait. A thousand laptops would otherwise ask a busy server every few seconds.
-    const pauseMs = this.#relays.size > 0 ? CLOSED_MS : 0
+    // A node that others can dial, directly or at a relay, can wait. A thousand laptops would otherwise ask a busy server every few seconds.
+    const pauseMs = this.#relays.size > 0 || verdictOf(results) === true ? CLOSED_MS : 0
     const isDue = (one: Connection): boolean =>
       steadyMs() - (this.#busyAt.get(one) ?? Number.NEGATIVE_INFINITY) >= pauseMs
     return this.#unasked()

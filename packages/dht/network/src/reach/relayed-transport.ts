@@ -2,6 +2,8 @@
 // /ip4/203.0.113.7/tcp/4001/p2p/RELAY/p2p-circuit/p2p/PEER, and takes the connections that relays hand over.
 import {
   type Connection,
+  type DialOptions,
+  type DialTarget,
   type DialTransportOptions,
   type Libp2p,
   type PeerId,
@@ -41,29 +43,38 @@ export function behindRelay(relay: Multiaddr): Multiaddr {
   return relay.encapsulate(CIRCUIT)
 }
 
+const DIRECT = Symbol('direct')
+
+/** The options of a dial for which a relayed connection will not do. Unlike with `force`, a direct one is still reused. */
+export function directly(signal: AbortSignal): DialOptions & { readonly [DIRECT]: true } {
+  return { signal, [DIRECT]: true }
+}
+
 /**
  * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
- * of a peer behind NAT are. A list without a relay asks for a direct connection, so it gets the relayed one only if that fails.
+ * of a peer behind NAT are. direct-upgrades.ts tries those already.
  */
 export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
-  return async (target, options) => {
-    if (!Array.isArray(target) || !target.every(isMultiaddr) || options?.force === true)
-      return open(target, options)
-    const ids = new Set(
-      target.map((address) => address.getComponents().findLast(({ code }) => code === CODE_P2P)?.value)
-    )
-    const [id] = ids
-    if (id === undefined || ids.size > 1) return open(target, options)
-    const peer = peerIdFromString(id)
-    const isConnected = (): boolean =>
-      host.getConnections(peer).some(({ status, limits }) => status === 'open' && limits === undefined)
-    const namesRelay = target.some((address) => ENDS_AT_PEER.test(`${address}`))
+  const isConnected = (peer: PeerId): boolean =>
+    host.getConnections(peer).some(({ status, limits }) => status === 'open' && limits === undefined)
+  return async (target, options = {}) => {
+    const mayReuse = options.force !== true && !(DIRECT in options)
+    const peer = mayReuse ? addressee(target) : undefined
     // For an id, libp2p returns the best connection that it has.
-    if (namesRelay && isConnected()) return open(peer, options)
-    return open(target, options).catch((error: unknown) =>
-      isConnected() ? open(peer, options) : Promise.reject(error)
-    )
+    return open(peer !== undefined && isConnected(peer) ? peer : target, options)
   }
+}
+
+/** The peer that all addresses of a dial name. Undefined for a transport such as WebRTC, which uses a relay only to set up its own connection. */
+function addressee(target: DialTarget): PeerId | undefined {
+  const addresses = [target].flat()
+  if (!addresses.every(isMultiaddr)) return undefined
+  if (addresses.every((address) => isRelayed(address) && !ENDS_AT_PEER.test(`${address}`))) return undefined
+  const ids = new Set(
+    addresses.map((address) => address.getComponents().findLast(({ code }) => code === CODE_P2P)?.value)
+  )
+  const [id] = ids
+  return id === undefined || ids.size > 1 ? undefined : peerIdFromString(id)
 }
 
 /** @param connections the limit on relayed connections that one connection to a relay may carry */
@@ -106,7 +117,7 @@ async function dial(
   // The relay is connected already if it is near in the overlay, or relays for this node too.
   const connection =
     manager.getConnections(peerIdFromString(idIn(relay))).find(isOpenAndDirect) ??
-    (await manager.openConnection(relay as Multiaddr, { signal }))
+    (await manager.openConnection(relay as Multiaddr, directly(signal)))
   const stream = await connection.newStream(RELAY_PROTOCOL, {
     signal,
     maxOutboundStreams,

@@ -41,7 +41,7 @@ import {
 } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import type { UntimedEvent } from '../health/event-monitor.ts'
-import { faultLog } from '../health/peer-faults.ts'
+import { faultLog, nameLog } from '../health/peer-faults.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { refusalLog } from '../health/refused-entries.ts'
 import { isWaitedFor, RequestTracer } from '../health/request-tracer.ts'
@@ -191,6 +191,7 @@ export class Driver {
         remedy: 'Check the address, and that a node runs there. This node keeps trying',
         details: { address }
       }),
+    onNameFailed: nameLog((entry) => this.#init.log(entry), steadyMs),
     onUdpPortTaken: (...port) => this.#init.log(udpPortEvent(...port)),
     onExcluded: (reason, outvotedBy) => this.feed({ type: 'cluster.misfit', reason, outvotedBy }),
     onFault: (fault) => {

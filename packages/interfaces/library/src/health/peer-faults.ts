@@ -1,4 +1,4 @@
-// Logs the errors that peers can cause: their protocol violations, and failures in the libp2p handlers of a program. A peer can cause
+// Logs the errors that peers can cause: their protocol violations, names that DNS does not resolve, and failures in the libp2p handlers of a program. A peer can cause
 // thousands a second, so the log gets one line of each kind in ten seconds, with the number of suppressed ones.
 import type { NetworkEvents } from '@halley/network'
 import type { UntimedEvent } from './event-monitor.ts'
@@ -24,11 +24,22 @@ export function handlerLog(log: Log, now: () => number): Report {
   return throttled(log, now, ({ message }) => ({ level: 'error', event: 'libp2p-handler-failed', message }))
 }
 
-function throttled(
+/** @param now the monotonic clock */
+export function nameLog(log: Log, now: () => number): (failure: Error) => void {
+  return throttled(log, now, ({ message }: Error) => ({
+    level: 'warn',
+    event: 'dns-lookup-failed',
+    message,
+    remedy:
+      'Check the DNS resolver, or use the IP address. Without it, connections to peers behind NAT may stay relayed'
+  }))
+}
+
+function throttled<Failure extends Error & { readonly code?: string; readonly details?: object }>(
   log: Log,
   now: () => number,
-  lineOf: (...error: Parameters<Report>) => UntimedEvent
-): Report {
+  lineOf: (error: Failure) => UntimedEvent
+): (error: Failure) => void {
   let quietUntil = Number.NEGATIVE_INFINITY
   let unlogged = 0
   return (error) => {

@@ -116,7 +116,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     addresses: () => network.addresses(),
     awaitsAddress: () => network.awaitsAddress === true,
     isUndialable: () => network.isUndialable === true,
-    isLoopbackOnly: () => network.isLoopbackOnly === true,
+    isLocalOnly: () => network.isLocalOnly === true,
     coordinates: () => node.peers.coordinates.own,
     now: () => wallMs() + node.topicClockAhead(steadyNow(), wallMs()),
     sleep: clients.classParts.sleep,

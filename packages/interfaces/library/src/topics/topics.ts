@@ -60,8 +60,8 @@ export interface TopicParts extends TreeParts {
   readonly awaitsAddress?: () => boolean
   /** Whether the node is known to have no such address. Default: no. */
   readonly isUndialable?: () => boolean
-  /** Whether the node has peers on other machines, but no address beyond loopback. Default: no. */
-  readonly isLoopbackOnly?: () => boolean
+  /** Whether the node has peers on other machines, and they cannot dial it. Default: no. */
+  readonly isLocalOnly?: () => boolean
   readonly coordinates: () => Coordinate | undefined
   readonly sleep: (ms: number) => Promise<void>
   /** Reports a failure that no caller waits for. */
@@ -83,8 +83,8 @@ const UNDIALABLE =
   'others cannot dial this node, and no node relays for it: forward the port of `listen`, or let a reachable node relay'
 
 /** This is no error, because programs on one machine may meet through servers in their LAN. */
-const LOOPBACK_ONLY =
-  'topics.announce: other machines cannot dial this node, and no node relays for it: add /ip4/0.0.0.0/tcp/0 to `listen`, or let a reachable node relay'
+const LOCAL_ONLY =
+  'topics.announce: other machines cannot dial this node, and no node relays for it: add /ip4/0.0.0.0/tcp/0 to `listen` and open its port, or let a reachable node relay'
 
 /** A stop gives up after this long without a successful withdrawal. */
 const STOP_MS = 5_000
@@ -125,7 +125,7 @@ export class NodeTopics implements Topics {
       await this.#untilDialable()
       check()
       if (this.#parts.isUndialable?.()) throw new HalleyError('UNREACHABLE', UNDIALABLE)
-      if (this.#parts.isLoopbackOnly?.()) warn([LOOPBACK_ONLY])
+      if (this.#parts.isLocalOnly?.()) warn([LOCAL_ONLY])
       const announcement = this.#announcementOf(root)
       await announcement.store(this.#contact())
       signal?.throwIfAborted()

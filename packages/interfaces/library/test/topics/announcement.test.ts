@@ -148,7 +148,7 @@ test('a node that only its own machine can dial is announced, with one warning',
   const world = new World()
   await (await world.peer('ben')).announce('chat')
   assert.equal(warn.mock.callCount(), 0)
-  const ann = await world.peer('ann', { isLoopbackOnly: () => true })
+  const ann = await world.peer('ann', { isLocalOnly: () => true })
   await ann.announce('chat')
   await ann.announce('news')
   assert.equal(warn.mock.callCount(), 1)
