@@ -63,7 +63,8 @@ const JOINED = [
     'request-path',
     'storage'
   ].map((name) => `packages/dht/${name}`),
-  ...['classes', 'order'].map((name) => `packages/ordered/${name}`)
+  ...['classes', 'order'].map((name) => `packages/ordered/${name}`),
+  'packages/interfaces/cores'
 ]
 
 /** What the program reads or starts besides its modules. */

@@ -1,5 +1,6 @@
 // Enforces the architecture rules on every source file and document. rules.test.ts tests the rules themselves.
 import assert from 'node:assert/strict'
+import { basename } from 'node:path'
 import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
@@ -30,6 +31,18 @@ describe('the architecture', () => {
     assert.ok(manifests.length > 10)
   })
   it('imports only from lower layers', () => assertNone(checkLayers(sources)))
+  it('has a map in which each package comes before those that it depends on', () => {
+    const map = /## Map\s+```\n(.*?)```/s.exec(read('docs/internals/architecture.md'))?.[1] ?? ''
+    const names: string[] = map.replace(/^\w+|\(.*\)/gm, '').match(/\S+/g) ?? []
+    const mapped = PACKAGES.filter(({ folder }) => !['examples', 'benchmarks'].includes(folder))
+    const ordered = names.map((name) => mapped.find(({ folder }) => basename(folder) === name))
+    assert.deepEqual(new Set(ordered), new Set(mapped))
+    for (const [at, home] of ordered.entries()) {
+      const { needed } = manifests.find(({ path }) => path === `${home!.folder}/package.json`)!
+      const above = ordered.slice(0, at).filter((other) => needed.includes(other!.name))
+      assert.deepEqual(above, [], `${home!.name} depends on packages above it`)
+    }
+  })
   it('has a README in each package', () =>
     assert.deepEqual(
       PACKAGES.map(({ folder }) => `${folder}/README.md`).filter((path) => !exists(path)),

@@ -97,8 +97,7 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
     return { found: `'${specifier}' reaches into ${target.name}`, instead: `import '${target.name}'` }
   }
   if (!mayImport(home, target, isTest)) return tooHigh(home, target)
-  const connectsCores = home.name === '@halley/request-path' && target.name === '@halley/order'
-  if (isTest || connectsCores || partOf(target) <= partOf(home)) return undefined
+  if (isTest || partOf(target) <= partOf(home)) return undefined
   return {
     found: `${home.folder} imports ${target.folder}, which is in a later part`,
     instead: 'move what both need to the earlier part'

@@ -29,6 +29,7 @@ export const PACKAGES: readonly Package[] = [
   inPackages('dht/objects', 2, true),
   inPackages('ordered/order', 2, true),
   inPackages('dht/request-path', 3, true),
+  inPackages('interfaces/cores', 4, true),
   inPackages('dht/network', 4, false),
   inPackages('dht/storage', 4, false),
   { name: '@halley/sandbox', folder: 'sandbox', layer: 4, pure: false },

@@ -86,5 +86,18 @@ export const DIFFERENCES: readonly Difference[] = [
     test: 'a date that could mean another',
     reason: 'It expects `1/31/20` and `13:00 PM` to be refused, which are now read as the lab reads them.'
   },
+  ...['each planted fault has one place', 'reuses the response to a read', 'lets no read pass a call'].map(
+    (test) => ({
+      file: 'packages/measuring/testing/test/reads/faults.test.ts',
+      test,
+      reason: 'It edits the source of private modules, which have moved.'
+    })
+  ),
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
+]
+
+/** Private names that the release's tests import, and that have moved since. The first text of each pair is replaced by the second. */
+export const MOVED_IMPORTS: readonly (readonly [string, string])[] = [
+  ["from '@halley/request-path'", "from '@halley/cores'"],
+  ['import { COUNTERS, Counters,', "import { COUNTERS } from 'halley'\nimport { Counters,"]
 ]

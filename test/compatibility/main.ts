@@ -16,7 +16,7 @@ import { summarize } from '../runner/summary.ts'
 import * as tiers from '../runner/tiers.ts'
 import { graftOn, ROOT } from '../upgrade/checkout.ts'
 import { RELEASES } from '../upgrade/releases.ts'
-import { DIFFERENCES, RENAMED } from './differences.ts'
+import { DIFFERENCES, MOVED_IMPORTS, RENAMED } from './differences.ts'
 import { retainedTests, withChangedInputs } from './retained.ts'
 
 /** What comes from the release, as pathspecs of git. The rest is today's. */
@@ -72,7 +72,8 @@ else process.exitCode = 1
 
 function applyRenames(file: string): void {
   const released = readFileSync(file, 'utf8')
-  const renamed = released.replace(/\w+/g, (name) => RENAMED.get(name) ?? name)
+  const moved = MOVED_IMPORTS.reduce((text, [before, now]) => text.replaceAll(before, now), released)
+  const renamed = moved.replace(/\w+/g, (name) => RENAMED.get(name) ?? name)
   if (renamed !== released) writeFileSync(file, renamed)
 }
 

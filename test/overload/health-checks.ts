@@ -1,7 +1,7 @@
 // Runs a release's real health checks on a simulated node. They ask other nodes after each suspicion, so they are part of the work that a failure creates.
 import type { LoadMeter } from '@halley/clock'
+import type { Node } from '@halley/cores'
 import type { Prng } from '@halley/model'
-import type { Node } from '@halley/request-path'
 import type { World } from '@halley/simulator'
 import type { HealthClock, OperatorRequests } from 'halley/simulated'
 import type { Rules } from './rules.ts'

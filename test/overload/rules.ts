@@ -1,8 +1,8 @@
 // The code that the nodes of a storm run: today's, or that of release 0.7.0 from a checkout.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import * as cores from '@halley/cores'
 import * as model from '@halley/model'
-import * as cores from '@halley/request-path'
 import * as library from 'halley/simulated'
 import { packageIn } from '../upgrade/checkout.ts'
 

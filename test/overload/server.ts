@@ -1,7 +1,8 @@
 // A model of what surrounds the cores in a real process: the load meter (dht/clock/src/load.ts), the driver's reports of it, and the gateway's use of
 // the request queue (gateway/src/admission/overload.ts). Those files need the real event loop. The queue itself is the real one.
+
+import type { Input } from '@halley/cores'
 import type { ClientRequest, ClientResponse, Millis, RequestQueue } from '@halley/model'
-import type { Input } from '@halley/request-path'
 import type { Cpu, Host, World } from '@halley/simulator'
 import type { Rules } from './rules.ts'
 

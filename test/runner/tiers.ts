@@ -33,7 +33,7 @@ const SLOW: readonly string[] = [
   'packages/interfaces/library/test/{event-monitor,topics/*}.test.ts',
   'packages/dht/membership/test/{clocks,coordinates,counts,gossip,overlay}.test.ts',
   'packages/dht/{model/test/hostile-bytes,replication/test/{outages,revision-random}}.test.ts',
-  'packages/dht/request-path/test/memory.test.ts',
+  'packages/interfaces/cores/test/memory.test.ts',
   'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
   'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
@@ -80,7 +80,7 @@ const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 const SIMULATED =
   '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,queries}/**}'
 
-const CORES = 'packages/*/{model,membership,objects,order,request-path,replication,simulator}/test/**'
+const CORES = 'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
 
 /** The files of each pattern share processes, because loading and warming up their common code takes longer than most tests. */
 const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
@@ -108,7 +108,7 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
 /** Files that need a process of their own. */
 const ALONE: readonly string[] = [
   // This file measures the heap.
-  'packages/dht/request-path/test/memory.test.ts',
+  'packages/interfaces/cores/test/memory.test.ts',
   // This file moves the monotonic clock.
   'packages/interfaces/library/test/stand-in-wait.test.ts',
   // Each of these takes as long as a whole job of its tier.

@@ -6,6 +6,7 @@
 //   cluster.kill('B')                          messages to B are lost, and its peers are told
 //   cluster.get('C', 'k')                      → the response
 import assert from 'node:assert/strict'
+import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/cores'
 import {
   type Caller,
   type ClientRequest,
@@ -24,7 +25,6 @@ import {
   type Value
 } from '@halley/model'
 import type { Invocation, Outcome } from '@halley/objects'
-import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/request-path'
 import { actor } from '../../packages/dht/model/test/words.ts'
 import type { NodeLike } from '../../packages/measuring/simulator/src/world/host.ts'
 import { PerfectWorld } from './world.ts'

@@ -1,8 +1,8 @@
 // The simulator's world without chance: no message is lost, no disk fails, and work takes no time. Tests of the cores script it.
 
 import assert from 'node:assert/strict'
+import type { NodeOptions } from '@halley/cores'
 import { createPrng, type Millis, type NodeId } from '@halley/model'
-import type { NodeOptions } from '@halley/request-path'
 import { Agenda } from '../../packages/measuring/simulator/src/world/agenda.ts'
 import { EPOCH_MS } from '../../packages/measuring/simulator/src/world/clock.ts'
 import { Disk, type DiskOptions, type Store } from '../../packages/measuring/simulator/src/world/disk.ts'

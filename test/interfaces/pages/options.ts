@@ -1,6 +1,7 @@
 // Generates docs/reference/options.md from the flags' `--help` texts and the doc comments of the libraries' options.
+
+import { NODE_DEFAULTS } from '@halley/cores'
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../../packages/tools/cli/src/program.ts'

@@ -1,11 +1,9 @@
-// All counters of a node, for metrics and status: those of its state machines (the cores), and those of the driver and its adapters, which
-// do the I/O.
+// The counters of the driver and its adapters, which do a node's I/O. The state machines (cores) have counters of their own.
 
 import { Counts } from '@halley/model'
-import { NODE_COUNTS } from '@halley/request-path'
 import { Timings } from './timings.ts'
 
-const DRIVER_COUNTS = {
+export const DRIVER_COUNTS = {
   methodCalls: 'calls of methods asked of this node by its own clients',
   failedMethodCalls: 'calls of its own clients that failed, or whose method threw; `failures` includes them',
   puts: 'puts asked of this node by its own clients',
@@ -70,58 +68,6 @@ const DRIVER_COUNTS = {
 } as const
 
 type DriverCount = keyof typeof DRIVER_COUNTS
-
-/** All counters in display order, each with its help text. */
-export const COUNTERS = { ...DRIVER_COUNTS, ...NODE_COUNTS } as const
-
-export type CounterName = keyof typeof COUNTERS
-
-/** The counters that stay at or near 0 while all is well. */
-export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
-  // Requests that were not served.
-  'requestsTimedOut',
-  'replicasAbsent',
-  'readQuorumsUnmet',
-  'writeQuorumsUnmet',
-  'orderedRefusals',
-  'sendsFailed',
-  'failedSendsDropped',
-  'busyClients',
-  'busyPeers',
-  'busyTurns',
-  'busyMailboxes',
-  'sandboxBusy',
-  'busyHandlers',
-  'ownersOverspent',
-  'ownerBytesOverspent',
-  // Copies that do not reach their homes.
-  'hintsRefused',
-  'hintsGivenUp',
-  'transfersFailed',
-  'disowned',
-  // The disk.
-  'storesRefused',
-  'ownersFull',
-  'storageFull',
-  'loadsRefused',
-  'copiesDamaged',
-  'seatsLost',
-  'localsDropped',
-  'membershipsRefused',
-  'addressBookFailures',
-  'corruptHints',
-  'corruptDebts',
-  'unwrittenDebts',
-  'corruptIndexEntries',
-  'corruptMemberships',
-  // Faults, here or at other nodes.
-  'sandboxFaults',
-  'overWallClock',
-  'malformedMessages',
-  'malformedNotes',
-  'protocolFaults',
-  'gossipForeign'
-])
 
 /** The counters of the driver and its adapters; the cores have their own. */
 export class Counters extends Counts<DriverCount> {

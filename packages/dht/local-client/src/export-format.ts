@@ -32,7 +32,7 @@ import {
   withoutOutranked
 } from '@halley/model'
 import type { Network } from '@halley/network'
-import type { Collected, Collection } from '@halley/request-path'
+import type { Collected, Collection } from '@halley/replication'
 import { decodeCursor, encodeCursor, isWhole } from './checks.ts'
 import { HalleyError, invalidRequest } from './errors.ts'
 

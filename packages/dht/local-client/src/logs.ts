@@ -8,8 +8,7 @@
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
 // have too many, the object that logged least recently loses its lines.
 import { bareKey, type Failure, LruMap, orderedKey, WARNING_PREFIX } from '@halley/model'
-import type { Invocation } from '@halley/objects'
-import type { Effect } from '@halley/request-path'
+import type { Invocation, ObjectsEffect } from '@halley/objects'
 import type { Outcome, StoredOutcome } from '@halley/sandbox'
 import { methodOf, namedFailure } from './calls/method-names.ts'
 import type { Logged, LogLine } from './options.ts'
@@ -36,7 +35,7 @@ const WARNING_MS = 600_000
 const WARNINGS = 1_024
 
 type Rejected = Pick<
-  Extract<Effect, { type: 'sandbox.rejected' }>,
+  Extract<ObjectsEffect, { type: 'sandbox.rejected' }>,
   'key' | 'event' | 'failure' | 'invocation'
 >
 

@@ -415,3 +415,6 @@ export interface Failure {
   /** The numbers behind the message, such as `need` and `got`, or `used` and `allowed`. */
   readonly details?: Readonly<Record<string, string | number>>
 }
+
+/** What may keep a node from working although it answers: a disk that hangs, or a sandbox that does not answer. */
+export type StalledPart = 'disk' | 'sandbox'

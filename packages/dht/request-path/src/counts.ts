@@ -1,10 +1,4 @@
-// All counters that a node reports as metrics, each with its help text: those of this package, and those of the state machines (cores) that
-// it connects.
-import { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from '@halley/membership'
-import { Counts } from '@halley/model'
-import { OBJECTS_COUNTS } from '@halley/objects'
-import { ORDER_COUNTS } from '@halley/order'
-import { REPLICATION_COUNTS } from '@halley/replication'
+// The counters of the request path, each with its help text.
 
 export const ADMISSION_COUNTS = {
   busyClients:
@@ -38,26 +32,3 @@ export const WATCHER_COUNTS = {
     'gets that this node made for clients which watch objects: one for all clients of an object, or one for each if it has an `onGet`',
   busyWatchers: 'clients that could not watch an object because too many did so at this node. Add nodes'
 } as const
-
-export const INVARIANT_COUNTS = {
-  invariantsBroken:
-    'assertions that failed inside this node. Each is a bug in Halley: please report the log line `invariant-broken`'
-} as const
-
-export const NODE_COUNTS = {
-  ...INVARIANT_COUNTS,
-  ...ADMISSION_COUNTS,
-  ...REPLY_COUNTS,
-  ...REPEAT_COUNTS,
-  ...WATCHER_COUNTS,
-  ...REPLICATION_COUNTS,
-  ...OBJECTS_COUNTS,
-  ...ORDER_COUNTS,
-  ...LIVENESS_COUNTS,
-  ...COORDINATE_COUNTS,
-  ...GOSSIP_COUNTS
-} as const
-
-export type NodeCount = keyof typeof NODE_COUNTS
-
-export const ZERO_COUNTS = new Counts(NODE_COUNTS).all()

@@ -1,25 +1,17 @@
-// @halley/request-path: connects the cores into one node, and holds the request path. Start reading at request/plan.ts.
-export {
-  isGossip,
-  type PeerVersions,
-  Ring,
-  type RingStart,
-  ringStatusOf,
-  type StoredVersions
-} from '@halley/membership'
-export * from '@halley/order'
-export type { Collected, Collection, CopyCount, HintsState, MissingHomes, Verdict } from '@halley/replication'
-export { describeWait } from '@halley/replication'
-export { NODE_COUNTS, type NodeCount } from './counts.ts'
-export type { Effect } from './effects.ts'
-export { InputQueue } from './input-queue.ts'
-export type { ClientInput, FinishedInput, Input } from './inputs.ts'
-export { Node, type NodeInit } from './node.ts'
-export { NODE_DEFAULTS, type NodeOptions, type Placement } from './options.ts'
-export { groupName } from './ordered.ts'
+// @halley/request-path: takes a request from its origin to its coordinator. Start reading at request/plan.ts.
+export { BackgroundEvents } from './background-events.ts'
+export { Calls } from './calls.ts'
+export { ADMISSION_COUNTS, REPEAT_COUNTS, REPLY_COUNTS, WATCHER_COUNTS } from './counts.ts'
+export { DHT_DEFAULTS, type DhtOptions, type Placement } from './options.ts'
+export type { Parts } from './parts.ts'
+export { Coordinator } from './request/coordinator.ts'
+export { digestOfLimits } from './request/declining.ts'
+export { Intake } from './request/intake.ts'
+export { KeyHints } from './request/key-hints.ts'
+export { Origin } from './request/origin.ts'
+export { answerPermission, type PermissionLink } from './request/permission.ts'
 export type { Way } from './request/plan.ts'
 export { Proofs, proofOf, type Verifier } from './request/proofs.ts'
-export type { StoredSources } from './source-exchange.ts'
-export { DISK_HANGS_MS, type Symptom } from './stalls.ts'
-export { undeliverable } from './undeliverable.ts'
-export type { WatchCursor } from './watchers.ts'
+export { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
+export { DISK_HANGS_MS, Stalls, type Symptom } from './stalls.ts'
+export { refusedWatch, type WatchCursor, Watchers } from './watchers.ts'

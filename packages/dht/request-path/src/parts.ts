@@ -1,4 +1,4 @@
-// What the parts of the request path share. node.ts builds it, and each part's `…Init` type picks what it uses.
+// What the parts of the request path share. interfaces/cores/src/node.ts builds it, and each part's `…Init` type picks what it uses.
 import type { Coordinate, Failure, Message, Millis, NodeId } from '@halley/model'
 import type { Objects } from '@halley/objects'
 import type { Replication, Standings } from '@halley/replication'

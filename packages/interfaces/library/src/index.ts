@@ -63,6 +63,7 @@ export type {
   UpgradeFailure,
   VersionView
 } from '@halley/classes'
+export type { GroupMember, GroupView } from '@halley/cores'
 export type {
   Change,
   DeleteOptions,
@@ -85,8 +86,6 @@ export type {
   WriteResult
 } from '@halley/local-client'
 export {
-  COUNTERS,
-  type CounterName,
   createOperatorKey,
   type ExportedObject,
   type ExportedRows,
@@ -100,8 +99,7 @@ export {
   signCode,
   signText,
   TIMING_BOUNDS,
-  type Timing,
-  TROUBLE
+  type Timing
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
@@ -109,7 +107,6 @@ export type { HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
 export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
-export type { GroupMember, GroupView } from '@halley/request-path'
 export type {
   BudgetsView,
   CancelOptions,
@@ -158,6 +155,7 @@ export { findNewerMeanings, findNewerRuns } from './backup/newer-runs.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
+export { COUNTERS, type CounterName, TROUBLE } from './health/counters.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'

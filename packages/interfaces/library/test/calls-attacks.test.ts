@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import type { NodeCount } from '@halley/cores'
 import { createOperatorKey, Operators, signCode } from '@halley/local-client'
 import { CALL_DEPTH } from '@halley/model'
-import type { NodeCount } from '@halley/request-path'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { type Cluster, createCluster } from './memory-cluster.ts'
 

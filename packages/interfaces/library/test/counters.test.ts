@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
-import { COUNTERS, Counters, countInvocation } from '@halley/local-client'
+import { Counters, countInvocation } from '@halley/local-client'
 import { createSandbox } from '@halley/sandbox'
+import { COUNTERS } from 'halley'
 import { createCluster } from './memory-cluster.ts'
 
 const PACKAGES = join(import.meta.dirname, '../../..')

@@ -1,6 +1,7 @@
 // The storage as the cores see it: what a store writes is what a load, the index and the next start find.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Input } from '@halley/cores'
 import { Counters } from '@halley/local-client'
 import {
   bytesByOwner,
@@ -14,7 +15,6 @@ import {
   positionOf,
   regionOf
 } from '@halley/model'
-import type { Input } from '@halley/request-path'
 import { createMemoryStorage, type Storage } from '@halley/storage'
 import { record } from '../../../dht/model/test/words.ts'
 import { epochOf, load, readUptime, store, storeUptime } from '../src/driver/disk/disk.ts'

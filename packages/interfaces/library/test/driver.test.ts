@@ -1,8 +1,8 @@
 // The driver over the memory twins: real cores, a real sandbox, no sockets and no disk.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import type { NodeCount } from '@halley/cores'
 import { type Coordinate, distance, keyBytes } from '@halley/model'
-import type { NodeCount } from '@halley/request-path'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { until } from '../../../../test/support/wait.ts'
 import { diskSources } from '../src/driver/disk/sources.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MAX_GROUPS } from '@halley/request-path'
+import { MAX_GROUPS } from '@halley/cores'
 import { failedSends } from '../src/api/failed-sends.ts'
 import type { Ask } from '../src/backup/ask.ts'
 

@@ -1,7 +1,7 @@
 // What `halley health` says about the groups of ordered objects.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { GroupMember, GroupView } from '@halley/request-path'
+import type { GroupMember, GroupView } from '@halley/cores'
 import { judgeGroups } from '../src/health/groups.ts'
 
 /** `A b C`: capitals are current, and the others silent. */

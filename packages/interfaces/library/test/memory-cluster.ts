@@ -1,9 +1,9 @@
 // Nodes with real cores, driver and client over the memory twins of network and storage, in one process.
 import { after, before, type TestContext } from 'node:test'
 import { wallMs } from '@halley/clock'
+import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/cores'
 import { Client, Counters, Logs, Operators } from '@halley/local-client'
 import { actorOfStart, DEFAULT_QUORUM, FRAME_BYTES, formatPeerVersion } from '@halley/model'
-import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/request-path'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from '@halley/storage'
 import { createMemoryNetwork, type MemoryHub } from '../../../dht/network/test/memory.ts'

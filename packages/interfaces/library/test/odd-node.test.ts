@@ -1,8 +1,8 @@
 // One of three nodes declines some or all requests. The others serve them, and no two nodes decide about one object at once.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
+import type { NodeOptions } from '@halley/cores'
 import { OBJECT_LIMITS } from '@halley/model'
-import type { NodeOptions } from '@halley/request-path'
 import { until } from '../../../../test/support/wait.ts'
 import { type Cluster, clusters } from './memory-cluster.ts'
 

@@ -1,7 +1,7 @@
 // One node of an open network has its own tuning. The objects that it coordinates behave as everywhere else.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import type { NodeOptions } from '@halley/request-path'
+import type { NodeOptions } from '@halley/cores'
 import { clusters } from './memory-cluster.ts'
 
 const cluster = clusters()

@@ -1,8 +1,8 @@
 // Which nodes `halley health` names as refusing writes, and when it predicts the end of a repair.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { CopyCount } from '@halley/cores'
 import { decodeMessage, encodeMessage, type Message } from '@halley/model'
-import type { CopyCount } from '@halley/request-path'
 import { Copies } from '../src/health/copies.ts'
 import { Refusals } from '../src/health/refusals.ts'
 

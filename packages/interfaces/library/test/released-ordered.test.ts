@@ -1,8 +1,8 @@
 // `orderedObjects` still takes the three functions through which programs for 0.2.0 and 0.3.0 ask the leaders of groups.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { groupOf } from '@halley/cores'
 import { NO_TOTALS, orderedKey } from '@halley/model'
-import { groupOf } from '@halley/request-path'
 import { Client, Logs, orderedObjects } from '../src/index.ts'
 
 const GROUPS = 4

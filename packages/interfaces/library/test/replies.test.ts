@@ -1,7 +1,7 @@
 // Clients that are answered later, by capabilities: with the real sandbox over the memory twins.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import type { NodeCount } from '@halley/request-path'
+import type { NodeCount } from '@halley/cores'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { until } from '../../../../test/support/wait.ts'
 import { type Cluster, createCluster } from './memory-cluster.ts'

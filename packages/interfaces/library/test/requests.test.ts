@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import type { HttpRequest } from '@halley/cores'
 import { type ResponseHead, route } from '@halley/model'
-import type { HttpRequest } from '@halley/request-path'
 import {
   closedPaths,
   type DestinationOptions,

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import type { Verdict } from '@halley/cores'
 import { ownedKey } from '@halley/model'
-import type { Verdict } from '@halley/request-path'
 import type { Invocation, Outcome } from '@halley/sandbox'
 import { Validators } from '../src/driver/handlers/validators.ts'
 

@@ -9,6 +9,16 @@
 //   simulation.lines()                            // the trace as text
 
 import {
+  NODE_DEFAULTS,
+  Node,
+  type NodeInit,
+  type NodeOptions,
+  nextWorkOnDisk,
+  recordOnDisk,
+  type Verifier,
+  type WatchCursor
+} from '@halley/cores'
+import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -26,16 +36,6 @@ import {
   REPLICAS,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
-import {
-  NODE_DEFAULTS,
-  Node,
-  type NodeInit,
-  type NodeOptions,
-  nextWorkOnDisk,
-  recordOnDisk,
-  type Verifier,
-  type WatchCursor
-} from '@halley/request-path'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import type { Build, Host } from './world/host.ts'

@@ -1,7 +1,7 @@
 // What a node of a young open network costs at rest grows at most with the logarithm of the network's size.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NODE_DEFAULTS } from '@halley/request-path'
+import { NODE_DEFAULTS } from '@halley/cores'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 

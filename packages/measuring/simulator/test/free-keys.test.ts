@@ -1,8 +1,8 @@
 // What it costs to learn that a key is free in a young network, and that the saving never makes a taken key look free.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { NODE_DEFAULTS } from '@halley/cores'
 import { type ClientRequest, encodeValue } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 
 const { probationMs } = NODE_DEFAULTS

@@ -2,8 +2,8 @@
 // take milliseconds, so they have many inputs, and crashes and pauses strike in the middle of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Node } from '@halley/cores'
 import { createPrng } from '@halley/model'
-import { Node } from '@halley/request-path'
 import { failure, report } from '../src/cli/report.ts'
 import { runSeed } from '../src/run/run.ts'
 import type { Build } from '../src/world/host.ts'

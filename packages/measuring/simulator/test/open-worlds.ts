@@ -1,6 +1,7 @@
 // Scripted worlds of an open network, one for each of its defences. Drawn plans seldom reach these: they are too short for probation and tenures, and their
 // nodes do not lie about guarded objects or groups. Each world throws if its promise is broken, and catches planted faults (mutations/table.ts).
 import assert from 'node:assert/strict'
+import { decodePacket, type Effect, encodePackets, type Input, Node } from '@halley/cores'
 import {
   decodeValue,
   encodeValue,
@@ -12,7 +13,6 @@ import {
   orderedKey,
   TRANSITION_MS
 } from '@halley/model'
-import { decodePacket, type Effect, encodePackets, type Input, Node } from '@halley/request-path'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 
 const KEY = 'key'

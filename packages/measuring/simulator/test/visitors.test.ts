@@ -1,8 +1,8 @@
 // Visitors of an open network take nothing along, however they go. Each defence is also removed once, to show that these runs need it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { membersOn, NODE_DEFAULTS, Node } from '@halley/cores'
 import { type ClientRequest, type ClientResponse, decodeValue, encodeValue, orderedKey } from '@halley/model'
-import { membersOn, NODE_DEFAULTS, Node } from '@halley/request-path'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 import type { Build } from '../src/world/host.ts'

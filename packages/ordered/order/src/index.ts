@@ -58,6 +58,5 @@ export {
   type RoomPage,
   type RoomPeers
 } from './rooms/messages.ts'
-export type { StalledPart } from './shared-parts.ts'
 export { decodePacket, encodePackets } from './wire/group-messages.ts'
 export { PAGE_ROWS } from './wire/rows.ts'

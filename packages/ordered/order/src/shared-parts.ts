@@ -1,6 +1,6 @@
 // What the parts of this core get from their surroundings, at three levels: the node, one of its groups, and one term as that group's leader.
 // Each part extends one of these by what it alone needs.
-import type { Actor, ClusterClocks, Millis, NodeId, StorageShares } from '@halley/model'
+import type { Actor, ClusterClocks, Millis, NodeId, StalledPart, StorageShares } from '@halley/model'
 import type { Journal } from './disk/journal.ts'
 import type { UsageBounds } from './objects/usage-bounds.ts'
 import type { OrderCounts, OrderOptions } from './options.ts'
@@ -12,9 +12,6 @@ export interface Site {
   readonly weight: number
   readonly zone?: string | undefined
 }
-
-/** What may keep a node from working although it answers: a disk that hangs, or a sandbox that does not answer. */
-export type StalledPart = 'disk' | 'sandbox'
 
 /** What the node knows about the others. */
 export interface Placement {

@@ -10,10 +10,9 @@
 //
 // The mark of a limit is a digest of the node's limits. The next node does not even try if it has the same. So where all nodes are alike,
 // a handler that exceeds a limit runs once, and a budget is not multiplied.
-import { type Failure, type ObjectLimits, sha256 } from '@halley/model'
+import { type Failure, sha256 } from '@halley/model'
 import { causeOf } from '@halley/model/retries'
-import type { Allowances } from '@halley/order'
-import type { NodeOptions } from '../options.ts'
+import type { DhtOptions } from '../options.ts'
 
 /** Codes which say that the node coordinates no such request at the moment, whoever asks. */
 export const OUT_OF_SERVICE: ReadonlySet<string> = new Set([
@@ -42,42 +41,11 @@ const LIMIT_OPTIONS = [
   ...['objectCpuMs', 'objectBytes', 'ownerCpuMs', 'ownerBytes', 'operations', 'ownerOperations'],
   ...['storageBytes', 'ownerStorageBytes', 'replicasAtMost', 'lifetimeLeastMs', 'lifetimeMostMs'],
   ...['timerLeastMs', 'selectLeastMs']
-] as (keyof NodeOptions)[]
+] as (keyof DhtOptions)[]
 
 /** Equal for nodes that have the same limits. */
-export function digestOfLimits(options: NodeOptions): string {
+export function digestOfLimits(options: DhtOptions): string {
   return sha256(JSON.stringify(LIMIT_OPTIONS.map((name) => options[name]))).slice(0, 16)
-}
-
-/**
- * How much the node allows before it fails with each code, as a number to compare with other nodes'. Only the leader can serve an ordered
- * object, so it hands its group to a member that allows more (ordered/order/src/groups/allowances.ts).
- */
-export function allowancesOf(options: NodeOptions): Allowances {
-  const { limits, deployedLimits = limits } = options
-  // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is passed as a divisor, since less of it allows more.
-  const rank = (...values: number[]): number =>
-    Math.round(1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0))
-  const ofHandlers = (...names: (keyof ObjectLimits)[]): number =>
-    rank(...names.flatMap((name) => [limits[name], deployedLimits[name]]))
-  return Object.entries({
-    CODE_TOO_LARGE: ofHandlers('codeBytes'),
-    STATE_TOO_LARGE: ofHandlers('stateBytes'),
-    VALUE_TOO_LARGE: ofHandlers('stateBytes'),
-    INSTRUCTIONS_EXCEEDED: ofHandlers('instructions'),
-    MEMORY_EXCEEDED: ofHandlers('memoryBytes'),
-    STEPS_EXCEEDED: ofHandlers('instructions', 'memoryBytes'),
-    STORAGE_EXCEEDED: rank(options.storageBytes, options.ownerStorageBytes),
-    BUDGET_EXCEEDED: rank(options.objectCpuMs, options.objectBytes, options.ownerCpuMs, options.ownerBytes),
-    BUSY: rank(options.handlerPercent, options.mailboxEvents, options.turns),
-    DESTINATION_UNKNOWN: rank(
-      ...Object.values(options.destinations ?? {}).map((users) =>
-        users.includes('*') ? Number.POSITIVE_INFINITY : users.length
-      )
-    ),
-    DURATION_INVALID: rank(options.lifetimeMostMs / options.lifetimeLeastMs),
-    TIMER_INVALID: rank(2 ** 53 / options.timerLeastMs)
-  })
 }
 
 /** The mark of a decline that is not due to the node's limits. */

@@ -4,7 +4,7 @@
 //                │                 │                    │
 //                └─────────────────┴────────────────────┴──► refused at once
 //
-// A request for an ordered object goes to ../ordered.ts instead of origin.ts.
+// A request for an ordered object goes to interfaces/cores/src/ordered.ts instead of origin.ts.
 //
 // The proof is a user's signature of the request. Admission limits the requests in flight. A later reply is long polling: if a get with a `capability` has an
 // empty response, its client waits until the object replies in a later event (replies.ts).

@@ -15,6 +15,7 @@ import type {
   Releases,
   RunOptions
 } from '@halley/classes'
+import type { GroupView, HintsState } from '@halley/cores'
 import type {
   Change,
   DeleteOptions,
@@ -41,7 +42,6 @@ import type {
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { HealthProblem } from '@halley/model/problems'
 import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
-import type { GroupView, HintsState } from '@halley/request-path'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { RepairReport } from '../driver/operator-requests.ts'
 import type { Topics } from '../topics/topics.ts'

@@ -1,9 +1,9 @@
 // `node.ordered.failed`: lists, resends and discards the messages and webhooks (sends) that have failed for good. Each Raft group keeps the
 // failed sends of its objects, as "dead letters" (ordered/order/src/outbox/dead-letters.ts).
 
+import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/cores'
 import { checked, invalidRequest } from '@halley/local-client'
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
-import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/request-path'
 import type { Ask } from '../backup/ask.ts'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
 

@@ -1,9 +1,9 @@
 // The methods with which an operator watches a node, drains it and changes its ring. They do no I/O of their own, so a real node
 // (running-node.ts) and a node of the test network share them.
 import type { NodeClasses } from '@halley/classes'
+import type { Node, NodeOptions } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import { defined, type Membership, type Millis, type ObjectLimits } from '@halley/model'
-import type { Node, NodeOptions } from '@halley/request-path'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Health, ObservedDisk, ObservedNetwork } from '../health/health.ts'
 import { OWN_VERSION, programsView } from '../health/versions.ts'

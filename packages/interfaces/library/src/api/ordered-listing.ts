@@ -2,6 +2,7 @@
 // of each group. `keys` merges their pages by key. Exports and scans read one group after another.
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
+import { groupOf, type Listed, type Listing, type Page } from '@halley/cores'
 import {
   BAD_CURSOR,
   checked,
@@ -14,7 +15,6 @@ import {
   unlessFails
 } from '@halley/local-client'
 import { defined, type Key, keyBytes, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
-import { groupOf, type Listed, type Listing, type Page } from '@halley/request-path'
 import { type Ask, askEachGroup } from '../backup/ask.ts'
 import { EMPTY_PAGE } from '../backup/ordered.ts'
 import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'

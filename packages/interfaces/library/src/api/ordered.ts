@@ -3,6 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
+import type { GroupView } from '@halley/cores'
 import type { Client, Logged, Logs } from '@halley/local-client'
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import {
@@ -16,7 +17,6 @@ import {
   parseKey,
   RESERVED_PREFIX
 } from '@halley/model'
-import type { GroupView } from '@halley/request-path'
 import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts'
 import { importOrdered } from '../backup/import.ts'
 import { exportOrdered } from '../backup/ordered.ts'

@@ -1,6 +1,6 @@
 // Compatibility wrapper around `orderedApi` (ordered.ts): `orderedObjects`, as releases 0.2.0 and 0.3.0 exported it. It takes three functions for
 // asking the leaders of Raft groups, where `orderedApi` takes one. Only programs written for those releases call it.
-import type { Failure } from '@halley/model'
+
 import {
   groupOf,
   type Listing,
@@ -9,7 +9,8 @@ import {
   type Question,
   type ResultOf,
   type RowsPage
-} from '@halley/request-path'
+} from '@halley/cores'
+import type { Failure } from '@halley/model'
 import type { AskLeader } from '../backup/ask.ts'
 import { type OrderedParts, orderedApi } from './ordered.ts'
 

@@ -1,8 +1,8 @@
 // How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
 
+import type { AnswerTo, Question } from '@halley/cores'
 import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
-import type { AnswerTo, Question } from '@halley/request-path'
 
 /** Asks a group's leader. A failure is returned, not thrown. */
 export type AskLeader = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked> | Failure>

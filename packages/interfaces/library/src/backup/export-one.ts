@@ -1,7 +1,8 @@
 // Exports one always-writable object, from the nodes that an inspection finds it at.
+
+import type { Collected, Collection } from '@halley/cores'
 import { type Client, type ExportPage, exportPage } from '@halley/local-client'
 import { type Millis, parseKey } from '@halley/model'
-import type { Collected, Collection } from '@halley/request-path'
 
 export async function exportOne(
   client: Client,

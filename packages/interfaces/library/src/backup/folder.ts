@@ -3,6 +3,7 @@
 
 import { type NewerClass, newerClasses } from '@halley/classes'
 import { wallMs } from '@halley/clock'
+import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/cores'
 import {
   checkedAsync,
   type ExportedObject,
@@ -27,7 +28,6 @@ import {
   type ObjectRecord
 } from '@halley/model'
 import { withoutTable } from '@halley/objects'
-import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/request-path'
 import {
   type Change,
   type Entry,

@@ -1,8 +1,8 @@
 // Finds the runs of workflows that an earlier release cannot be trusted to continue, for `halley downgrade`. The rules by which the sandbox runs code
 // have numbered revisions (dht/model/src/rules.ts). 0.3.0 knows only the first, and would replay any run's journal under it.
 import { changesIgnoredBefore06, classesChangedBefore06, type NewerClass } from '@halley/classes'
+import { recordsOnDisks } from '@halley/cores'
 import { decodeBoxed, getOrInsert, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES } from '@halley/model'
-import { recordsOnDisks } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import { readNote } from '../driver/disk/notes.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'

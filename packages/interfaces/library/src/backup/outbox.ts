@@ -4,6 +4,18 @@
 // A send of the kind `request` is a workflow's `fetch`, and a dead letter is a send that has failed. The `envelope` is a send's metadata. Its `allowance` is
 // how many further sends it may cause. `born` names the sender's incarnation, and stays empty here, because the importing leader fills it in.
 
+import {
+  answered,
+  answerTo,
+  type DeadLetter,
+  type DeadLettersPage,
+  groupOf,
+  PAGE_SENDS,
+  type Recorded,
+  type SavedSend,
+  type SendsPage,
+  sendError
+} from '@halley/cores'
 import { checked, type ExportedSend, invalidRequest, isWhole } from '@halley/local-client'
 import {
   decodeValue,
@@ -28,18 +40,6 @@ import {
   type WebhookContent
 } from '@halley/model'
 import { sendsOf } from '@halley/objects'
-import {
-  answered,
-  answerTo,
-  type DeadLetter,
-  type DeadLettersPage,
-  groupOf,
-  PAGE_SENDS,
-  type Recorded,
-  type SavedSend,
-  type SendsPage,
-  sendError
-} from '@halley/request-path'
 import { type Ask, askEachGroup } from './ask.ts'
 
 /** Prefixes the id of a failed send in an export, so that earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */

@@ -15,6 +15,7 @@ import {
   spanOfRows,
   storedConnection
 } from '@halley/class-model'
+import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/cores'
 import type { ListedRows, RowsOptions } from '@halley/local-client'
 import {
   checked,
@@ -38,7 +39,6 @@ import {
   sha256,
   type Value
 } from '@halley/model'
-import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/request-path'
 import type { Ask } from './ask.ts'
 
 /** @throws HalleyError NOT_FOUND, REQUEST_INVALID */

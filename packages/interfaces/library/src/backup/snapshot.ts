@@ -5,8 +5,8 @@
 // The same question to the groups also pauses them for an import (the step `importing`), and raises their revisions.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
+import type { GroupView, Query } from '@halley/cores'
 import { HalleyError, invalidRequest, isWhole } from '@halley/local-client'
-import type { GroupView, Query } from '@halley/request-path'
 import { type Ask, askEachGroup } from './ask.ts'
 
 export interface CutOptions {

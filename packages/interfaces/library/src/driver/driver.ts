@@ -1,5 +1,5 @@
 // The driver connects the cores to the real world. The cores are deterministic state machines without I/O, joined in the `Node` of
-// packages/dht/request-path; the simulator runs them as well. They take an input, such as a message, and return effects, such as "store this
+// packages/interfaces/cores; the simulator runs them as well. They take an input, such as a message, and return effects, such as "store this
 // copy". The driver executes the effects, and feeds the results back as inputs. It decides nothing.
 //
 // Start reading at `feed`, `#run` and `#execute`. Effects that need more than a line are in disk/, handlers/, cluster/ and webhooks/. A "turn" is
@@ -7,6 +7,15 @@
 
 import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { guarded, LoadMeter, steadyMs, wallMs } from '@halley/clock'
+import {
+  type ClientInput,
+  type Effect,
+  type FinishedInput,
+  type Input,
+  InputQueue,
+  undeliverable,
+  type WatchCursor
+} from '@halley/cores'
 import { type RequestName, STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
 import {
   bareKey,
@@ -30,15 +39,6 @@ import {
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
 import type { Failed, Invocation } from '@halley/objects'
-import {
-  type ClientInput,
-  type Effect,
-  type FinishedInput,
-  type Input,
-  InputQueue,
-  undeliverable,
-  type WatchCursor
-} from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 import { faultLog, nameLog } from '../health/peer-faults.ts'

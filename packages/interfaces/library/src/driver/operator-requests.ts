@@ -1,8 +1,6 @@
 // Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The cores have no promises. So each
 // request is fed to them with a number, and the effect that later answers it resolves its promise here.
 
-import { errorOf, HalleyError } from '@halley/local-client'
-import { defined, type Failure } from '@halley/model'
 import type {
   AnswerTo,
   Collected,
@@ -12,7 +10,9 @@ import type {
   GroupView,
   Input,
   Question
-} from '@halley/request-path'
+} from '@halley/cores'
+import { errorOf, HalleyError } from '@halley/local-client'
+import { defined, type Failure } from '@halley/model'
 
 /** The effects that answer a request by its number. */
 type Answer = Extract<Effect, { type: `operator.${string}` | 'membership.departed' }>

@@ -2,8 +2,8 @@
 // finding the class of a message's receiver. Each function returns the result as an input for the cores.
 
 import type { NodeClasses } from '@halley/classes'
+import type { Effect, Input } from '@halley/cores'
 import { bareKey } from '@halley/model'
-import type { Effect, Input } from '@halley/request-path'
 import type { Poster } from './webhooks/poster.ts'
 
 export async function postWebhook(

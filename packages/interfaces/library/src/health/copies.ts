@@ -3,8 +3,9 @@
 //
 // A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys were listed one by one. `unknown` is the share of the
 // keys that could not be compared, from 0 to 1. `lacking` names the live homes that lack copies, and `lacksHomes` says that some copies have no live home.
+
+import type { CopyCount } from '@halley/cores'
 import { defined, MAX_NAMED, type Millis, showDuration } from '@halley/model'
-import type { CopyCount } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
 import { type HealthClock, MACHINE_CLOCK } from './health-clock.ts'

@@ -2,9 +2,9 @@
 // nodes join and leave, and when copies are repaired. It takes snapshots of the node, and logs what has changed. A
 // lasting condition is logged when it begins and when it is over, and in between only if it spreads to another node (condition.ts).
 
-import { COUNTERS, type CounterName, TROUBLE } from '@halley/local-client'
 import { defined, type Millis, showDuration } from '@halley/model'
 import { DebouncedCondition } from './condition.ts'
+import { COUNTERS, type CounterName, TROUBLE } from './counters.ts'
 import { adviceOnDisks, adviceOnDown, countUp, nodesAre, quorumShortage } from './diagnosis.ts'
 import type { Finding } from './findings.ts'
 import { DOWN_MS, LASTING_PROBLEMS, type LastingProblem, type LoggedFinding } from './lasting-problems.ts'

@@ -5,8 +5,9 @@
 // majority only when nodes go. So the node polls when a peer has come or gone, and repeats that while some group does not serve.
 //
 // A poll asks up to twenty nodes, and all nodes see the same peer go. So among many nodes, a change starts a poll only if it can have cost a majority.
+
+import { failuresSurvived, type GroupView } from '@halley/cores'
 import type { Millis } from '@halley/model'
-import { failuresSurvived, type GroupView } from '@halley/request-path'
 import type { GroupCounts } from '../api/api.ts'
 import { FEW_PEERS } from './copies.ts'
 import type { Snapshot } from './snapshot.ts'

@@ -1,7 +1,7 @@
 // Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
 
+import type { GroupMember, GroupView } from '@halley/cores'
 import { defined, someOf } from '@halley/model'
-import type { GroupMember, GroupView } from '@halley/request-path'
 import type { Finding } from './findings.ts'
 
 export interface GroupsVerdict {

@@ -7,10 +7,10 @@
 // `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
 // Every report is derived from a list of findings (findings.ts).
 import type { LoadMeter } from '@halley/clock'
+import type { GroupView, Node } from '@halley/cores'
 import { type Counters, HalleyError } from '@halley/local-client'
 import { defined, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
-import type { GroupView, Node } from '@halley/request-path'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness, Status } from '../api/api.ts'
 import type { AddressBook } from '../driver/disk/address-book.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'

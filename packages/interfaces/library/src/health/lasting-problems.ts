@@ -1,8 +1,8 @@
 // The problems that a snapshot of the node shows. One entry in LASTING_PROBLEMS puts a kind into the log, the status, `halley health` and the
 // console, and with `unready` into the probes. Each report looks at a fresh snapshot, so a problem ends with its cause.
 import { wallMs } from '@halley/clock'
+import { describeWait } from '@halley/cores'
 import { type Millis, showDuration } from '@halley/model'
-import { describeWait } from '@halley/request-path'
 import { copiesText } from './copies.ts'
 import { adviceOnDisks, downOf, quorumShortage, RAISE_DESCRIPTORS, remedyOf } from './diagnosis.ts'
 import { effectsOf, type Finding } from './findings.ts'

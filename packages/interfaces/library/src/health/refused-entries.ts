@@ -1,6 +1,7 @@
 // Logs the entries of owned keys that the node refuses (packages/dht/replication/src/owned).
+
+import type { Effect } from '@halley/cores'
 import { LruMap, signedKey, TokenBucket } from '@halley/model'
-import type { Effect } from '@halley/request-path'
 import type { UntimedEvent } from './event-monitor.ts'
 
 type Refusal = Extract<Effect, { readonly type: 'owned.refused' }>

@@ -8,6 +8,7 @@
 // whose input has caused it, and an answer to the request whose effect it answers. If requests wait for each other at a busy object, one
 // may get the lines of another. The message `traced` goes just before an RPC, has the same id, and names its request.
 
+import type { Input } from '@halley/cores'
 import type { RequestName } from '@halley/local-client'
 import {
   bareKey,
@@ -21,7 +22,6 @@ import {
   type Rate,
   TokenBucket
 } from '@halley/model'
-import type { Input } from '@halley/request-path'
 import { steadyNow } from '../driver/clock.ts'
 import type { UntimedEvent } from './event-monitor.ts'
 

@@ -1,6 +1,7 @@
 // What the health checks know of a node at one moment. health.ts takes a snapshot, and the other files here read it.
+
+import type { MissingHomes, Symptom } from '@halley/cores'
 import type { Millis, Quorum } from '@halley/model'
-import type { MissingHomes, Symptom } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import type { DiskRefusal } from './disk-health.ts'
 

@@ -1,7 +1,8 @@
 // This node's version of Halley, and a summary of the versions that its peers run, for `halley status`. Besides its version, each node
 // announces the highest protocol level ("form") that it can read (dht/model/src/peer-version.ts).
+
+import type { PeerVersions } from '@halley/cores'
 import { ownPeerVersion } from '@halley/model'
-import type { PeerVersions } from '@halley/request-path'
 
 import manifest from '../../package.json' with { type: 'json' }
 import type { ProgramsView } from '../api/api.ts'

@@ -9,6 +9,7 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'
 import { guarded, onDemand, steadyMs, wallMs } from '@halley/clock'
+import { type Input, Node, type NodeOptions, Proofs } from '@halley/cores'
 import { Client, Logs, Operators, publicError } from '@halley/local-client'
 import {
   actorOfStart,
@@ -30,7 +31,6 @@ import {
 } from '@halley/model'
 import { createLibp2pNetwork, type Libp2pNetworkOptions, type Network } from '@halley/network'
 import { lacksDescriptors } from '@halley/network/machine'
-import { type Input, Node, type NodeOptions, Proofs } from '@halley/request-path'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
 import { orderedApi } from '../api/ordered.ts'

@@ -1,5 +1,6 @@
 // The options of createNode, and their checks. Most come from the table in `@halley/model`; those without a flag are declared here.
 
+import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/cores'
 import { HalleyError, type LogLine } from '@halley/local-client'
 import {
   LIMIT_OPTIONS,
@@ -25,7 +26,6 @@ import {
   type TransportFactory,
   webSocketOf
 } from '@halley/network'
-import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/request-path'
 import type { DestinationOptions } from '../driver/webhooks/destinations.ts'
 import type { LogEvent } from '../health/event-monitor.ts'
 import type { DeclaredOptions } from './declared-options.ts'

@@ -6,6 +6,7 @@
 // 2. A node that confirms that it keeps a copy for a home has written the hint to its disk.
 // 3. Copies are kept for homes of the key only.
 
+import { Ring } from '@halley/cores'
 import {
   type Actor,
   compareMembers,
@@ -17,7 +18,6 @@ import {
   type ObjectRecord,
   type VersionVector
 } from '@halley/model'
-import { Ring } from '@halley/request-path'
 import { DefaultMap } from '../default-map.ts'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { type ClockOptions, readingOf } from '../world/clock.ts'

@@ -1,7 +1,8 @@
 // A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a simulated run. They are the nodes nearest to
 // the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
+
+import { Ring } from '@halley/cores'
 import { getOrInsert, type Key, type NodeId } from '@halley/model'
-import { Ring } from '@halley/request-path'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { Story } from './story.ts'

@@ -1,5 +1,5 @@
 // Checks that simulated nodes send no more messages than their requests need, and are nearly silent while nothing is asked.
-import { isGossip } from '@halley/request-path'
+import { isGossip } from '@halley/cores'
 import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { PROGRAMS } from '../world/programs.ts'
 import type { Checker } from './story.ts'

@@ -8,6 +8,8 @@
 //   transplant   the record of another key
 //   intrude      an entry that it has signed itself, and that no rules permit
 //   vouch        claims to be a home that has every copy, or that has never seen one, so that others drop theirs
+
+import { type Effect, Node, type NodeInit } from '@halley/cores'
 import {
   createPrng,
   decodeEntries,
@@ -22,7 +24,6 @@ import {
   ownedRecord,
   signedKey
 } from '@halley/model'
-import { type Effect, Node, type NodeInit } from '@halley/request-path'
 import type { Lie, Plan } from '../plan/plan.ts'
 import type { Build, NodeLike } from '../world/host.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'

@@ -2,8 +2,9 @@
 // that hold the object? For comparison, in Kad (eMule's DHT) 18 % of the replicas were where lookups searched.
 //
 // Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The objects are put once, at the beginning.
+
+import { NODE_DEFAULTS } from '@halley/cores'
 import { type ClientResponse, encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import type { TraceEvent } from '../world/trace.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 

@@ -1,7 +1,8 @@
 // Measures how ordered objects spread over a cluster: how many groups its busiest node leads and holds, and how many messages that node
 // handles while clients write to random objects through all nodes. Then nodes join, to see how many groups move, and that they come to rest.
+
+import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/cores'
 import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
-import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/request-path'
 import { exactly } from '../world/latency.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 

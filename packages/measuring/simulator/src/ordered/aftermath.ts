@@ -6,8 +6,9 @@
 //
 // `harms` lists a node once for each time that it has lost data. A group's margin is the number of failures that it survives (margins.ts). A lost group is
 // recovered only if more nodes were harmed than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
+
+import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/cores'
 import { createPrng, isOrdered, type Millis, type NodeId, type Prng, REPLICAS } from '@halley/model'
-import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { ClientStep, Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'

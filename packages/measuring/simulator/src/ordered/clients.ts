@@ -4,6 +4,7 @@
 // A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes, and each object holds a list of tags, its `items`. A step
 // that is `knowing` sends the context that the client last saw, and one that is `matching` makes that context a condition.
 
+import { groupOf } from '@halley/cores'
 import {
   bareKey,
   type ClientRequest,
@@ -23,7 +24,6 @@ import {
   sha256,
   type VersionVector
 } from '@halley/model'
-import { groupOf } from '@halley/request-path'
 import type { ClientPlan, ClientStep, Plan } from '../plan/plan.ts'
 import { PlannedClient } from '../run/clients.ts'
 import { CLASS, sourceOf } from '../world/programs.ts'

@@ -2,8 +2,8 @@
 // own seeds. They are short, with few Raft groups, and with limits so small that snapshots and membership changes happen within seconds.
 // ../plan/plan.ts explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run nothing goes wrong.
 
+import type { NodeOptions } from '@halley/cores'
 import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
-import type { NodeOptions } from '@halley/request-path'
 import { vary, withRenamedKeys } from '../plan/draw/variations.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'

@@ -4,8 +4,9 @@
 // The eavesdropper checks Raft's safety from the nodes' messages, and tells `takeAim` when a fault would hurt most, as just after an election. Workloads
 // run beside the clients, and check one feature each: the bank sends, the league indexes, and the signups unique indexes. No group may shrink without a loss,
 // and after the faults every group must serve and follow the placement.
+
+import { groupOf } from '@halley/cores'
 import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
-import { groupOf } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { beginWatching } from '../run/clients.ts'

@@ -2,6 +2,7 @@
 // faults strike, and checks their outcome when the faults have healed.
 
 import { type IndexDefinition, indexId } from '@halley/class-model'
+import type { IndexCatalog } from '@halley/cores'
 import {
   type ClientRequest,
   type ClientResponse,
@@ -10,7 +11,6 @@ import {
   type NodeId,
   type Prng
 } from '@halley/model'
-import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'

@@ -14,8 +14,9 @@
 //     @19473 die node=n2                        milliseconds since the clients began
 //
 // Keys are percent-encoded. Empty lines are ignored, and so is everything after a #.
+
+import type { NodeOptions } from '@halley/cores'
 import type { Mutable } from '@halley/model'
-import type { NodeOptions } from '@halley/request-path'
 import { type ClockOptions, TRUE_CLOCK } from '../world/clock.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/options.ts'
 import type { ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'

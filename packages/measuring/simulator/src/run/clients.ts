@@ -1,5 +1,7 @@
 // Simulated clients. Most send a request, wait for the answer, pause, and send the next one. Each put writes a text that no other put
 // writes (check/tags.ts), so that the checkers can follow it. Others watch an object.
+
+import type { WatchCursor } from '@halley/cores'
 import {
   type ClientRequest,
   type ClientResponse,
@@ -11,7 +13,6 @@ import {
   type PutRequest,
   type VersionVector
 } from '@halley/model'
-import type { WatchCursor } from '@halley/request-path'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, PASSWORD, REHEARSED, sourceOf } from '../world/programs.ts'

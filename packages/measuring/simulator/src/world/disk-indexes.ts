@@ -1,6 +1,8 @@
 // The two indexes that a simulated disk keeps beside its copies, in the order in which packages/dht/storage keeps them: the keys by replica
 // count (N) and position in the key space, for anti-entropy, and the timers by the time when they are due. A node reads both in pages. Each
 // entry is encoded and decoded as on a real disk.
+
+import type { Effect, Input } from '@halley/cores'
 import {
   compareBits64,
   compareTimerEntries,
@@ -17,7 +19,6 @@ import {
   type TimerEntry,
   timerEntryKey
 } from '@halley/model'
-import type { Effect, Input } from '@halley/request-path'
 
 type Listing = Extract<Effect, { type: 'storage.list' }>['listing']
 type KeyPage = Extract<Input, { type: 'storage.listed' }>['page']

@@ -6,7 +6,7 @@
 //    tears batches may also leave the first stores of one.
 //
 // Faults make the disk slow, hung, full or broken, and damage copies.
-import type { Cancel, Key, Membership, Millis, NodeId, Prng } from '@halley/model'
+
 import {
   type Effect,
   type Input,
@@ -14,7 +14,8 @@ import {
   type StoredSources,
   type StoredVersions,
   withoutMembers
-} from '@halley/request-path'
+} from '@halley/cores'
+import type { Cancel, Key, Membership, Millis, NodeId, Prng } from '@halley/model'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { Hang } from './hang.ts'

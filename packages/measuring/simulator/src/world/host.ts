@@ -4,15 +4,6 @@
 // While the node is stalled, as by swapping or garbage collection, its inputs wait. They also wait for the CPU, if the machine has one (cpu.ts).
 
 import {
-  type Actor,
-  actorOfStart,
-  type Coordinate,
-  type Deadline,
-  type IndexEntry,
-  type Millis,
-  type NodeId
-} from '@halley/model'
-import {
   type ClientInput,
   type CreationFacts,
   type Effect,
@@ -24,7 +15,16 @@ import {
   type PeerVersions,
   type RingStart,
   type Way
-} from '@halley/request-path'
+} from '@halley/cores'
+import {
+  type Actor,
+  actorOfStart,
+  type Coordinate,
+  type Deadline,
+  type IndexEntry,
+  type Millis,
+  type NodeId
+} from '@halley/model'
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Cpu } from './cpu.ts'

@@ -4,6 +4,7 @@
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
 
 import type { RowTransaction } from '@halley/class-model'
+import type { Effect, Input } from '@halley/cores'
 import {
   decodeValue,
   encodeValue,
@@ -14,7 +15,6 @@ import {
   type Tick,
   type Value
 } from '@halley/model'
-import type { Effect, Input } from '@halley/request-path'
 import { EPOCH_MS } from './clock.ts'
 import { diaryHandlers } from './diary.ts'
 

@@ -4,6 +4,7 @@
 // as long as a handler would take. packages/measuring/testing puts the real sandbox in its place.
 
 import { RowTransaction } from '@halley/class-model'
+import type { Effect } from '@halley/cores'
 import {
   ChangedAttachments,
   decodeValue,
@@ -15,7 +16,6 @@ import {
   type Prng,
   type Value
 } from '@halley/model'
-import type { Effect } from '@halley/request-path'
 import { ORDERED_PROGRAMS } from '../ordered/programs.ts'
 import type { Agenda } from './agenda.ts'
 import type { Host } from './host.ts'

@@ -1,7 +1,8 @@
 // Signs the requests of simulated users. A proof, the JWT with which a user signs a request, has the real format (dht/request-path/src/request/proofs.ts).
 // But a hash stands in for the signature: the simulator tests what the cores do with a proof, not the cryptography.
+
+import { proofOf, type Verdict, type Verifier } from '@halley/cores'
 import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
-import { proofOf, type Verdict, type Verifier } from '@halley/request-path'
 
 const CLUSTER = 'simulated'
 

@@ -12,6 +12,20 @@
 //   outside      answers the webhooks, HTTP requests and class lookups of ordered objects
 
 import {
+  type ClassResult,
+  type CreationFacts,
+  type Effect,
+  type GroupView,
+  type Input,
+  membersOn,
+  Node,
+  type NodeOptions,
+  type ResponseEvent,
+  type RingStart,
+  ringStatusOf,
+  type WatchCursor
+} from '@halley/cores'
+import {
   type ClientRequest,
   type ClientResponse,
   createPrng,
@@ -26,20 +40,6 @@ import {
   type Prng,
   sha256
 } from '@halley/model'
-import {
-  type ClassResult,
-  type CreationFacts,
-  type Effect,
-  type GroupView,
-  type Input,
-  membersOn,
-  Node,
-  type NodeOptions,
-  type ResponseEvent,
-  type RingStart,
-  ringStatusOf,
-  type WatchCursor
-} from '@halley/request-path'
 import { DefaultMap } from '../default-map.ts'
 import { Agenda } from './agenda.ts'
 import { withCaches } from './caches.ts'

@@ -1,6 +1,6 @@
 // Faults that are planted into the packages under test. Each replaces one piece of their source. The simulator has to catch every fault
 // within 1,000 seeds.
-import type { Way } from '@halley/request-path'
+import type { Way } from '@halley/cores'
 
 export interface Mutation {
   /** The way of a request that the fault lies on, if it lies on only one. */
@@ -557,7 +557,7 @@ const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'leaves the ring without handing over its copies',
     caughtBy: 'checked-while-a-home-was-ahead.txt',
-    file: 'dht/request-path/src/node.ts',
+    file: 'interfaces/cores/src/node.ts',
     find: 'this.#replication.vacate(this.#now) + this.#objects.size',
     replace: '0'
   },

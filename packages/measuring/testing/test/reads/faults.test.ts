@@ -20,7 +20,7 @@ for (const seed of [1, 2, 3, 4, 5, 6])
 const PLANTED = [
   {
     what: 'reuses the response to a read for half a second',
-    file: 'dht/request-path/src/ordered.ts',
+    file: 'interfaces/cores/src/ordered.ts',
     find: 'read.id, response, now())',
     replace: 'read.id, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response), now())',
     caught: /a stale read/,

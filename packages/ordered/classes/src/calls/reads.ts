@@ -36,7 +36,7 @@ export class InstanceReads {
     this.#catalog = catalog
   }
 
-  /** For a query function. The reads of a method begin at its leader (dht/request-path/src/ordered.ts). */
+  /** For a query function. The reads of a method begin at its leader (interfaces/cores/src/ordered.ts). */
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
     const found = await receiverOf(this.#catalog, read.key)
     if ('code' in found) return { ok: false, failure: found }

@@ -28,7 +28,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { type ClassGuard, hasMigrations } from '@halley/objects'
-import type { ClassResult, QueryLetter } from '@halley/request-path'
+import type { ClassResult, QueryLetter } from '@halley/order'
 import { Calls } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
 import { receiverOf } from '../calls/reads.ts'

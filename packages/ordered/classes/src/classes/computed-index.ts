@@ -7,7 +7,7 @@
 // node keeps listing in the background. It remembers each instance's entries, so only the first listing has to upgrade them all.
 import { isInSpan } from '@halley/class-model'
 import type { Attachment } from '@halley/model'
-import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import type { IndexAnswer, IndexQuestion } from '@halley/order'
 import { type ClassParts, type ScannedPage, scan } from './parts.ts'
 import type { Misfit, Verdict } from './shape-checks.ts'
 import { LARGE_CLASS } from './shapes.ts'

@@ -28,7 +28,7 @@ import {
 } from '@halley/class-model'
 import { checked, HalleyError } from '@halley/local-client'
 import type { Attachment, Span, Value } from '@halley/model'
-import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import type { IndexAnswer, IndexQuestion } from '@halley/order'
 import type { Correction } from './computed-index.ts'
 import { type Borders, bordersOf, cursorsIn, isSealed, plainCursor, sealedCursor } from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'

@@ -16,7 +16,7 @@ import {
 } from '@halley/class-model'
 import { checked } from '@halley/local-client'
 import { keyText, type Span } from '@halley/model'
-import type { IndexAnswer } from '@halley/request-path'
+import type { IndexAnswer } from '@halley/order'
 import type { Correction, Obstacle } from './computed-index.ts'
 import type { Variant } from './index-variants.ts'
 import { askGroups, type ClassParts } from './parts.ts'

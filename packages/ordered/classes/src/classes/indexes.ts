@@ -22,7 +22,7 @@ import {
 } from '@halley/class-model'
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, getOrInsert, isPlainObject, meaningOf, parseClassName } from '@halley/model'
-import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
+import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/order'
 import type { VersionView } from './api.ts'
 import { type Catalog, usable } from './catalog.ts'
 import { type Correction, corrected, type Obstacle } from './computed-index.ts'

@@ -11,7 +11,7 @@ import {
 } from '@halley/local-client'
 import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
 import type { Invocation, ObjectsOptions, Outcome, Resumption, Waiting } from '@halley/objects'
-import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/request-path'
+import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/order'
 import type { Tally } from '../activity/tally.ts'
 
 export interface ClassParts {

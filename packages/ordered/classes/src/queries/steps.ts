@@ -11,7 +11,7 @@ import {
   type Value
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import type { ClassResult, QueryLetter } from '@halley/request-path'
+import type { ClassResult, QueryLetter } from '@halley/order'
 import type { Queries } from './queries.ts'
 
 export async function answerStep(

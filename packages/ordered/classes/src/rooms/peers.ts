@@ -10,7 +10,7 @@ import {
   type Value,
   withinSize
 } from '@halley/model'
-import type { RoomPeers } from '@halley/request-path'
+import type { RoomPeers } from '@halley/order'
 
 type Update = RoomUpdate & { type: 'peers' }
 

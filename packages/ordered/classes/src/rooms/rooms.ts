@@ -21,7 +21,7 @@ import {
   TokenBucket
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import { groupOf } from '@halley/request-path'
+import { groupOf } from '@halley/order'
 import { usable } from '../classes/catalog.ts'
 import { Access, type Grounds } from './access.ts'
 import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'

@@ -19,7 +19,7 @@ import {
   type RoomPage,
   type RoomQuery,
   type RoomResult
-} from '@halley/request-path'
+} from '@halley/order'
 import { type Connection, MISSED, type OwnReason, type Upstream } from './connection.ts'
 import type { RoomParts } from './parts.ts'
 import { Peers, readValue } from './peers.ts'

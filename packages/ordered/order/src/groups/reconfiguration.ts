@@ -16,11 +16,13 @@
 //   misfit    a node whose settings differ from those of most nodes, so that its N cannot be trusted
 //   stalled   a node whose disk hangs, or whose sandbox does not answer. It keeps its vote, but leads only if no other can
 //   lost      a member whose state is gone, as its node reports with `vacant`
+
+import type { StalledPart } from '@halley/model'
 import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
-import type { GroupParts, StalledPart } from '../shared-parts.ts'
+import type { GroupParts } from '../shared-parts.ts'
 import type { PeerAllowances } from './allowances.ts'
 import { type Assignment, mayHaveOutsider } from './assignment.ts'
 import { isSlow } from './round-trips.ts'

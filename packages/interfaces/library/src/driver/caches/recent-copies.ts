@@ -3,8 +3,9 @@
 //
 // The cache holds only what is durable: a write takes its copy out, and puts the new one in when it is on the disk. Disk corruption is found by
 // reads that bypass the cache (`load` with `fresh`, in disk/disk.ts).
+
+import type { Input } from '@halley/cores'
 import { type Key, LruMap, unshared } from '@halley/model'
-import type { Input } from '@halley/request-path'
 import { perStorage } from '../disk/per-storage.ts'
 
 export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']

@@ -2,6 +2,7 @@
 // cluster. The id is stored as a note, a named text in the database.
 
 import { setTimeout } from 'node:timers/promises'
+import { type CreationFacts, type Input, type NodeOptions, ringStatusOf } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import {
   decodeMessage,
@@ -19,7 +20,6 @@ import {
   MAX_SECRETS,
   type StoredCluster
 } from '@halley/network'
-import { type CreationFacts, type Input, type NodeOptions, ringStatusOf } from '@halley/request-path'
 import { type Storage, StorageError } from '@halley/storage'
 import type { DiskHealth } from '../../health/disk-health.ts'
 import type { UntimedEvent } from '../../health/event-monitor.ts'

@@ -1,9 +1,9 @@
 // Helpers for a node that places keys in the overlay. They tell the cores who the node's neighbours are, and word the log's lines about probation
 // and about handing over copies. packages/dht/membership/src/overlay/standing.ts makes the decisions.
 import { onDemand } from '@halley/clock'
+import type { Input } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import type { Network } from '@halley/network'
-import type { Input } from '@halley/request-path'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
 /** The changes of the neighbours within this time are reported together. */

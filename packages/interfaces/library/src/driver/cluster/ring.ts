@@ -1,10 +1,10 @@
 // The start of a node with ring placement, in which the cluster has an explicit member list (docs/operate/ring.md). Checks that the
 // operator's options fit the stored membership.
 import { steadyMs } from '@halley/clock'
+import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import { defined, MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
 import { type Network, peerAddresses } from '@halley/network'
-import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/request-path'
 import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
 import { byNode } from '../disk/address-book.ts'
 

@@ -4,9 +4,9 @@
 //   key    "debt" · kind · name, with a separator between
 //   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see dht/objects/src/budgets/budget.ts)
 
+import type { Effect, Input } from '@halley/cores'
 import { keyBytes, keyFromBytes } from '@halley/model'
 import { DEBT_KINDS } from '@halley/objects'
-import type { Effect, Input } from '@halley/request-path'
 import type { Change, Storage } from '@halley/storage'
 import { noteChange, tryWrite } from './notes.ts'
 

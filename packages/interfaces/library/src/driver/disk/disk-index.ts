@@ -2,6 +2,7 @@
 // reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
 
 import { guarded } from '@halley/clock'
+import type { Effect, Input } from '@halley/cores'
 import { type Counters, EVERY_N } from '@halley/local-client'
 import {
   type IndexEntry,
@@ -12,7 +13,6 @@ import {
   type Key,
   readIndexEntry
 } from '@halley/model'
-import type { Effect, Input } from '@halley/request-path'
 import { type Entry, type Storage, StorageError } from '@halley/storage'
 import { perStorage } from './per-storage.ts'
 

@@ -4,8 +4,8 @@
 //
 // The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or its lack of CPU, is not taken for a fault of the disk.
 import { steadyMs } from '@halley/clock'
+import { DISK_HANGS_MS } from '@halley/cores'
 import type { Millis } from '@halley/model'
-import { DISK_HANGS_MS } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 
 export type DiskPace = 'well' | 'slow' | 'hung'

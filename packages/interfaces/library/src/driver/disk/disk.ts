@@ -1,6 +1,7 @@
 // The storage adapter: carries out the disk reads and writes that the node's state machines (the cores) request as effects, and returns
 // each result as their next input. It turns bytes into records, and exceptions into failures.
 
+import type { Effect, Input } from '@halley/cores'
 import type { Counters } from '@halley/local-client'
 import {
   decodeRecord,
@@ -20,7 +21,6 @@ import {
   readTimerEntry,
   timerEntryKey
 } from '@halley/model'
-import type { Effect, Input } from '@halley/request-path'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import { type Copy, recentCopies } from '../caches/recent-copies.ts'
 import { loadDebts } from './debts.ts'

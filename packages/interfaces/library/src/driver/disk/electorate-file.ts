@@ -1,8 +1,8 @@
 // Stores the node's electorate: the nodes whose majority has to agree before the cluster's Raft groups are created
 // (packages/ordered/order/src/groups/electorate.ts). It is stored so that a restart does not make the node forget those that it cannot reach.
 
+import { type Electorate, nextElectorate } from '@halley/cores'
 import type { PeerView } from '@halley/network'
-import { type Electorate, nextElectorate } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import { type NoteWriter, noteWriter, readJsonNote, writeNote } from './notes.ts'
 

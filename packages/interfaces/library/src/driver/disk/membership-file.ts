@@ -1,8 +1,8 @@
 // Persists the member list of a cluster with ring placement, so that a restarted node is a member before it has met others, and a node that
 // has left the ring stays out after a crash.
 
+import type { Input } from '@halley/cores'
 import { decodeMembership, encodeMembership, keyBytes, type Membership, ModelError } from '@halley/model'
-import type { Input } from '@halley/request-path'
 import { type Storage, StorageError } from '@halley/storage'
 import { noteChange, tryWrite } from './notes.ts'
 

@@ -8,7 +8,7 @@ import {
   type OrderDisk,
   toLegacyChange,
   withoutMembers
-} from '@halley/request-path'
+} from '@halley/cores'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 import { diskForm } from './disk-form.ts'

@@ -7,6 +7,8 @@
 //
 // These entries change in the same batch as the copy, so no crash leaves a copy without its source. There is an entry for each use instead of a
 // counter, because a full disk may refuse one batch and accept the next. A replica stores only one change of a key at a time.
+
+import type { StoredSources } from '@halley/cores'
 import {
   type Code,
   CountMap,
@@ -21,7 +23,6 @@ import {
   withoutSources,
   withSources
 } from '@halley/model'
-import type { StoredSources } from '@halley/request-path'
 import { type Change, SHARED_CODE_MARK, type Storage, StorageError } from '@halley/storage'
 import { diskForm } from './disk-form.ts'
 import { ifReadable, noteChange } from './notes.ts'

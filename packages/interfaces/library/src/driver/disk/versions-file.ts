@@ -1,8 +1,8 @@
 // Stores which release of Halley each member of the cluster runs (packages/dht/membership/src/peers/versions.ts). A restarted node then knows
 // which formats the members that are down can read. Earlier releases of Halley never read this entry.
 
+import type { StoredVersions } from '@halley/cores'
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
-import type { StoredVersions } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import { ifReadable, type NoteWriter, noteWriter, readNote, writeNote } from './notes.ts'
 

@@ -12,6 +12,7 @@
 import { RowTransaction } from '@halley/class-model'
 import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
+import type { Effect, FinishedInput, Node } from '@halley/cores'
 import { type Counters, countInvocation, type Logs, namedFailure, type Operators } from '@halley/local-client'
 import {
   type Attachments,
@@ -55,7 +56,6 @@ import {
   type Waiting,
   willBeRerun
 } from '@halley/objects'
-import type { Effect, FinishedInput, Node } from '@halley/request-path'
 import type {
   Action,
   Batch,

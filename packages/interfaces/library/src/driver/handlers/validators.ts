@@ -10,6 +10,7 @@
 // Slow runs take place one at a time, and get a quarter of the time while there are quick ones. Each queue is round-robin on three levels: over
 // senders, over a sender's owners, and over an owner's keys. A full queue drops a question of the sender that has the most.
 import { setImmediate } from 'node:timers/promises'
+import type { Effect, Input, Verdict } from '@halley/cores'
 import {
   boxedFromJson,
   codeLimits,
@@ -24,7 +25,6 @@ import {
   signedKey,
   type Value
 } from '@halley/model'
-import type { Effect, Input, Verdict } from '@halley/request-path'
 import type { Sandbox } from '@halley/sandbox'
 
 type Question = Extract<Effect, { readonly type: 'owned.validate' }>

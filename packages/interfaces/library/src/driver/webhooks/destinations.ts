@@ -2,6 +2,7 @@
 // them may hold a credential.
 import { readFileSync } from 'node:fs'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
+import type { NodeOptions } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import {
   baseOf,
@@ -14,7 +15,6 @@ import {
   route,
   unlessInvalid
 } from '@halley/model'
-import type { NodeOptions } from '@halley/request-path'
 import { credentialsIn, type Header } from './credentials.ts'
 import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 

@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer'
 import { lookup } from 'node:dns/promises'
 import type { ClientRequest, IncomingMessage } from 'node:http'
 import { wallMs } from '@halley/clock'
+import type { HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/cores'
 import {
   baseOf,
   checkAnswer,
@@ -18,7 +19,6 @@ import {
   unlessInvalid,
   urlOf
 } from '@halley/model'
-import type { HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/request-path'
 import type { Resolve } from './addresses.ts'
 import type { Destination, Destinations } from './destinations.ts'
 import { exchange } from './requests.ts'

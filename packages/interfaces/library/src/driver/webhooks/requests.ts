@@ -3,8 +3,8 @@
 //
 // Workflows and operators read what is reported. So it never names the destination's address, and credentials are masked in all of it.
 import type { IncomingMessage } from 'node:http'
+import type { HttpRequest, ResponseEvent } from '@halley/cores'
 import { HEADERS_BYTES, type HeaderList, type ResponseHead } from '@halley/model'
-import type { HttpRequest, ResponseEvent } from '@halley/request-path'
 import { type Mask, StreamMask } from './masking.ts'
 import { headersOf, problemOf, send, type Target } from './sending.ts'
 

@@ -2,8 +2,9 @@
 // an hour, which is longer than any run, so only the wrong clock could end them.
 //
 // In half of these plans nothing else fails, so that the strict checks of calm runs apply too.
+
+import { NODE_DEFAULTS } from '@halley/cores'
 import type { Millis, Prng } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import { steady } from '../../world/latency.ts'
 import { type ClientStep, type FaultStep, type Plan, plainKeysOf } from '../plan.ts'
 

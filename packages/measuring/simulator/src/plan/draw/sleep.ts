@@ -3,8 +3,9 @@
 // Meanwhile objects are deleted, and the other nodes purge the tombstones. When the sleeper is back, its old copies must not bring the
 // objects back. The dangerous objects are those written just before it fell asleep and deleted soon after, so a dedicated client creates
 // some.
+
+import { NODE_DEFAULTS } from '@halley/cores'
 import type { Millis, NodeId, Prng } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.ts'
 
 /** The share of plans that get sleepers, of those that allow them. */

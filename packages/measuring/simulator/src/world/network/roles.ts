@@ -4,9 +4,10 @@
 // When two nodes connect, each sends a claim: its role, and whether the network is established. A node that holds nothing claims to be a newcomer. It
 // becomes a visiting node if the answer says that the network is established, or has agreed on another quorum than its own.
 // `votes` tracks which quorum the homes agree on, `presence` which nodes are connected, and `neighbours` tells a node which others are near it.
+
+import { membersOn } from '@halley/cores'
 import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
-import { membersOn } from '@halley/request-path'
 import type { Host } from '../host.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { RoundTrip } from './overlay.ts'

@@ -17,8 +17,7 @@ import type {
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
 import type { CreationFacts, OutboxInput, Question } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
-import type { Symptom } from './stalls.ts'
-import type { WatchCursor } from './watchers.ts'
+import type { Symptom, WatchCursor } from '@halley/request-path'
 
 /** A client of this node sends a request. The driver chooses `id`. Answered by `client.respond`. */
 export interface ClientInput {

@@ -6,7 +6,7 @@ import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
 import type { AnswerTo, GroupView, OrderEffect, Question } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
-import type { WatchCursor } from './watchers.ts'
+import type { WatchCursor } from '@halley/request-path'
 
 /** A core's effects for the driver: those with a dot in their names. The node passes them on unchanged. */
 type ForWorld<CoreEffect> = Extract<CoreEffect, { readonly type: `${string}.${string}` }>

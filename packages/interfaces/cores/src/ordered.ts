@@ -33,11 +33,11 @@ import {
   type OrderedEvent
 } from '@halley/order'
 import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
+import type { Parts } from '@halley/request-path'
+import { allowancesOf } from './allowances.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
-import type { Parts } from './parts.ts'
-import { allowancesOf } from './request/declining.ts'
 
 export interface OrderedInit
   extends Pick<

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue, type Key, type Member, type Millis, type NodeId, OLDEST_PEER } from '@halley/model'
-import { actor, record } from '../../model/test/words.ts'
+import { actor, record } from '../../../dht/model/test/words.ts'
 import type { Effect } from '../src/effects.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'

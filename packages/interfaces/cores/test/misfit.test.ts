@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue } from '@halley/model'
-import { actor } from '../../model/test/words.ts'
+import { actor } from '../../../dht/model/test/words.ts'
 import type { Effect } from '../src/effects.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'

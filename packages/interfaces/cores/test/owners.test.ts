@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type ClientResponse, LEVELS, toResponseOf06 } from '@halley/model'
-import { actor } from '../../model/test/words.ts'
+import { actor } from '../../../dht/model/test/words.ts'
 import { NODE_DEFAULTS, Node } from '../src/index.ts'
 
 const ownedBy = 'B'.repeat(43)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, EMPTY_RECORD, encodeValue, OLDEST_PEER } from '@halley/model'
-import { record } from '../../model/test/words.ts'
+import { record } from '../../../dht/model/test/words.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'
 import { NODE_DEFAULTS } from '../src/options.ts'

@@ -59,25 +59,32 @@ import {
   type StorageState,
   TRUSTED_MEMBERS
 } from '@halley/replication'
-import { BackgroundEvents } from './background-events.ts'
-import { Calls } from './calls.ts'
+import {
+  answerPermission,
+  BackgroundEvents,
+  Calls,
+  Coordinator,
+  digestOfLimits,
+  Intake,
+  KeyHints,
+  NO_SOURCES,
+  Origin,
+  type Parts,
+  type PermissionLink,
+  Proofs,
+  refusedWatch,
+  SourceExchange,
+  Stalls,
+  type StoredSources,
+  type Verifier,
+  Watchers,
+  type Way
+} from '@halley/request-path'
 import { INVARIANT_COUNTS, type NodeCount, ZERO_COUNTS } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
 import { isGroupName, NO_DISK, Ordered } from './ordered.ts'
-import type { Parts } from './parts.ts'
-import { Coordinator } from './request/coordinator.ts'
-import { digestOfLimits } from './request/declining.ts'
-import { Intake } from './request/intake.ts'
-import { KeyHints } from './request/key-hints.ts'
-import { Origin } from './request/origin.ts'
-import { answerPermission, type PermissionLink } from './request/permission.ts'
-import type { Way } from './request/plan.ts'
-import { Proofs, type Verifier } from './request/proofs.ts'
-import { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
-import { Stalls } from './stalls.ts'
-import { refusedWatch, Watchers } from './watchers.ts'
 
 export interface NodeInit
   extends Pick<ReplicationInit, 'self' | 'actor' | 'database' | 'boot' | 'uptime' | 'isVolatile'> {

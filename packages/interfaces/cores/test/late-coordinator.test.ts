@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientRequest, type ClientResponse, NO_USAGE } from '@halley/model'
 import { REPLICATION_DEFAULTS, Replication } from '@halley/replication'
-import { actor } from '../../model/test/words.ts'
+import { actor } from '../../../dht/model/test/words.ts'
 import { NODE_DEFAULTS, Node } from '../src/index.ts'
 import type { Input } from '../src/inputs.ts'
 
