@@ -96,7 +96,10 @@ export class Batch implements TurnBatch {
     const isUnchanged =
       rivalry === undefined && live.length === 1 && sameDot((live[0] as Sibling).dot, this.#dot)
     const isFirstRun = event === 'get' && turn.outcomes.length === 0
-    if (members[this.#at]?.turn !== turn || !isUnchanged || !isFirstRun) return void this.discard()
+    if (members[this.#at]?.turn !== turn || !isUnchanged || !isFirstRun) {
+      this.discard()
+      return undefined
+    }
     this.#counts.add('batchedInvocations')
     return members[this.#at]?.outcome
   }

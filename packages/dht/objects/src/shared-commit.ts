@@ -1,15 +1,11 @@
-// Lets the events of a busy always-writable object share one quorum write. Events that queued up behind a commit run one after the other,
-// each on the state that the one before left in memory. All their answers are held until the write is durable.
+// Combines the changes of several events of a busy always-writable object into one quorum write. The events run one after the other, each on
+// the state that the one before left in memory. turns/shared-commits.ts decides when such a write begins.
 //
-//   a turn has decided ──► others wait ──► it joins, and passes the gate on
-//            │                  └──► nobody waits, or the commit is full ──► one write ──► durable: all members are answered
-//            └──► it cannot join ──► the write begins without it, and it runs again afterwards
-//
-// A turn is one execution of an event (turn.ts), and the gate is the object's lock (mailbox.ts). A turn cannot join if it would delay the others or reveal
+// A turn is one execution of an event (turn.ts). A turn cannot join if it would delay the others or reveal
 // their changes early: it still waits for the origin's permission to write, or its handler calls the network. Deletions, imports, changes of the quorum and
 // background events are rare, and commit alone.
 //
-// Each event still makes a version with a dot of its own, although only the last may reach a disk. A shared dot would let a client that
+// Invariant: each event makes a version with an id (a dot) of its own, although only the last may reach a disk. A shared dot would let a client that
 // saw an intermediate state supersede the later ones unseen. The dots are predicted from the object's previous write, and the replica
 // refuses the commit if they would be different.
 import {
@@ -24,7 +20,8 @@ import {
   mergeToFit,
   nextDot,
   type ObjectRecord,
-  type ReadObject
+  type ReadObject,
+  sameQuorum
 } from '@halley/model'
 import type { Turn } from './turn.ts'
 
@@ -56,10 +53,11 @@ export function mayShare({ request, isAlone }: Turn): boolean {
   return request.op === 'put' && request.restored === undefined
 }
 
-/** Whether the turn's commit may become part of a shared one. @param actor that of the object's previous write at this node */
+/** Whether the turn's commit may become part of a shared one. @param actor the id under which this node last wrote the object */
 export function isShareable({ edits, quorum }: Commit, turn: Turn, actor: Actor | undefined): boolean {
-  const { n, r, w } = turn.facts?.quorum ?? {}
-  if (!mayShare(turn) || quorum.n !== n || quorum.r !== r || quorum.w !== w) return false
+  if (!mayShare(turn) || turn.facts === undefined) return false
+  if (!sameQuorum(quorum, turn.facts.quorum)) return false
+  // Without the actor, the dot of a new version cannot be predicted.
   return edits.every(({ content }) => actor !== undefined && content?.kind === 'value')
 }
 
@@ -87,8 +85,7 @@ export class SharedCommit {
 
   /** Whether the changes can go into the same write. Another coordinator may have changed the object's quorum meanwhile. */
   fits({ quorum }: Commit): boolean {
-    const { n, r, w } = this.commit.quorum
-    return quorum.n === n && quorum.r === r && quorum.w === w
+    return sameQuorum(quorum, this.commit.quorum)
   }
 
   /** What the next turn sees: the object as it was read, with the changes so far. */

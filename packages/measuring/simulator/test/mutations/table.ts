@@ -101,15 +101,15 @@ const REQUESTS: readonly Mutation[] = [
     what: 'runs an event without the changes of those that it shares a commit with',
     caughtBy: 'a-shared-commit.txt',
     file: 'dht/objects/src/objects.ts',
-    find: 'this.#gathering.get(key)?.over(stored) ?? stored',
+    find: 'this.#sharedCommits.gathering(key)?.over(stored) ?? stored',
     replace: 'stored'
   },
   {
     what: 'acknowledges the events of a shared commit that has failed',
     caughtBy: 'a-shared-commit-that-failed.txt',
-    file: 'dht/objects/src/objects.ts',
-    find: 'for (const member of failed) fail(member.turn)',
-    replace: 'for (const member of failed) this.#end(member.turn, member.response, true)'
+    file: 'dht/objects/src/turns/commits.ts',
+    find: 'for (const member of failed) this.#failWriter(member.turn, failure, mayBeVisible)',
+    replace: 'for (const member of failed) this.#parts.end(member.turn, member.response, true)'
   },
   {
     way: 'direct',
@@ -404,9 +404,9 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'carries out what was abandoned while it was paused',
     caughtBy: 'a-put-waited-through-a-pause.txt',
-    file: 'dht/objects/src/objects.ts',
-    find: '(mayPredatePause || needsPermission(',
-    replace: '(needsPermission('
+    file: 'dht/objects/src/turns/commits.ts',
+    find: 'isClientWrite && mayPredatePause',
+    replace: 'false'
   },
   {
     what: 'needs no permission to supersede what the client has not seen',
@@ -461,8 +461,8 @@ const OBJECTS: readonly Mutation[] = [
     what: 'writes although another event has changed the object since the read',
     caughtBy: 62,
     file: 'dht/objects/src/objects.ts',
-    find: 'this.#mailboxes.changes(request.key) === seenChanges',
-    replace: 'seenChanges >= 0'
+    find: 'mailboxes.changes(key) === turn.seenChanges',
+    replace: 'true'
   },
   {
     what: 'supersedes only one of the versions that it has merged',
@@ -816,7 +816,7 @@ export const BYSTANDERS: readonly Mutation[] = [
   {
     what: 'charges a refused put to the object',
     caughtBy: 'refused-again-and-again.txt',
-    file: 'dht/objects/src/objects.ts',
+    file: 'dht/objects/src/turns/accounting.ts',
     find: 'hasWritten ? spender : senderOf(turn, spender)',
     replace: 'spender'
   },
@@ -876,8 +876,8 @@ const BUDGETS: readonly Mutation[] = [
     what: 'runs the first handler of an event before it checks the budget',
     caughtBy: 'busy-home-and-a-stranger.txt',
     file: 'dht/objects/src/objects.ts',
-    find: 'outcomes.length > 0) return step',
-    replace: 'outcomes.length >= 0) return step'
+    find: 'if (isFirstHandler)',
+    replace: 'if (false)'
   },
   {
     what: 'forgets overdrafts when it restarts',
@@ -1106,12 +1106,10 @@ const ORDERED: readonly Mutation[] = [
   {
     what: 'keeps the cache of a run that it has discarded',
     caughtBy: 4,
-    file: 'dht/objects/src/objects.ts',
+    file: 'dht/objects/src/turns/handler-runs.ts',
     family: 'o',
-    find: '    this.#chains.ended(id)\n',
-    replace: `    this.#chains.ended(id)
-    this.#cacheStamps.wrote({ ...turn, outcomes: [outcome] })
-`
+    find: 'chains.ended(turn.id)',
+    replace: 'chains.ended(turn.id); this.#parts.cacheStamps.wrote({ ...turn, outcomes: [outcome] })'
   },
   {
     what: 'leaves rows out of a snapshot',
