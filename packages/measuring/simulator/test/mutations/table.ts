@@ -1232,8 +1232,8 @@ export const OPEN_NETWORK: readonly Mutation[] = [
   {
     what: 'takes homes that have crashed for replaced',
     caughtBy: 'a key stays taken while all its homes are down',
-    file: 'dht/replication/src/repair/outages.ts',
-    find: "this.#left.get(word) ? 'replaced' : 'missing'",
+    file: 'dht/replication/src/repair/outages/view.ts',
+    find: "handedOver.get(word) ? 'replaced' : 'missing'",
     replace: "'replaced'"
   },
   {
