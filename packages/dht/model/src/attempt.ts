@@ -5,15 +5,8 @@ import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import { toLegacyRequest } from './legacy/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
-import type {
-  Attempt,
-  Caller,
-  ClientRequest,
-  ClientResponse,
-  InspectRequest,
-  PutRequest,
-  Reply
-} from './request.ts'
+import type { Attempt, Caller, ClientRequest, InspectRequest, PutRequest } from './request.ts'
+import type { ClientResponse, Reply } from './response.ts'
 import { encodeMessage } from './wire/codec.ts'
 
 export function mayTakeEffect(request: ClientRequest): boolean {

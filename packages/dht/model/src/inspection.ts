@@ -1,5 +1,5 @@
 // Hides from an inspection what its caller may not see.
-import type { VersionSummary } from './request.ts'
+import type { VersionSummary } from './response.ts'
 
 type Failures = Pick<VersionSummary, 'timerFailures' | 'upgradeFailure'>
 

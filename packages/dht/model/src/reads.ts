@@ -5,7 +5,8 @@
 import type { Failure } from './failure.ts'
 import type { ClassVersion } from './instance.ts'
 import { type Key, orderedKey, sha256 } from './key.ts'
-import type { ClientResponse, GetRequest, InstanceRead, SeenRead } from './request.ts'
+import type { GetRequest } from './request.ts'
+import type { ClientResponse, InstanceRead, SeenRead } from './response.ts'
 
 export function requestOfRead({ key, payload }: InstanceRead, { version, hash }: ClassVersion): GetRequest {
   return {

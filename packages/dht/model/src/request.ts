@@ -1,26 +1,20 @@
-// The requests of clients and their responses. A request says what its caller wants, and not how nodes deliver it
-// (packages/dht/request-path/src/request/plan.ts).
+// What a client can ask of an object: a put, a get, a call, a delete or an inspection. response.ts has the answers. A request says what its
+// caller wants, and not how nodes deliver it (packages/dht/request-path/src/request/plan.ts).
 
-import type { Totals } from './attachments.ts'
 import type { Coordinate } from './coordinate.ts'
 import { ModelError } from './errors.ts'
-import type { Failure } from './failure.ts'
 import type { InstanceTerms } from './instance.ts'
 import type { Key } from './key.ts'
-import { CAPABILITY_CHARACTERS } from './limits.ts'
 import type { Login } from './login.ts'
-import type { Mail, OutboxSummary } from './mail.ts'
+import type { Mail } from './mail.ts'
 import type { ConnectionTerms } from './ordered.ts'
 import type { Quorum } from './quorum.ts'
 import type { OwnerClaim } from './record/ownership.ts'
 import type { ObjectRecord } from './record/record.ts'
-import type { Timer, TimerFailure } from './record/timer.ts'
-import type { UpgradeFailure } from './record/upgrade-failure.ts'
-import type { Dot, VersionVector } from './record/version.ts'
+import type { VersionVector } from './record/version.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 import type { Extensible } from './wire/fields.ts'
-import type { WriteWarning } from './write-warning.ts'
 
 /** A node of the network: its libp2p peer id in base58. */
 export type NodeId = string
@@ -206,174 +200,6 @@ export interface InspectRequest extends Extensible {
 
 export type ClientRequest = CallRequest | PutRequest | GetRequest | DeleteRequest | InspectRequest
 
-/** The resources that the handlers of a request have used. All numbers are 0 if no handler ran. */
-export interface Usage {
-  readonly instructions: number
-  /** The work of built-in functions, which run no bytecode. */
-  readonly steps: number
-  /** The peak, in bytes. */
-  readonly memory: number
-}
-
-export const NO_USAGE: Usage = Object.freeze({ instructions: 0, steps: 0, memory: 0 })
-
-/** One version, as a client sees it. */
-export interface Reply {
-  readonly value: EncodedValue
-  readonly dot: Dot
-  /** The handler returned nothing, but can reply later, because the request had a capability. */
-  readonly silent?: true
-  readonly ownedBy?: string
-}
-
-/** One version, as an operator sees it: without its state and its code. */
-export interface VersionSummary {
-  readonly dot: Dot
-  readonly kind: 'value' | 'tombstone'
-  readonly codeHash?: string
-  /** The node whose client put it. */
-  readonly owner?: string
-  /** The public key whose holder has deployed the code. */
-  readonly ownedBy?: string
-  /** The key that alone may deploy from now on, or `nobody`. */
-  readonly handedTo?: string
-  readonly handlers: readonly string[]
-  readonly stateBytes: number
-  /** Absent if it has no rows. */
-  readonly rows?: Totals
-  readonly timers?: readonly Timer[]
-  readonly timerFailures?: readonly TimerFailure[]
-  /** Why a concurrent deploy could not upgrade this version. It is kept, but its code does not run. */
-  readonly upgradeFailure?: UpgradeFailure
-  readonly writtenAt: Millis
-  readonly expiresAt?: Millis
-}
-
-/** The copy of one node. */
-export interface ReplicaSummary {
-  readonly node: NodeId
-  /** `home`: one of the N. `fallback`: stands in for a home that is down. `leased`: the object has chosen this node for a further copy. */
-  readonly role: 'home' | 'fallback' | 'leased'
-  /** Absent if the node did not answer. */
-  readonly versions?: readonly Dot[]
-}
-
-interface SuccessResponse {
-  readonly ok: true
-  readonly coordinator: NodeId
-  readonly context: VersionVector
-  readonly usage: Usage
-}
-
-/** A method that a method or a query function awaits of another instance (reads.ts). */
-export interface InstanceRead {
-  /** `CLASS/ID` */
-  readonly key: Key
-  /** `[method, ...arguments]` */
-  readonly payload: EncodedValue
-}
-
-export interface SeenRead extends InstanceRead {
-  /** SHA-256 of the result, or of the error. */
-  readonly digest: string
-  /** The revision of the instance that gave the result. 0 for an error. */
-  readonly revision: number
-}
-
-interface WatchedResponse {
-  /** For the watcher of a method: the other instances that the method has read. Absent if there are none. */
-  readonly reads?: readonly SeenRead[]
-}
-
-export interface GetResponse extends SuccessResponse, WatchedResponse {
-  readonly op: 'get'
-  /** One for each concurrent version. Empty if there is no object. */
-  readonly replies: readonly Reply[]
-  /** The answer to a checked get (packages/dht/request-path/src/request/plan.ts): it comes from the coordinator's own copy. */
-  readonly alone?: true
-}
-
-export interface WriteResponse extends SuccessResponse {
-  readonly op: 'put' | 'delete'
-  /** The versions that the request has made. Empty if the object decided to stay as it was. */
-  readonly dots: readonly Dot[]
-  /** For a put with a signature: whether the coordinator accepts it as an operator's. */
-  readonly signed?: boolean
-  /** What a handler gave to comet.answer. */
-  readonly value?: EncodedValue
-  /** For a put: the hash of the code that the latest version has now. Absent if it has none. */
-  readonly code?: string
-  /** For a put with code: no version has taken the code. */
-  readonly codeKept?: true
-  /** For a put with a lifetime: no version has taken it. */
-  readonly ttlIgnored?: true
-  /** For a put with code: the likely mistakes that its effect shows. */
-  readonly warnings?: readonly WriteWarning[]
-  /** For a put: all versions that are there now, if there are several. */
-  readonly concurrent?: readonly Dot[]
-}
-
-/** One budget of an object, in microseconds or in bytes. */
-export interface BudgetSummary {
-  /** What was used in about the last minute. */
-  readonly spent: number
-  /** The current allowance per minute, after any penalty. */
-  readonly allowed: number
-  /** The usual budget is divided by this number, 1 to 16. It grows when the budget is used up again and again. */
-  readonly penalty: number
-  /** In how many milliseconds handlers may run again; 0 if they may run now. */
-  readonly waitMs: Millis
-}
-
-/** How many network operations handlers may start. */
-interface OperationsSummary {
-  readonly left: number
-  /** The most that can be left. */
-  readonly allowed: number
-}
-
-/** Disk space, in bytes. */
-interface StorageSummary {
-  /** The size of the object, including its replica-local state. */
-  readonly objectBytes: number
-  /** The size of all objects of its owner. */
-  readonly ownerBytes: number
-  /** The owner's quota. */
-  readonly allowed: number
-}
-
-/** What an object and all objects of its owner have used at the node that answers. */
-export interface BudgetUsage {
-  readonly cpuMicros: BudgetSummary
-  readonly bytes: BudgetSummary
-  readonly ownerCpuMicros: BudgetSummary
-  readonly ownerBytes: BudgetSummary
-  readonly operations: OperationsSummary
-  readonly ownerOperations: OperationsSummary
-  readonly storage: StorageSummary
-}
-
-export interface InspectResponse extends SuccessResponse {
-  readonly op: 'inspect'
-  readonly versions: readonly VersionSummary[]
-  readonly replicas: readonly ReplicaSummary[]
-  readonly quorum: Quorum
-  readonly spent: BudgetUsage
-  /** For an ordered object whose messages or webhooks wait, or have failed. */
-  readonly outbox?: OutboxSummary
-}
-
-export interface FailedResponse extends WatchedResponse {
-  readonly ok: false
-  readonly failure: Failure
-}
-
-export type ClientResponse = GetResponse | WriteResponse | InspectResponse | FailedResponse
-
-export function readsOf(response: ClientResponse): readonly SeenRead[] | undefined {
-  return (response as WatchedResponse).reads
-}
-
 // ── pins ──
 
 const PIN = /^[0-9a-f]{64}$/
@@ -391,36 +217,4 @@ export function parsePin(text: unknown): string {
     'REQUEST_INVALID',
     'a pin is the SHA-256 of the code, 64 hexadecimal digits: "inspect" shows it'
   )
-}
-
-// ── capabilities ──
-//
-// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the client's node>`. That node has a table of
-// its capabilities, with the client and the object that may use each. So a capability needs no signature: it is useless without the table,
-// and nobody can guess it.
-//
-//   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80 random bits
-//   128 random bits                   from nodes of Halley's first release, which do not say until when
-//
-// The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
-
-/** Hex digits that read as "date". They mark a capability that has a deadline. */
-const DATED = 'da7e'
-
-/**
- * @param nonce 32 hex digits from a source that nobody can predict
- * @param until when the client stops waiting, in milliseconds since 1970
- */
-export function capabilityOf(node: NodeId, nonce: string, until?: Millis): string {
-  if (until === undefined) return `${nonce}.${node}`
-  const second = Math.ceil(until / 1_000)
-    .toString(16)
-    .padStart(8, '0')
-  return `${DATED}${second}${nonce.slice(DATED.length + second.length)}.${node}`
-}
-
-/** The node whose client the capability answers; undefined if the text is not a capability. */
-export function issuerOf(capability: string): NodeId | undefined {
-  if (capability.length > CAPABILITY_CHARACTERS) return undefined
-  return /^[0-9a-f]{32}\.(.+)$/s.exec(capability)?.[1]
 }

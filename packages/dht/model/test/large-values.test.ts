@@ -7,7 +7,7 @@ import type { Message } from '../src/message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
 import { applyEdits, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
-import { NO_USAGE } from '../src/request.ts'
+import { NO_USAGE } from '../src/response.ts'
 import {
   decodeMessage,
   decodeRecord,

@@ -7,7 +7,8 @@ import type { Invocation, Outcome, Succeeded } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
 import fc from 'fast-check'
 import { GetCache, MAX_RESULTS_PER_OBJECT } from '../src/driver/caches/get-cache.ts'
-import { evaluate, type NodeFacts } from '../src/driver/handlers/evaluate.ts'
+import { evaluate } from '../src/driver/handlers/evaluate.ts'
+import type { NodeFacts } from '../src/driver/handlers/node-facts.ts'
 
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())

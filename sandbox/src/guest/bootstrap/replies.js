@@ -9,7 +9,7 @@ import { time } from './host.js'
 const MAX_CALLERS = 1024
 const NEEDS_CAPABILITIES = `comet.replyAll() needs an array of at most ${MAX_CALLERS} capabilities`
 
-/** A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8 hex digits (packages/dht/model/src/request.ts). */
+/** A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8 hex digits (packages/dht/model/src/capability.ts). */
 const DATED = 'da7e'
 /** The clock skew that is allowed between two nodes. */
 const CLOCKS_MS = 60_000

@@ -1,5 +1,5 @@
 // Responses as earlier releases read them. They refuse a flag that they do not know, both in a message and in the receipt that a group has stored.
-import type { ClientResponse } from '../request.ts'
+import type { ClientResponse } from '../response.ts'
 
 /** The response without the warnings of a put, and without failed upgrades. */
 export function toResponseOf07(response: ClientResponse): ClientResponse {

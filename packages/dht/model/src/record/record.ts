@@ -1,6 +1,14 @@
 // A record is all that a replica knows of an object: a version vector, and the siblings, which are the versions that have not been
 // superseded (version.ts).
 //
+// Each write has an id, its dot: the writer (actor) and a counter. In a record, a write is in one of three states:
+//
+//   unknown      The vector does not cover its dot.
+//   current      The vector covers its dot, and a sibling has that dot.
+//   superseded   The vector covers its dot, but no sibling has it.
+//
+// Invariants: the vector covers the dot of every sibling, and the siblings are sorted by their dots.
+//
 // `merge` joins the knowledge of two records. For the clients' writes it is associative, commutative and idempotent, so replicas may receive them in
 // any order and any number of times. A version that a node has derived by itself yields to those writes (lineage.ts). When it goes may depend on
 // the order of the merges, but a version that has gone at one replica goes at all, so they still converge.
@@ -134,6 +142,8 @@ export interface Edit {
 export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   if (a === b || subsumes(a, b)) return a
   if (subsumes(b, a)) return b
+
+  // A version survives unless the other record knows it as superseded.
   const survivors = new Map<string, Sibling>()
   for (const sibling of yieldTo(a.siblings, b)) {
     if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))
@@ -143,6 +153,8 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
     if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))
       survivors.set(dotKey(sibling.dot), sibling)
   }
+
+  // `yieldTo`, `withoutOrphans` and `cancelledOut` apply the rules for derived versions, such as those of ticks (lineage.ts).
   const siblings = withoutOrphans([...survivors.values()])
   siblings.push(...cancelledOut(unknownTo(b, a.siblings), unknownTo(a, b.siblings), siblings))
   siblings.sort(bySiblingDot)
@@ -157,6 +169,7 @@ function unknownTo({ context }: ObjectRecord, versions: readonly Sibling[]): Sib
 /** Keeps a merged vector small enough to be stored and sent. */
 const SIZE_PRUNING = { keep: VECTOR_LATEST, graceMs: 0 }
 
+/** Whether `a` includes `b`, and its entries are at least as recent. */
 function subsumes(a: ObjectRecord, b: ObjectRecord): boolean {
   return includes(a, b) && descends(a.times ?? {}, b.times ?? {})
 }
@@ -202,10 +215,16 @@ export function applyEdits(
   now: Millis = 0,
   seen: ObjectRecord = record
 ): ObjectRecord {
-  let { context, siblings: kept } = record
+  let { context } = record
+  // The versions of `record` that no edit supersedes.
+  let kept = record.siblings
+  // The versions of `seen` after the edits so far, including the new ones.
   let edited = seen.siblings
+  // The actors whose entries in the vector get the time `now`, which keeps them from being pruned.
   const touched = new Set<Actor>()
+
   for (const edit of edits) {
+    // Remove the versions that the edit supersedes.
     const isNamed = ({ dot }: Sibling): boolean => includesDot(edit.supersedes, dot)
     const parents = edited.filter(isNamed)
     const writes = parents.flatMap(writesOf)
@@ -214,6 +233,8 @@ export function applyEdits(
     for (const write of writes) if (covers(context, write)) touched.add(write.actor)
     kept = kept.filter((sibling) => !isNamed(sibling))
     edited = edited.filter((sibling) => !isNamed(sibling))
+
+    // A client's edit also supersedes those writes in the versions that were derived from them.
     if (edit.derived === undefined) {
       const isSuperseded = (write: Dot): boolean =>
         includesDot(writes, write) || includesDot(edit.supersedes, write)
@@ -223,21 +244,27 @@ export function applyEdits(
       context = withDot(context, edit.receipt)
       touched.add(edit.receipt.actor)
     }
+
+    // Add the new version.
     if (edit.content === undefined) continue
     const dot = nextDot({ context, siblings: kept }, actor)
     context = withDot(context, dot)
     touched.add(actor)
-    const { lineage: _, history: __, ...content } = edit.content
-    edited = [...edited, withLineage(withHistory({ ...content, dot }, edit), edit, parents, seen)]
+    const { lineage: _lineage, history: _history, ...content } = edit.content
+    const version = withHistory({ ...content, dot }, edit)
+    edited = [...edited, withLineage(version, edit, parents, seen)]
   }
-  // The edits are concurrent with all that the record has learnt since they were made.
+
+  // The edits are concurrent with all that the record has learnt since they were made, so the rules of `merge` apply.
   const made = unknownTo(record, edited)
   const siblings = withoutOrphans([
     ...yieldTo(kept, { context: seen.context, siblings: edited }),
     ...yieldTo(made, record)
   ])
   siblings.push(...cancelledOut(unknownTo(seen, kept), made, siblings))
-  return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
+  siblings.sort(bySiblingDot)
+  const times = touch(record.times, touched, now)
+  return { ...withTimes(times), context, siblings }
 }
 
 function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
@@ -251,6 +278,7 @@ function withLineage(
   parents: readonly Sibling[],
   seen: ObjectRecord
 ): Sibling {
+  // A derived version does not continue the writes of an outranked object under the same key (seniority.ts).
   const outranked = outrankedIn(seen)
   const own = parents.filter(({ born }) => born === version.born || !outranked.has(born))
   const lineage =

@@ -26,7 +26,7 @@ import {
   type Usage,
   type VersionSummary,
   type WriteResponse
-} from '../request.ts'
+} from '../response.ts'
 import { WRITE_WARNINGS } from '../write-warning.ts'
 import { HASH } from './code.ts'
 import {

@@ -1,10 +1,18 @@
 // Decides a get. An object may have several concurrent versions. Each live one (neither deleted nor expired) answers for itself: with its
 // onGet or, without one, with its state. `getStep` is called again after each handler, with all outcomes so far.
 //
-// If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
-// A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
+//   a version's onGet has yet to run ──► invoke it
+//   all have run ──────────────────────► commit their changes, if any, and reply
+//
+// Rarely, a key has "rivals": objects that were created independently of each other (../rivals.ts). One that is outranked has no say.
+//
+// Invariants:
+// 1. What onGet or onMerge has changed is durable at a write quorum before the reply is sent.
+// 2. A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
+// 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
 import {
+  type Code,
   type Edit,
   encodeValue,
   type FailedResponse,
@@ -21,6 +29,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
+import type { Succeeded } from '../invocation.ts'
 import { hasSay, isKin, overruled, partyOf, speakers } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
@@ -41,47 +50,69 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
   const { request, live, outcomes } = facts
   // A message from another object, or the answer to one, runs as a get.
   if (request.op === 'get' && request.mail !== undefined) return mailStep(facts, request.mail)
+
+  // `outcomes[i]` belongs to `withOnGet[i]`.
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
   const ignored = overruled(facts, withOnGet, outcomes)
   for (const [at, outcome] of outcomes.entries())
     if (!outcome.ok && !ignored.includes(withOnGet[at] as Sibling))
       return { do: 'fail', failure: outcome.failure }
+
   const next = withOnGet[outcomes.length]
-  if (next?.code !== undefined) {
-    const { state } = next
-    const { instance } = request
-    const payload = hasSay(facts, next) || isKin(next, speakers(facts)) ? request.payload : undefined
-    if (instance?.mode === 'visit' || instance?.mode === 'call-existing')
-      return invoke(facts, next.code, 'get', { state, payload, isVisitor: true })
-    return invoke(facts, next.code, 'get', payload === undefined ? { state } : { state, payload })
-  }
+  if (next?.code !== undefined) return invokeOnGet(facts, next, next.code)
   const step = answerStep(facts, withOnGet, ignored)
-  if (facts.rivalry === undefined) return step
-  // A rival's change or reply may exceed a limit, which must not fail the object's get. The reply is given up last, because a put with the
-  // context of this get supersedes the rival, whether or not the client has seen it.
-  if (fits(step)) return step
-  const rivals = live.filter((one) => !hasSay(facts, one))
-  const changingOnly = (rival: Sibling) =>
-    answerStep(
-      facts,
-      withOnGet,
-      ignored,
-      rivals.filter((one) => one !== rival)
-    )
-  const excessive = rivals.filter((rival) => !fits(changingOnly(rival)))
-  const withReplies = answerStep(facts, withOnGet, ignored, excessive)
-  return fits(withReplies) ? withReplies : answerStep(facts, withOnGet, [...ignored, ...rivals])
+  if (facts.rivalry === undefined || fits(step)) return step
+  return answerWithinLimits(facts, withOnGet, ignored)
 }
 
+function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code): Step {
+  const { state } = version
+  const { request } = facts
+  // The payload may be a secret, which an unrelated rival must not see.
+  const maySeePayload = hasSay(facts, version) || isKin(version, speakers(facts))
+  const payload = maySeePayload ? request.payload : undefined
+  const isVisitor = request.instance?.mode === 'visit' || request.instance?.mode === 'call-existing'
+  if (isVisitor) return invoke(facts, code, 'get', { state, payload, isVisitor })
+  return invoke(facts, code, 'get', payload === undefined ? { state } : { state, payload })
+}
+
+/**
+ * A rival's change or reply may exceed a limit, which must not fail the object's get. So the excessive changes are dropped. The replies are given
+ * up last, because a put with the context of this get supersedes the rival, whether or not the client has seen it.
+ */
+function answerWithinLimits(
+  facts: EventFacts<GetOrCall>,
+  withOnGet: readonly Sibling[],
+  ignored: readonly Sibling[]
+): Step {
+  const rivals = facts.live.filter((version) => !hasSay(facts, version))
+  const excessive = rivals.filter((rival) => {
+    const others = rivals.filter((other) => other !== rival)
+    return !fits(answerStep(facts, withOnGet, ignored, others))
+  })
+  const withReplies = answerStep(facts, withOnGet, ignored, excessive)
+  if (fits(withReplies)) return withReplies
+  return answerStep(facts, withOnGet, [...ignored, ...rivals])
+}
+
+/** Whether the step stays within all limits on sizes and timers. */
 function fits(step: Step): boolean {
   return step.do === 'commit' && !step.edits.some(({ content }) => timersFull(content?.timers))
+}
+
+/** A version that the get has changed. */
+interface Rewrite {
+  /** Which of the objects under the key it belongs to. */
+  readonly party: string
+  readonly edit: Edit
+  readonly reply: Mutable<Reply>
 }
 
 /**
  * The step that builds the replies and the edits, after all handlers have run.
  * @param withOnGet the versions that the outcomes belong to
- * @param ignored the versions of a rival (an independently created object under the same key, ../rivals.ts) that are left out
- * @param unchanged those that reply, but whose changes are dropped
+ * @param ignored the versions of rivals that are left out
+ * @param unchanged the versions that reply, but whose changes are dropped
  */
 function answerStep(
   facts: EventFacts<GetOrCall>,
@@ -90,37 +121,45 @@ function answerStep(
   unchanged: readonly Sibling[] = []
 ): Step {
   const { request, live, outcomes } = facts
-  // If the get changed several versions of one object (`party`), only the latest one is rewritten, as in put.ts.
-  let rewritten: { readonly party: string; readonly edit: Edit; readonly reply: Mutable<Reply> }[] = []
+  const mayWrite = !request.alone && !isForWatcher(request)
+  let rewritten: Rewrite[] = []
   const replies: Mutable<Reply>[] = []
   for (const sibling of live) {
     if (ignored.includes(sibling)) continue
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
-    const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
-    // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
-    const silent = ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
-    const reply: Mutable<Reply> = silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot }
-    if (sibling.ownership !== undefined) reply.ownedBy = sibling.ownership.key
+    const reply = replyOf(facts, sibling, ran)
     replies.push(reply)
     // What the handler has changed. A version without onGet is still written if onMerge has just made it.
     const edit = ran === undefined ? mergeEdit(facts, sibling) : ownEdit(facts, sibling, ran)
-    if (edit !== undefined && !unchanged.includes(sibling) && !request.alone && !isForWatcher(request)) {
-      const party = partyOf(facts, sibling)
-      rewritten = rewritten.filter((one) => one.party !== party)
-      rewritten.push({ party, edit, reply })
-    }
+    if (edit === undefined || !mayWrite || unchanged.includes(sibling)) continue
+    // Invariant 3: a later version of the same object takes the place of an earlier one.
+    const party = partyOf(facts, sibling)
+    rewritten = rewritten.filter((earlier) => earlier.party !== party)
+    rewritten.push({ party, edit, reply })
   }
+
   const edits = rewritten.map(({ edit }) => edit)
   const failure = siblingsFull(facts.record, edits) ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
   const answer: Answer = (record, dots) => {
+    // A rewritten version has a new id (dot), which is known only after the write.
     for (const [at, { reply }] of rewritten.entries()) reply.dot = dots[at] ?? reply.dot
     return { context: contextAfter(facts.record.context, record, dots), replies }
   }
   const local = isForWatcher(request) ? undefined : localChange(facts).local
   const step = { do: 'commit', edits, quorum: facts.quorum, answer } as const
   return local === undefined ? step : { ...step, local }
+}
+
+/** @param ran the outcome of the version's onGet, if it has one */
+function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined): Mutable<Reply> {
+  const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
+  // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
+  const silent = ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
+  const reply: Mutable<Reply> = silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot }
+  if (sibling.ownership !== undefined) reply.ownedBy = sibling.ownership.key
+  return reply
 }
 
 // The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.

@@ -8,10 +8,17 @@
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name. `putStep` is called again
 // after each run, with all outcomes so far, and returns the next step.
 //
-// A version whose onUpdate decided has seen the put. So the new object supersedes it even if the client sent no context.
-//
 // A "decider" is a live version with an onUpdate. Its decision is `accept` (the new object replaces it), `keep` (it stays, perhaps changed) or `refuse`
 // (the whole put fails). A put with `over: 'set'` is the client's `set`: its value also replaces the versions without code that the client has not seen.
+//
+// Rarely, a key has "rivals": objects that were created independently of each other (../rivals.ts). `speakers` are the live versions that may
+// decide. Without rivals, that is all of them.
+//
+// Invariants:
+// 1. The outcomes are in the order of the runs: that of the new code, if there is any, and then one for each decider.
+// 2. The new object supersedes a decider exactly if that has accepted it, whatever the client's context says.
+// 3. Of the concurrent versions of one object that stay, a put rewrites at most one. Otherwise two coordinators that cannot reach each other
+//    would double the versions with each put.
 
 import {
   type Basis,
@@ -67,113 +74,115 @@ export function putStep(given: EventFacts<PutRequest>): Step {
     // A put with code over an object loads the new code first. All later outcomes are those of the stored code's onUpdate.
     return failPut(outcome, at === 0 ? 'new' : 'stored')
   }
-  const failure = live.length === 0 ? creationRefusal(facts) : codeRefusal(facts)
-  if (failure !== undefined) return { do: 'fail', failure }
   return live.length === 0 ? createStep(facts) : updateStep(facts)
 }
 
-/** The code of an owned object changes only by a deploy. */
-function codeRefusal(facts: EventFacts<PutRequest>): Failure | undefined {
-  return facts.request.code === undefined ? undefined : replacementRefusal(speakers(facts))
-}
-
-/** The facts, changed so that a rival's refusal or error counts as "keep my state". Rivals are independently created objects under one key (../rivals.ts). */
-function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
-  const first = facts.request.code === undefined ? 0 : 1
-  const deciders = speakers(facts).filter((sibling) => handles(sibling, 'onUpdate'))
-  const ignored = overruled(facts, deciders, facts.outcomes.slice(first))
-  const outcomes: Outcome[] = []
-  for (const [at, outcome] of facts.outcomes.entries()) {
-    const version = deciders[at - first]
-    if (version === undefined || !ignored.includes(version)) outcomes.push(outcome)
-    else {
-      const { state } = version
-      const local = (outcome.ok ? outcome.local : localAfter({ ...facts, outcomes })) ?? encodeValue({})
-      outcomes.push({ ...UNCHANGED, ok: true, decision: 'keep', state, local, usage: outcome.usage })
-    }
-  }
-  return { ...facts, outcomes }
-}
-
-const UNCHANGED = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: [] }
+// ── the key is free ──
 
 function createStep(facts: EventFacts<PutRequest>): Step {
   const { request, record } = facts
+  const refusal = creationRefusal(facts)
+  if (refusal !== undefined) return { do: 'fail', failure: refusal }
   if (request.update) return { do: 'fail', failure: NOTHING_THERE }
+
+  // The record may still have tombstones and expired versions.
   const supersedes = record.siblings.map(({ dot }) => dot)
   // The new object must not see the `local` of an earlier object with this key.
   const clearedLocal = supersedes.length === 0 ? {} : { local: null }
   if (request.code === undefined)
     return commitPut(facts, [{ supersedes, content: contentOf(facts, plainValue(request)) }], clearedLocal)
+
   const outcome = succeeded(facts.outcomes[0])
   if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
   const invalid = handlersInvalid(outcome, request)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
+
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
   const content = asClaimed(request, contentOf(facts, outcome.state, outcome))
   return commitPut(facts, [{ supersedes, content }], local)
 }
 
-function updateStep(facts: EventFacts<PutRequest>): Step {
-  const [{ request }, live] = [facts, speakers(facts)]
-  const { code, over } = request
-  // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
-  const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
-  const isUnsettable = live.some((sibling) => sibling.code !== undefined && !deciders.includes(sibling))
-  // A version whose code has no onUpdate refuses `set`, unless a rival has one (../rivals.ts).
-  if (over === 'set' && isUnsettable && !(hasRivals(facts) && deciders.length > 0))
-    return { do: 'fail', failure: NOT_SETTABLE }
-  const loaded = code === undefined ? undefined : succeeded(facts.outcomes[0])
-  if (code !== undefined && loaded === undefined)
-    return invoke(facts, codeOf(request), 'load', defined({ state: request.value }))
+// ── the key is taken ──
 
+function updateStep(facts: EventFacts<PutRequest>): Step {
+  const { request, outcomes } = facts
+  const hasCode = request.code !== undefined
+  const live = speakers(facts)
+  const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
+  // The code of an owned object changes only by a deploy.
+  const refusal = hasCode ? replacementRefusal(live) : undefined
+  if (refusal !== undefined) return { do: 'fail', failure: refusal }
+  if (request.over === 'set' && !isSettable(facts, live, deciders))
+    return { do: 'fail', failure: NOT_SETTABLE }
+
+  // First the new code is loaded, which gives the new object's state and handlers.
+  const loaded = hasCode ? succeeded(outcomes[0]) : undefined
+  if (hasCode && loaded === undefined)
+    return invoke(facts, codeOf(request), 'load', defined({ state: request.value }))
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded, request)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
+
+  // Then each decider runs its onUpdate. `decisions[i]` belongs to `deciders[i]`.
   const incoming = loaded?.state ?? plainValue(request)
-  const decisions = facts.outcomes.slice(loaded === undefined ? 0 : 1) as Succeeded[]
+  const decisions = outcomes.slice(hasCode ? 1 : 0) as Succeeded[]
   if (decisions.some(({ decision }) => decision === 'refuse'))
-    return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
+    return refused('onUpdate', hasCode ? { whose: 'stored' } : {})
   const next = deciders[decisions.length]
   if (next?.code !== undefined) return invoke(facts, next.code, 'update', { state: next.state, incoming })
 
-  const isStored = deciders.length === 0 || decisions.some(({ decision }) => decision === 'accept')
-  const failure = isStored ? replacementRefusal(live) : undefined
+  // All have decided. If none has accepted the new object, only their own changes are written.
+  const accepted = decisions.find(({ decision }) => decision === 'accept')
+  if (deciders.length > 0 && accepted === undefined) {
+    const kept = editsOfKept(facts, deciders, decisions)
+    return commitPut(facts, request.over === 'set' ? soleVersionEdits(facts, deciders, kept) : kept)
+  }
+  const failure = replacementRefusal(live)
   if (failure !== undefined) return { do: 'fail', failure }
-  return commitPut(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
+  const kept = editsOfKept(facts, deciders, decisions)
+  const content = contentOf(facts, accepted?.state ?? incoming, loaded)
+  return commitPut(facts, [...kept, editOfNewObject(facts, deciders, decisions, content)])
 }
 
-function updateEdits(
+/** A version whose code has no onUpdate refuses `set`, unless a rival has one. */
+function isSettable(facts: EventFacts, live: readonly Sibling[], deciders: readonly Sibling[]): boolean {
+  if (hasRivals(facts) && deciders.length > 0) return true
+  return live.every((sibling) => sibling.code === undefined || deciders.includes(sibling))
+}
+
+/** The changes that the deciders which stay have made to themselves. Of each object, only the latest counts (invariant 3). */
+function editsOfKept(
+  facts: EventFacts<PutRequest>,
+  deciders: readonly Sibling[],
+  decisions: readonly Succeeded[]
+): Edit[] {
+  const latestByObject = new Map<string, Edit>()
+  for (const [at, sibling] of deciders.entries()) {
+    const outcome = decisions[at] as Succeeded
+    if (outcome.decision !== 'keep') continue
+    const edit = ownEdit(facts, sibling, outcome)
+    if (edit !== undefined) latestByObject.set(partyOf(facts, sibling), edit)
+  }
+  return [...latestByObject.values()]
+}
+
+function editOfNewObject(
   facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
   decisions: readonly Succeeded[],
-  incoming: EncodedValue,
-  loaded: Succeeded | undefined
-): Edit[] {
-  const accepted = decisions.find(({ decision }) => decision === 'accept')
-  // If several versions of an object stay and have changed, only the latest one is rewritten: the put takes effect once. Otherwise two coordinators that
-  // cannot reach each other would double the versions with each put.
-  const latest = new Map<string, Edit>()
-  for (const [at, sibling] of deciders.entries()) {
-    const outcome = decisions[at] as Succeeded
-    const edit = outcome.decision === 'keep' ? ownEdit(facts, sibling, outcome) : undefined
-    if (edit !== undefined) latest.set(partyOf(facts, sibling), edit)
-  }
-  const kept = [...latest.values()]
-  if (deciders.length > 0 && accepted === undefined)
-    return facts.request.over === 'set' ? soleVersionEdits(facts, deciders, kept) : kept
+  content: Content
+): Edit {
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
   const supersedes = supersededDots(facts, deciders, acceptors)
-  const content = contentOf(facts, accepted?.state ?? incoming, loaded)
   // The new object inherits its incarnation id (`born`) from the versions that accepted it, not from another sibling.
   const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts)
   const basis = basisOfPut(facts, content, supersedes)
-  return [...kept, { supersedes, content: { ...content, born }, basis }]
+  return { supersedes, content: { ...content, born }, basis }
 }
 
 /**
- * A put continues the versions with its code that it replaces. It overwrites nothing of their siblings, which the client may not have seen.
- * Other code begins a new history.
+ * What the new version was made from: the replaced versions that have the same code. A later merge needs that to tell which parts the put has
+ * changed. Other code begins a new history.
  */
 function basisOfPut(
   facts: EventFacts<PutRequest>,
@@ -197,10 +206,13 @@ function basisOfPut(
 function soleVersionEdits(
   facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
-  [kept, ...ofRivals]: readonly Edit[]
-): Edit[] {
+  edits: readonly Edit[]
+): readonly Edit[] {
   const values = facts.live.filter(({ code }) => code === undefined)
-  if (values.length === 0) return kept === undefined ? [] : [kept, ...ofRivals]
+  if (values.length === 0) return edits
+
+  // If onUpdate has changed nothing, the object is written again as it is.
+  const [kept, ...ofRivals] = edits
   const latest = deciders.at(-1) as Sibling
   const { dot: _, ...content } = latest
   const edit = kept ?? { supersedes: dotsOf(facts, latest), content, basis: basisOf(facts, latest) }
@@ -210,9 +222,7 @@ function soleVersionEdits(
   ]
 }
 
-// Versions that the new object supersedes: those that are not live, those whose onUpdate accepted, and those without an onUpdate that the
-// client has seen, or which `set` replaces unseen. Equal versions share the decision of their onUpdate, but the client has to have seen
-// each of them. Of a version that a tick has changed since, the client supersedes the writes that it has seen (model/src/record/lineage.ts).
+/** The ids (dots) of the stored versions that the new object supersedes. Equal versions share one decision, but the client has to have seen each. */
 function supersededDots(
   facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
@@ -226,12 +236,38 @@ function supersededDots(
   return record.siblings.flatMap((stored) => {
     const { dot } = stored
     const sibling = versionByDot.get(showDot(dot))
+    // A tombstone or an expired version goes, but a version that this event has merely left out stays.
     if (sibling === undefined) return isPassedOver(facts, dot) ? [] : dot
     if (deciders.includes(sibling)) return acceptors.includes(sibling) ? dot : []
-    if ((request.over === 'set' && sibling.code === undefined) || hasSeen(context, stored)) return dot
+    if (request.over === 'set' && sibling.code === undefined) return dot
+    if (hasSeen(context, stored)) return dot
+    // A tick may have changed the version since the client read it. The put then supersedes the writes that it has seen (model/src/record/lineage.ts).
     return writesOf(stored).filter((write) => covers(context, write))
   })
 }
+
+/** The facts, changed so that the refusal or error of an overruled rival counts as "keep my state". */
+function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
+  const firstDecision = facts.request.code === undefined ? 0 : 1
+  const deciders = speakers(facts).filter((sibling) => handles(sibling, 'onUpdate'))
+  const ignored = overruled(facts, deciders, facts.outcomes.slice(firstDecision))
+  const outcomes: Outcome[] = []
+  for (const [at, outcome] of facts.outcomes.entries()) {
+    const version = deciders[at - firstDecision]
+    if (version === undefined || !ignored.includes(version)) {
+      outcomes.push(outcome)
+      continue
+    }
+    const { state } = version
+    const local = (outcome.ok ? outcome.local : localAfter({ ...facts, outcomes })) ?? encodeValue({})
+    outcomes.push({ ...UNCHANGED, ok: true, decision: 'keep', state, local, usage: outcome.usage })
+  }
+  return { ...facts, outcomes }
+}
+
+const UNCHANGED = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: [] }
+
+// ── the new version and its commit ──
 
 /** The step that commits a put or a deploy. @param given the new `local`, and the quorum if the edits are not to decide it */
 export function commitPut(
@@ -263,10 +299,12 @@ export function commitPut(
 
 /** The new version. @param code the outcome of running the new code, if the put has code */
 function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
-  const [{ request, now }, live] = [facts, speakers(facts)]
+  const { request, now } = facts
+  const live = speakers(facts)
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
-  const quorum = request.quorum ?? (live.at(-1) ?? withoutOutranked(facts.record).siblings.at(-1))?.quorum
+  const previous = live.at(-1) ?? withoutOutranked(facts.record).siblings.at(-1)
+  const quorum = request.quorum ?? previous?.quorum
   return {
     kind: 'value',
     ...(code && {
@@ -288,6 +326,7 @@ export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue }
   return value === undefined ? {} : { value }
 }
 
+/** A failure if the code has too many handlers, or one whose name is too long. */
 export function handlersInvalid({ handlers }: Succeeded, { claim }: PutRequest): Failure | undefined {
   // Owned code needs room for its own mark, and for that of deployed code.
   const most = claim === undefined ? HANDLERS : HANDLERS - 2

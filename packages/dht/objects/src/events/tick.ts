@@ -6,8 +6,11 @@
 //             committed. That write yields to the concurrent writes of clients (model/src/record/lineage.ts).
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
-// A tick whose onTimer fails changes nothing but its timer's next due time, so that it holds up none of the object's other timers. A single object
-// also keeps the reason, for its author. If the tick ran at a replica, that node keeps it (../replica-failures.ts).
+// Invariants:
+// 1. A tick whose onTimer fails changes no state. Its timer is postponed or removed, so that it holds up none of the object's other timers.
+// 2. An instance of a class repeats a failed tick until it succeeds. A single object instead keeps the reason, for its author. If the tick
+//    ran at a replica, that node keeps it (../replica-failures.ts).
+// 3. A tick that fails through no fault of its handler commits nothing, so its timer stays due.
 import {
   areSameBytes,
   type Content,
@@ -34,6 +37,7 @@ import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { hasOwner } from '../owners.ts'
 import { withFailure } from '../replica-failures.ts'
 import {
+  type CommitStep,
   contextOnly,
   type EventFacts,
   handles,
@@ -60,7 +64,7 @@ import {
 
 /** Is called before onTimer runs, with no `outcomes`, and again with its outcome (../step.ts). */
 export function tickStep(facts: EventFacts<TickRequest>): Step {
-  // A tick that failed through no fault of its handler is retried.
+  // Invariant 3.
   for (const outcome of facts.outcomes)
     if (!outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code))
       return { do: 'fail', failure: outcome.failure }
@@ -72,14 +76,18 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
   if (last !== undefined) counts.add(last.ok ? 'ticks' : 'ticksFailed')
 }
 
+// ── once for the object ──
+
 function primaryStep(facts: EventFacts<TickRequest>): Step {
   const { now, outcomes } = facts
   const overdue = mostOverdue(facts, ({ on, due }) => (on === 'primary' ? due : undefined))
+  // Another home may have run the tick already.
   if (overdue === undefined) return storeMergedStep(facts)
   const { timer, version } = overdue
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
   if (outcome === undefined && takesTicks(version)) return invokeTick(facts, version, tick)
+
   const after = contentAfter(facts, version, tick, outcome)
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const supersedes = dotsOf(facts, version)
@@ -104,59 +112,77 @@ function takesTicks(version: Sibling): boolean {
   return handles(version, 'onTimer') || isInstance(version)
 }
 
-// The version after a tick. If no handler has run, the object has no onTimer, so the timer is removed.
+interface AfterTick {
+  readonly content: Content
+  /** A problem to report in the object's log. */
+  readonly violation?: Failure | undefined
+}
+
+/** The version after a tick. @param outcome undefined if the object has no onTimer */
 function contentAfter(
   facts: EventFacts,
   version: Sibling,
   tick: Tick,
   outcome: Outcome | undefined
-): { readonly content: Content; readonly violation?: Failure | undefined } {
-  const { dot: _, timers, ...rest } = version
-  const content = noting(rest, tick.name)
+): AfterTick {
   const { now } = facts
-  if (outcome === undefined) {
-    const left = (timers ?? []).filter(({ name }) => name !== tick.name)
-    return {
-      content: { ...noting(rest, tick.name, noted(tick, NO_HANDLER, now, true)), ...sorted(left) }
-    }
+  if (outcome === undefined) return afterUnhandledTick(version, tick, now)
+  if (!outcome.ok) return afterFailedTick(version, tick, outcome.failure, now)
+
+  const schedule = scheduleAfter(facts, version, tick, outcome)
+  const tooManyTimers = timersFull(schedule.timers)
+  if (tooManyTimers !== undefined) {
+    const { content, violation } = afterFailedTick(version, tick, tooManyTimers, now)
+    return { content, violation: violation ?? tooManyTimers }
   }
-  const failed = (failure: Failure, violation?: Failure) => {
-    const left = afterFailure(timers, tick, isInstance(version), now)
-    const isGivenUp = left.length < (timers?.length ?? 0)
-    // The failures of an instance are in the log of its class, which every node can show.
-    const note = isInstance(version) ? undefined : noted(tick, failure, now, isGivenUp)
-    return {
-      content: { ...noting(rest, tick.name, note), ...sorted(left) },
-      violation: isGivenUp ? givenUp(tick) : violation
-    }
-  }
-  if (!outcome.ok) return failed(outcome.failure)
-  // The migration timer is exempt from the minimum delay, so its actions (`hurried`) are applied a second time, without that delay. With a second between
-  // its batches, a migration of many rows would take hours.
-  const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
-  const actions = outcome.timers ?? []
-  const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)
-  const after = applyTimerActions(applyTimerActions(advance(timers, tick), actions, facts).timers, hurried, {
-    ...facts,
-    options: { ...facts.options, timerLeastMs: 0 }
-  })
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
-  const violation = timersFull(after.timers)
-  return violation === undefined
-    ? { content: { ...content, ...after, ...state } }
-    : failed(violation, violation)
+  return { content: { ...contentWithoutTimers(version, tick), ...schedule, ...state } }
 }
 
-function noting(
-  { timerFailures: before = [], ...content }: Content,
-  timer: string,
-  failure?: TimerFailure
-): Content {
-  const timerFailures = withFailure(before, timer, failure)
+/** Removes a timer that no handler takes. */
+function afterUnhandledTick(version: Sibling, tick: Tick, now: number): AfterTick {
+  const remaining = (version.timers ?? []).filter(({ name }) => name !== tick.name)
+  const recorded = timerFailureOf(tick, NO_HANDLER, now, true)
+  return { content: { ...contentWithoutTimers(version, tick, recorded), ...sorted(remaining) } }
+}
+
+function afterFailedTick(version: Sibling, tick: Tick, failure: Failure, now: number): AfterTick {
+  const remaining = afterFailure(version.timers, tick, isInstance(version), now)
+  const isGivenUp = remaining.length < (version.timers?.length ?? 0)
+  // The failures of an instance are in the log of its class, which every node can show.
+  const recorded = isInstance(version) ? undefined : timerFailureOf(tick, failure, now, isGivenUp)
+  return {
+    content: { ...contentWithoutTimers(version, tick, recorded), ...sorted(remaining) },
+    violation: isGivenUp ? givenUp(tick) : undefined
+  }
+}
+
+/** The timers after a successful tick: its own has advanced, and the handler may have set or cleared any. */
+function scheduleAfter(
+  facts: EventFacts,
+  version: Sibling,
+  tick: Tick,
+  outcome: Succeeded
+): Pick<Content, 'timers'> {
+  const actions = outcome.timers ?? []
+  const { timers } = applyTimerActions(advance(version.timers, tick), actions, facts)
+  // The migration timer is exempt from the minimum delay, so its actions are applied a second time, without that delay. With a second between
+  // its batches, a migration of many rows would take hours.
+  const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
+  const exempt = actions.filter(({ name }) => isMigrating && name === tick.name)
+  const withoutMinimum = { ...facts, options: { ...facts.options, timerLeastMs: 0 } }
+  return applyTimerActions(timers, exempt, withoutMinimum)
+}
+
+/** The version's content, to which the caller adds the new timers. It records the tick's failure, or else forgets that timer's last one. */
+function contentWithoutTimers(version: Sibling, tick: Tick, failure?: TimerFailure): Content {
+  const { dot: _dot, timers: _timers, timerFailures: before = [], ...content } = version
+  const timerFailures = withFailure(before, tick.name, failure)
   return timerFailures.length === 0 ? content : { ...content, timerFailures }
 }
 
-function noted(
+/** A failure in the form in which it is stored. @param isDropped whether the timer is removed */
+function timerFailureOf(
   { name }: Tick,
   { code, message, details }: Failure,
   now: number,
@@ -180,6 +206,8 @@ function givenUp({ name }: Tick): Failure {
   return { code: 'TIMER_INVALID', message }
 }
 
+// ── at each replica ──
+
 // A replica cannot advance the timer, which is part of the replicated version. It derives its next tick from its own `ticks`: under a timer's name,
 // when the last tick that it has run was due, and under its `retryName`, when to repeat a failed one. `id` gives each replica its own jitter.
 function replicaStep(facts: EventFacts<TickRequest>): Step {
@@ -193,30 +221,36 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const fullTick = tickOf({ ...timer, due }, now)
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
+
   const [outcome] = outcomes
   // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes selectReplicas run afterwards.
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
   if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(facts, version, tick)
-  const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
-  const lastDue = due + (timer.every ?? 0) * fullTick.missed
-  const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
-  // An instance repeats a failed tick, so it stores when to retry. Otherwise the tick counts as done, with those that were missed.
-  const isRepeated = outcome?.ok === false && isInstance(version)
-  const failure =
-    outcome?.ok === false && !isRepeated
-      ? noted(tick, outcome.failure, now, timer.every === undefined)
-      : undefined
-  return {
+
+  const step: CommitStep = {
     do: 'commit',
     edits: [],
-    ticked: { version, timer: timer.name, failure },
-    local: after,
-    ticks: isRepeated
-      ? ticksAfter(facts, retryName(live, timer.name), Math.round(retryAt))
-      : ticksAfter(facts, timer.name, lastDue),
+    local: outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE),
     quorum: facts.quorum,
     ...(selects ? { selects } : {}),
     answer: contextOnly
+  }
+  const hasFailed = outcome?.ok === false
+  if (hasFailed && isInstance(version)) {
+    // The pause grows with the tick's delay, but never beyond the timer's interval.
+    const pauseMs = Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
+    const withRetry = ticksAfter(facts, retryName(live, timer.name), Math.round(now + pauseMs))
+    return { ...step, ticks: withRetry, ticked: { version, timer: timer.name, failure: undefined } }
+  }
+
+  // The tick counts as done, together with those that were missed.
+  const lastDue = due + (timer.every ?? 0) * fullTick.missed
+  const isOneShot = timer.every === undefined
+  const failure = hasFailed ? timerFailureOf(tick, outcome.failure, now, isOneShot) : undefined
+  return {
+    ...step,
+    ticks: ticksAfter(facts, timer.name, lastDue),
+    ticked: { version, timer: timer.name, failure }
   }
 }
 
@@ -239,9 +273,11 @@ function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | un
   return timers === undefined ? undefined : 'set or cleared a timer of the object'
 }
 
+// ── for both kinds ──
+
 function invokeTick(facts: EventFacts<TickRequest>, version: Sibling, timer: Tick): Step {
   const { code, state } = version
-  // The owner gets the message from an inspection.
+  // An error message could reveal what onGet hides. The owner gets it from an inspection.
   const isConfidential = hasOwner(version) && handles(version, 'onGet')
   return invoke(facts, code as NonNullable<Sibling['code']>, 'timer', {
     state,

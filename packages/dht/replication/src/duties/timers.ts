@@ -15,6 +15,11 @@
 // Paging. All waiting timers up to a point in time, the horizon, are in memory. Later ones are read a page at a time. If too many are
 // stored before the horizon, it moves nearer. A node that is not a home of an object drops its timer from memory. It may become a home
 // later, so it reads all timers again after REVIEW_MS.
+//
+// Invariants:
+// 1. An object has at most one alarm, which stands for its next timer. So this node never runs two of its ticks at once.
+// 2. At most `timersAtOnce` alarms are `checking` or `running`. Each of them ends in `#release`.
+// 3. An alarm is only a reminder. The stored copy is read again before a tick, and decides whether the timer is due.
 import {
   activeSiblings,
   type Cancel,
@@ -62,13 +67,22 @@ const MAX_SET_BACK_MS = 60_000
 
 /** The in-memory state of an object's next timer. A `TimerEntry` is its entry on the disk: the key and the due time. */
 interface Alarm extends TimerEntry {
+  /** `due`: it waits for a free slot. `checking`: the copy is read, and the homes are looked up. `running`: the objects core has the tick. */
   phase: 'waiting' | 'due' | 'checking' | 'running'
   /** Consecutive attempts in which the object was not written. */
   tries: number
-  /** The new due time, if it changed while the alarm was being checked or run. Null if there is no timer left to wait for. */
-  nextDue?: Millis | null
+  /** What has become of the due time while the alarm was checked or run. `none`: this node has no timer left to wait for. */
+  nextDue: Millis | 'unchanged' | 'none'
   cancel: Cancel
 }
+
+type Paging =
+  /** A page is being read. The first one comes without being asked for. */
+  | 'reading'
+  /** The disk may have timers beyond the horizon. */
+  | 'partial'
+  /** The disk has no timers beyond the horizon. */
+  | 'complete'
 
 export class Timers {
   readonly #init: TimersInit
@@ -82,10 +96,7 @@ export class Timers {
   #inFlight = 0
   /** All waiting timers up to this one are in memory. Undefined before the first page. */
   #horizon: TimerEntry | undefined
-  /** The disk has no timers beyond the horizon. */
-  #isFullyLoaded = false
-  /** A page is being read. The first one comes without being asked for. */
-  #isReading = true
+  #paging: Paging = 'reading'
   #reviewAt: Millis | undefined
   /** How far the wall clock was ahead of the monotonic one at the last check. */
   #lastWallAhead = Number.NEGATIVE_INFINITY
@@ -96,9 +107,8 @@ export class Timers {
 
   /** Answers the effect `storage.timers`, and comes once after the start. `last`: the disk has no more timers. */
   upcoming(entries: readonly TimerEntry[], last: boolean): void {
-    if (!this.#isReading) return
-    this.#isReading = false
-    this.#isFullyLoaded = last
+    if (this.#paging !== 'reading') return
+    this.#paging = last ? 'complete' : 'partial'
     this.#horizon = entries.at(-1) ?? this.#horizon
     for (const entry of entries) if (!this.#alarms.has(entry.key)) this.#wait(entry, entry.due)
     this.#readPage()
@@ -108,7 +118,7 @@ export class Timers {
   stored(key: Key, due: Millis | undefined): void {
     const alarm = this.#alarms.get(key)
     if (alarm?.phase === 'checking' || alarm?.phase === 'running') {
-      alarm.nextDue = due ?? null
+      alarm.nextDue = due ?? 'none'
       return
     }
     if (alarm !== undefined) this.#drop(alarm)
@@ -138,7 +148,8 @@ export class Timers {
 
   tick(now: Millis): void {
     if (this.#reviewAt !== undefined && now >= this.#reviewAt) this.#review(now)
-    if (this.#wallAhead < this.#lastWallAhead - MAX_SET_BACK_MS) this.#makeAllDue()
+    const setBackMs = this.#lastWallAhead - this.#wallAhead
+    if (setBackMs > MAX_SET_BACK_MS) this.#makeAllDue()
     this.#lastWallAhead = this.#wallAhead
     for (const alarm of [...this.#dueTimes.due(now + this.#wallAhead), ...this.#retries.due(now)]) {
       alarm.phase = 'due'
@@ -169,32 +180,34 @@ export class Timers {
 
   // ── one timer that is due ──
 
+  /** Starts due alarms while there are free slots. */
   #advance(): void {
     while (this.#inFlight < this.#init.options.timersAtOnce) {
       const alarm = this.#due.shift()
       if (alarm === undefined) return
-      if (this.#alarms.get(alarm.key) !== alarm) continue
+      const isReplaced = this.#alarms.get(alarm.key) !== alarm
+      if (isReplaced) continue
       this.#inFlight++
       alarm.phase = 'checking'
-      this.#check(alarm)
+      this.#init.replica.read(alarm.key, {
+        refused: () => this.#ended(alarm),
+        onCopy: (copy) => this.#check(alarm, copy)
+      })
     }
   }
 
-  #check(alarm: Alarm): void {
-    const { replica, wall } = this.#init
+  #check(alarm: Alarm, copy: Copy): void {
     const { key } = alarm
-    replica.read(key, {
-      refused: () => this.#ended(alarm),
-      onCopy: (copy) => {
-        const dueTimes = this.#dueTimesOf(key, copy)
-        const due = earliestDue(dueTimes)
-        if (due === undefined || due > wall()) {
-          alarm.nextDue ??= due ?? null
-          this.#ended(alarm)
-        } else
-          countHomesBefore(this.#init, key, copy.record, (before) => this.#runOrWait(alarm, dueTimes, before))
-      }
-    })
+    const dueTimes = this.#dueTimesOf(key, copy)
+    const due = earliestDue(dueTimes)
+    if (due !== undefined && due <= this.#init.wall())
+      return countHomesBefore(this.#init, key, copy.record, (before) =>
+        this.#runOrWait(alarm, dueTimes, before)
+      )
+
+    // The timer is not due after all. A time that was stored during the read takes precedence over the copy's.
+    if (typeof alarm.nextDue !== 'number') alarm.nextDue = due ?? 'none'
+    this.#ended(alarm)
   }
 
   #dueTimesOf(key: Key, { record, local }: Copy): DueTimes {
@@ -210,13 +223,15 @@ export class Timers {
     const { now, wall, options } = this.#init
     if (homesBefore === undefined) {
       this.#reviewAt ??= now() + REVIEW_MS
-      alarm.nextDue = null
+      alarm.nextDue = 'none'
       return this.#ended(alarm)
     }
     if (replica !== undefined && replica <= wall()) return this.#run(alarm, 'replica')
+
+    // Each earlier home gets its chance to run a primary timer first.
     const takeOverAt = (primary ?? Number.POSITIVE_INFINITY) + homesBefore * options.timerPatienceMs
     if (takeOverAt <= wall()) return this.#run(alarm, 'primary')
-    if (alarm.nextDue === undefined) this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
+    if (alarm.nextDue === 'unchanged') this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
     this.#release(alarm)
   }
 
@@ -228,7 +243,7 @@ export class Timers {
 
   /** The alarm is not in progress any more. If the object was not written meanwhile, its timer is still due, and is tried again. */
   #ended(alarm: Alarm): void {
-    if (alarm.nextDue === undefined) {
+    if (alarm.nextDue === 'unchanged') {
       const tries = alarm.tries + 1
       const ms = Math.min(LONGEST_RETRY_MS, RETRY_MS * 2 ** tries)
       this.#wait(alarm, this.#init.now() + ms, this.#retries, tries)
@@ -236,11 +251,11 @@ export class Timers {
     this.#release(alarm)
   }
 
-  /** Frees the alarm's slot. Without a `nextDue`, the caller has already replaced the alarm by a waiting one. */
+  /** Frees the alarm's slot. If its due time is unchanged, the caller has already replaced the alarm by a waiting one. */
   #release({ key, nextDue }: Alarm): void {
     this.#inFlight--
-    if (nextDue !== undefined) this.#alarms.delete(key)
-    if (nextDue !== undefined && nextDue !== null) this.#add({ key, due: nextDue })
+    if (nextDue !== 'unchanged') this.#alarms.delete(key)
+    if (typeof nextDue === 'number') this.#add({ key, due: nextDue })
     this.#readPage()
     this.#advance()
   }
@@ -249,15 +264,14 @@ export class Timers {
 
   /** Keeps the timer in memory if it lies before the horizon. */
   #add(entry: TimerEntry): void {
-    const isNear =
-      this.#isFullyLoaded || (this.#horizon !== undefined && compareTimerEntries(entry, this.#horizon) <= 0)
-    if (!isNear) return
+    const isBeforeHorizon = this.#horizon !== undefined && compareTimerEntries(entry, this.#horizon) <= 0
+    if (!isBeforeHorizon && this.#paging !== 'complete') return
     this.#wait(entry, entry.due)
     if (this.#alarms.size > MAX_PAGES * PAGE_SIZE) this.#moveHorizonNearer()
   }
 
   #wait({ key, due }: TimerEntry, at: Millis, deadlines = this.#dueTimes, tries = 0): void {
-    const alarm: Alarm = { key, due, phase: 'waiting', tries, cancel: () => {} }
+    const alarm: Alarm = { key, due, phase: 'waiting', tries, nextDue: 'unchanged', cancel: () => {} }
     alarm.cancel = deadlines.set(at, 'a timer of an object is due', alarm)
     this.#alarms.set(key, alarm)
   }
@@ -276,24 +290,27 @@ export class Timers {
     const last = waiting[Math.min(PAGE_SIZE, waiting.length) - 1]
     if (last === undefined) return
     this.#horizon = { due: last.due, key: last.key }
-    this.#isFullyLoaded = false
+    if (this.#paging === 'complete') this.#paging = 'partial'
   }
 
   /** Reads the next page if few timers are in memory. */
   #readPage(): void {
-    if (this.#isReading || this.#isFullyLoaded || this.#alarms.size >= PAGE_SIZE / 2) return
-    this.#isReading = true
+    if (this.#paging !== 'partial' || this.#alarms.size >= PAGE_SIZE / 2) return
+    this.#paging = 'reading'
     const after = this.#horizon
     this.#init.emit({ type: 'storage.timers', ...(after === undefined ? {} : { after }), max: PAGE_SIZE })
   }
 
   /** Reads all timers again, page by page: this node may have become a home of some that it had dropped. */
   #review(now: Millis): void {
-    this.#reviewAt = this.#isReading ? now + REVIEW_MS : undefined
-    if (this.#isReading) return
+    if (this.#paging === 'reading') {
+      this.#reviewAt = now + REVIEW_MS
+      return
+    }
+    this.#reviewAt = undefined
     for (const alarm of [...this.#alarms.values()]) if (alarm.phase === 'waiting') this.#drop(alarm)
     this.#horizon = undefined
-    this.#isFullyLoaded = false
+    this.#paging = 'partial'
     this.#readPage()
   }
 }

@@ -750,15 +750,14 @@ const TIMERS: readonly Mutation[] = [
     caughtBy: 'a-timer-on-full-disks.txt',
     file: 'dht/replication/src/duties/timers.ts',
     find: 'const tries = alarm.tries + 1',
-    replace:
-      'alarm.nextDue = null\n      if (alarm.nextDue === null) return this.#release(alarm)\n      const tries = alarm.tries + 1'
+    replace: "alarm.nextDue = 'none'; return this.#release(alarm); const tries = 0"
   },
   {
     what: 'reads only the first page of its timers',
     caughtBy: 147,
     file: 'dht/replication/src/duties/timers.ts',
-    find: 'if (this.#isReading || this.#isFullyLoaded ||',
-    replace: 'if (this.#isReading || this.#isFullyLoaded || this.#isFullyLoaded !== undefined ||'
+    find: "if (this.#paging !== 'partial' ||",
+    replace: 'if (true ||'
   },
   {
     what: 'forgets which timer events its replica has run',
@@ -778,7 +777,7 @@ const TIMERS: readonly Mutation[] = [
     what: 'never reads the timers from its disk',
     caughtBy: 'answered-for-its-own-retry.txt',
     file: 'dht/replication/src/duties/timers.ts',
-    find: 'if (!this.#isReading) return',
+    find: "if (this.#paging !== 'reading') return",
     replace: 'return'
   }
 ]

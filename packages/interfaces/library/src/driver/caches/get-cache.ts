@@ -1,7 +1,7 @@
 // Cache of onGet results.
 //
 // A result is cached if the sandbox reports that the handler read neither the clock nor coordinates nor randomness, and if the object did not
-// change. The caller checks the first (`outcome.repeatable`, in handlers/evaluate.ts), and `isCacheable` the second. An identical get is then
+// change. The caller checks the first (`outcome.repeatable`, in handlers/translate-outcome.ts), and `isCacheable` the second. An identical get is then
 // answered from the cache in under 1 µs; running the handler takes about 20 µs.
 //
 // Gets are identical if all that the handler could read is equal, byte for byte: code, state, `local`, caller, payload, key and node. So no
