@@ -25,9 +25,9 @@ for (const seed of [1, 3, 5])
 const PLANTED = [
   {
     what: 'broadcasts before the commit',
-    file: 'ordered/order/src/objects/service.ts',
-    find: 'run.afterwards(() => this.rooms.committed(room))',
-    replace: 'this.rooms.committed(room)',
+    file: 'ordered/order/src/objects/event-logger.ts',
+    find: 'run.afterwards(() => rooms.committed(room))',
+    replace: 'rooms.committed(room)',
     caught: /a discarded run was broadcast|out of order/,
     seed: 3
   },

@@ -1061,7 +1061,7 @@ const ORDERED: readonly Mutation[] = [
   {
     what: 'leaves the receipt out of an entry',
     caughtBy: 2,
-    file: 'ordered/order/src/objects/service.ts',
+    file: 'ordered/order/src/objects/event-logger.ts',
     find: 'const changes = [...receipt, ',
     replace: 'const changes = ['
   },
@@ -1123,7 +1123,7 @@ const OUTBOX: readonly Mutation[] = [
   {
     what: 'sends before the event is committed',
     caughtBy: 10,
-    file: 'ordered/order/src/objects/service.ts',
+    file: 'ordered/order/src/objects/event-logger.ts',
     find: 'run.afterwards(added.committed)',
     replace: 'added.committed()'
   },

@@ -28,10 +28,10 @@ const PLANTED = [
   },
   {
     what: 'answers a read without confirming that it still leads',
-    file: 'ordered/order/src/objects/service.ts',
-    find: 'if (room === undefined) return leader.afterConfirmation(release)',
+    file: 'ordered/order/src/objects/event-logger.ts',
+    find: 'if (run.room === undefined) return leader.afterConfirmation(release)',
     replace:
-      'if (room === undefined) return request.watching ? release() : leader.afterConfirmation(release)',
+      'if (run.room === undefined) return run.request.watching ? release() : leader.afterConfirmation(release)',
     caught: /a stale read|never committed/,
     seed: 1
   },

@@ -1,6 +1,6 @@
 // The attachments of an ordered object (keyed values beside its state, such as rows), as the handlers of one event read them.
 // Handlers run between two steps of the core, so reading changes nothing and never throws. It only records what it has read, and any damage.
-// service.ts acts on that record when the event ends.
+// event-reader.ts checks that record when the event ends.
 import {
   type Attachment,
   type Attachments,

@@ -6,26 +6,30 @@
 //   read       `refusal`. The handlers then run, and reading attachments sets `readLife` and `damage`
 //   commit     `claim`, `draft`, `indexed`, `sent`, `room`
 //   end        the changes go into the log, and `waiting` is called. `actions` are called when the entry is committed
-import type {
-  Caller,
-  ClientRequest,
-  ClientResponse,
-  Commit,
-  Dot,
-  Failure,
-  Key,
-  ObjectRecord,
-  ReadObject,
-  Sending
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  type Commit,
+  type Content,
+  type Dot,
+  type Failure,
+  isGetOrCall,
+  type Key,
+  type ObjectRecord,
+  type ReadObject,
+  type Sending,
+  type Sibling
 } from '@halley/model'
 import type { Damaged } from '../disk/layout.ts'
 import type { Claim } from '../indexes/claims.ts'
 import type { OutboxEvent } from '../outbox/parts.ts'
-import type { Result } from '../questions.ts'
 import type { EntrySize } from '../raft/entry-size.ts'
 import type { RoomChanges } from '../rooms/rooms.ts'
+import type { ConsistentSnapshots } from './consistent-snapshots.ts'
 import type { Reading } from './event-attachments.ts'
 import type { IdentifiedRequest } from './receipts.ts'
+import type { Requester } from './requesters.ts'
 import type { Draft } from './store.ts'
 
 export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
@@ -54,16 +58,9 @@ export interface OrderedEvent {
   end(response: ClientResponse | undefined): void
 }
 
-/** A query that is not answered yet. */
-export interface Requester {
-  readonly id: number
-  readonly reply: (result: Result) => void
-  /** Whether the log has an entry for the query, so that it may take effect. */
-  isLogged: boolean
-}
-
 /** The service's part in each event. */
 export interface RunSteps {
+  begin(run: Run): void
   read(run: Run): ReadObject | Failure
   commit(run: Run, commit: Commit): Written
   end(run: Run, response: ClientResponse | undefined): void
@@ -108,6 +105,23 @@ export class Run implements OrderedEvent, Reading {
     this.caller = caller
   }
 
+  get hasEffect(): boolean {
+    return this.draft !== undefined || this.sent !== undefined || this.actions.length > 0
+  }
+
+  discardEffects(): void {
+    this.draft = undefined
+    this.sent = undefined
+    this.room = undefined
+    this.actions = []
+  }
+
+  /** Passes the event to the objects core. */
+  begin(): void {
+    this.hasBegun = true
+    this.#steps.begin(this)
+  }
+
   read(): ReadObject | Failure {
     return this.#steps.read(this)
   }
@@ -135,4 +149,23 @@ export class Run implements OrderedEvent, Reading {
   end(response: ClientResponse | undefined): void {
     this.#steps.end(this, response)
   }
+}
+
+/**
+ * Whether the event may share the open entry (open-entry.ts) with other calls. Three kinds cannot: sends are numbered by their entries, a
+ * consistent snapshot has to see each change before it is made, and a claim must last until its key is in the index.
+ */
+export function mayShareEntry(
+  { request, draft, sent, outboxEvent, claim }: Run,
+  cuts: ConsistentSnapshots
+): boolean {
+  if (!isGetOrCall(request)) return false
+  if (sent !== undefined || outboxEvent !== undefined) return false
+  if (cuts.size > 0 || claim !== undefined) return false
+  return draft === undefined || keepsCode(draft.before, draft.after)
+}
+
+/** Whether the object stays, with the same code. */
+export function keepsCode(before: Sibling | undefined, after: Content | undefined): boolean {
+  return after?.kind === 'value' && after.code === before?.code
 }

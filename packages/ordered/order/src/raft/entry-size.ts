@@ -1,6 +1,6 @@
 // How large an entry of the log may be. Every member has to store it and receive it in one message, also a member that runs 0.3.0.
 //
-// The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/service.ts). An index
+// The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/event-drafter.ts). An index
 // whose changes do not fit is built again, and a consistent snapshot that cannot save the former values is given up.
 //
 // Leaders of 0.3.0 have written larger entries. Members read those, and once one is applied, a follower gets a snapshot in place of it.

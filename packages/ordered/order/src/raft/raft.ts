@@ -48,7 +48,7 @@ export interface RaftInit extends MemberParts {
 const UNAPPLIED_ENTRIES = 1_000
 const UNAPPLIED_BYTES = 4 * 1024 * 1024
 
-/** Uncommitted entries are kept in memory. An honest leader stops far below these limits (objects/service.ts). */
+/** Uncommitted entries are kept in memory. An honest leader stops far below these limits (objects/term.ts). */
 const UNCOMMITTED_ENTRIES = 50_000
 const UNCOMMITTED_BYTES = 256 * 1024 * 1024
 
