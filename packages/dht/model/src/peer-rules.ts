@@ -6,7 +6,7 @@
 //   has none, and strangers can reach it       yes            yes
 //
 // Strangers also reach a node on loopback through its peers. So it moves to the last row when it meets a node that they can reach
-// (network/src/cluster/gate.ts). Read `isOpenNetwork` at each use, and keep no copy.
+// (network/src/cluster/own-greeting.ts). Read `isOpenNetwork` at each use, and keep no copy.
 import type { NodeId } from './request.ts'
 
 /** An option of `createNode` for the lab, and not public: a node without a secret is in the last row even on loopback. */

@@ -1,4 +1,4 @@
-// Decides whether a node is outvoted on the quorum settings, which each peer announces in the handshake (dht/network/src/cluster/gate.ts). An
+// Decides whether a node is outvoted on the quorum settings, which each peer announces in the handshake (dht/network/src/cluster/handshakes.ts). An
 // outvoted node stops coordinating requests, because the others might not see what it writes. So a vote can take a node out of service, and
 // these rules limit it:
 //

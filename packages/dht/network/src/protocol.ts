@@ -8,7 +8,7 @@ export const HALLEY_PROTOCOL = '/halley/2.0.0'
 /** The protocol of the streams that carry large frames (links/lanes.ts). */
 export const LARGE_PROTOCOL = '/halley/large/1.0.0'
 
-/** The protocol by which two nodes find out whether they belong to one cluster (cluster/gate.ts). */
+/** The protocol by which two nodes find out whether they belong to one cluster (cluster/handshakes.ts). */
 export const HANDSHAKE_PROTOCOL = '/halley/meeting/1.0.0'
 
 /** The same, with an introduction before the greetings (cluster/introduction.ts). */

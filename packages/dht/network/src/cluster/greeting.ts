@@ -1,4 +1,4 @@
-// The greeting, in which a node describes its cluster during the handshake (gate.ts), and the rule that decides from two greetings whether
+// The greeting, in which a node describes its cluster during the handshake (handshakes.ts), and the rule that decides from two greetings whether
 // their nodes belong to one cluster. Each cluster has a random id. Both nodes compare the same two greetings, so they reach the same
 // result.
 //

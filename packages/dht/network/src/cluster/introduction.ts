@@ -1,4 +1,4 @@
-// The introduction, with which two nodes begin their handshake (gate.ts). It carries what libp2p's identify protocol would, such as the node's addresses and
+// The introduction, with which two nodes begin their handshake (handshakes.ts). It carries what libp2p's identify protocol would, such as the node's addresses and
 // protocols. That saves two streams, and two signatures with their checks.
 //
 //   A ── /halley/meeting/2.0.0, introduction ──► B

@@ -2,7 +2,7 @@
 //
 //     A ── { to: B } ──► relay ── { from: A } ──► B        then the two streams carry one connection between A and B
 //
-// That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
+// That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/handshakes.ts). The relay reads nothing.
 // A sends the first message of Noise without waiting for the answer, and the relay passes it on with its own request.
 //
 // Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node with both IPv4 and IPv6 also relays to

@@ -80,7 +80,7 @@ export async function clusterOptions(init: ClusterInit) {
   const isEmpty = (): boolean => storage.count('record') === 0 && !init.holdsOrderedData()
   let last = kept
   let abandoning: Promise<void> | undefined
-  // The network calls this at each change (cluster/gate.ts) and does not wait, so calls may overlap. Each writes the whole note.
+  // The network calls this at each change (cluster/cluster-id.ts) and does not wait, so calls may overlap. Each writes the whole note.
   const keep = async (next: StoredCluster): Promise<void> => {
     if (last.id !== undefined && next.id !== last.id) {
       const wasEmpty = isEmpty()
