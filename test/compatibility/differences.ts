@@ -86,13 +86,21 @@ export const DIFFERENCES: readonly Difference[] = [
     test: 'a date that could mean another',
     reason: 'It expects `1/31/20` and `13:00 PM` to be refused, which are now read as the lab reads them.'
   },
-  ...['each planted fault has one place', 'reuses the response to a read', 'lets no read pass a call'].map(
-    (test) => ({
-      file: 'packages/measuring/testing/test/reads/faults.test.ts',
-      test,
-      reason: 'It edits the source of private modules, which have moved.'
-    })
-  ),
+  ...[
+    'each planted fault has one place',
+    'reuses the response to a read',
+    'lets no read pass a call',
+    'answers a read without confirming'
+  ].map((test) => ({
+    file: 'packages/measuring/testing/test/reads/faults.test.ts',
+    test,
+    reason: 'It edits the source of private modules, which have moved.'
+  })),
+  ...['each planted fault has one place', 'broadcasts before the commit'].map((test) => ({
+    file: 'packages/measuring/testing/test/rooms-faults.test.ts',
+    test,
+    reason: 'It edits the source of a private module, which has been split.'
+  })),
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." }
 ]
 
