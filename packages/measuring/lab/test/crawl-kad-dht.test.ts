@@ -165,6 +165,21 @@ it('tells a timeout from the end of the crawl', async (t) => {
   assert.deepEqual(traffic, { requests: 2, timeouts: 1 })
 })
 
+it('waits 13 s in all for the two dials of a silent address', async (t) => {
+  const { address } = await scriptedNode(t)
+  const walker = await walkerFrom(t, [address])
+  let waitedMs = 0
+  const expire = (ms: number) => {
+    waitedMs += ms
+    return AbortSignal.abort()
+  }
+  for (const isBrief of [false, true]) {
+    t.mock.method(AbortSignal, 'timeout', expire, { times: 1 })
+    await walker.open(address, { requests: 0, timeouts: 0 }, t.signal, isBrief)
+  }
+  assert.equal(waitedMs, 13_000)
+})
+
 it('speaks the protocol that it is given, also with a node that does not identify itself', async (t) => {
   const [nameless, without] = [
     await scriptedNode(t, { identifies: false }),

@@ -4,6 +4,7 @@ import { it } from 'node:test'
 import { steadyMs } from '@halley/clock'
 import { until } from '../../../../test/support/wait.ts'
 import { Crawl, type CrawlOptions } from '../src/crawl/crawl.ts'
+import { checkingUplink } from '../src/crawl/series/uplink.ts'
 import type { Link, Walker } from '../src/crawl/walker.ts'
 import { mute, node, walkerOf } from './crawled-network.ts'
 
@@ -18,6 +19,14 @@ async function visitsOf(crawl: Crawl): Promise<string[]> {
 }
 
 const addresses = (length: number) => Array.from({ length }, (_, at) => `${at}`)
+
+it('makes the second visit brief only at a silent address, also in a series', async (t) => {
+  const walker = walkerOf({ a: [node('a', ['dead', 'mute'])], mute: [mute('mute'), node('mute')] })
+  const { mock } = t.mock.method(walker, 'open')
+  await visitsOf(crawlOf({ ...walker, open: checkingUplink(walker, []) }))
+  const brief = mock.calls.filter((call) => call.arguments[3]).map((call) => call.arguments[0])
+  assert.deepEqual(brief, ['dead'])
+})
 
 it('visits an address again only if that may help, and never one that it must not dial', async () => {
   const tooLarge: Link = { ...node('large'), nearest: async () => ({ outcome: 'TABLE_TOO_LARGE' }) }

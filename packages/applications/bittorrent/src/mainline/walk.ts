@@ -36,12 +36,15 @@ export interface MainlineWalker extends AsyncDisposable {
   readonly start: readonly { readonly address: string }[]
   positionOf(id: string): Uint8Array
   obstacleTo(address: string): 'OUT_OF_RANGE' | undefined
-  open(address: string, traffic: Traffic, signal: AbortSignal): Promise<Link | Failure>
+  open(address: string, traffic: Traffic, signal: AbortSignal, isBrief?: boolean): Promise<Link | Failure>
 }
 
-const TIMEOUT_MS = 2_000
-/** How often a query is sent. A node that has answered gets more tries, because its table needs dozens of answers. */
-const TRIES = { first: 3, later: 5 }
+/** How often a query is sent, and at which interval. A node that has answered gets more tries, because its table needs dozens of answers. */
+const TRIES = {
+  first: { count: 3, everyMs: 2_000 },
+  brief: { count: 3, everyMs: 700 },
+  later: { count: 5, everyMs: 2_000 }
+}
 /** libtorrent bans an address that sends 50 packets in ten seconds. So after a burst, the crawler pauses before each query, also across visits. */
 const PACE = { burst: 20, pauseMs: 400 }
 /** The end of each crawler's id. Some clients ignore the read-only flag, and list the crawlers of earlier runs too. */
@@ -94,7 +97,7 @@ export async function walkMainline(
   const ask = async (
     node: string,
     target: Uint8Array,
-    tries: number,
+    tries: typeof TRIES.first,
     traffic: Traffic,
     signal: AbortSignal
   ) => {
@@ -112,7 +115,7 @@ export async function walkMainline(
       }
       const giveUp = (): void => end({ outcome: 'TIMEOUT' })
       const send = (): void => {
-        if (signal.aborted || names.length === tries) return giveUp()
+        if (signal.aborted || names.length === tries.count) return giveUp()
         const [transaction, began] = [randomBytes(4), steadyMs()]
         const name = `${hexOf(transaction)} ${node}`
         names.push(name)
@@ -126,7 +129,7 @@ export async function walkMainline(
       const timer = setInterval(() => {
         traffic.timeouts++
         send()
-      }, TIMEOUT_MS)
+      }, tries.everyMs)
       signal.addEventListener('abort', giveUp)
       send()
     })
@@ -139,8 +142,8 @@ export async function walkMainline(
       const isInRange = first.some((one) => one.ip === ip) || (isUnicast(ip) && scopes.includes(scopeOf(ip)))
       return isInRange && port !== '0' ? undefined : 'OUT_OF_RANGE'
     },
-    open: async (node, traffic, signal) => {
-      const hello = await ask(node, own, TRIES.first, traffic, signal)
+    open: async (node, traffic, signal, isBrief) => {
+      const hello = await ask(node, own, isBrief ? TRIES.brief : TRIES.first, traffic, signal)
       if ('outcome' in hello) return hello
       const { id, ms, version } = hello
       return {

@@ -39,6 +39,17 @@ test('a lost query is repeated, and neither a new id nor an error passes for a t
   assert.deepEqual(await link.nearest(id), { outcome: 'BAD_ANSWER' })
 })
 
+test('a brief visit sends its three queries within about two seconds', async (t) => {
+  const socket = await listenUdp({ ip: '127.0.0.1', port: 0 }, () => {}, assert.ifError)
+  t.after(() => socket.close())
+  await using walker = await walkMainline(showEndpoint(socket.local))
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const traffic = { requests: 0, timeouts: 0 }
+  void walker.open(showEndpoint(socket.local), traffic, t.signal, true)
+  t.mock.timers.tick(2_100)
+  assert.deepEqual(traffic, { requests: 3, timeouts: 3 })
+})
+
 test('a node gets fewer than 50 queries in ten seconds, however often it is visited', () => {
   const reserve = createPacer()
   const queriesFrom = (began: number) => {

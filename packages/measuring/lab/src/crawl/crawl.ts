@@ -57,6 +57,8 @@ interface Lead {
   readonly address: string
   readonly id?: string | undefined
   readonly hops: number
+  /** The first visit has waited in vain for an answer. */
+  readonly wasSilent?: boolean
 }
 
 /** This many visits may always be in flight. More begin only while the machine has room for them. */
@@ -120,7 +122,8 @@ export class Crawl implements Observations {
       const work = this.#visit(lead)
         .then((visit) => {
           this.#record(visit)
-          if (isFirst && !FINAL.includes(visit.outcome)) this.#failed.push(lead)
+          const wasSilent = visit.id === undefined && visit.timeouts > 0
+          if (isFirst && !FINAL.includes(visit.outcome)) this.#failed.push({ ...lead, wasSilent })
         })
         .catch((error) => errors.push(error))
         .finally(() => running.delete(work))
@@ -177,7 +180,7 @@ export class Crawl implements Observations {
     const { stopEarly } = this.#options
     const at = this.#now
     const traffic = { requests: 0, timeouts: 0 }
-    const link = await this.#walker.open(lead.address, traffic, stopEarly)
+    const link = await this.#walker.open(lead.address, traffic, stopEarly, lead.wasSilent)
     const seen =
       'outcome' in link
         ? { ...link, ms: rounded(this.#now - at) }

@@ -24,6 +24,8 @@ export interface KadDhtOptions {
 }
 
 const TIMEOUT_MS = 10_000
+/** Enough for a handshake between continents whose first packet is lost. */
+const BRIEF_DIAL_MS = 3_000
 /** An answer names 20 nodes, each with a few addresses. */
 const ANSWER_BYTES = 262_144
 /** The leading bits of a target that the crawler can choose, by trying keys. They suffice for networks of a million nodes. */
@@ -109,12 +111,18 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     }
   }
 
-  const open = async (address: string, traffic: Traffic, stop: AbortSignal): Promise<Link | Failure> => {
+  const open = async (
+    address: string,
+    traffic: Traffic,
+    stop: AbortSignal,
+    isBrief = false
+  ): Promise<Link | Failure> => {
     const attempt = async <T>(
       work: (signal: AbortSignal) => Promise<T>,
-      otherwise: Failure['outcome']
+      otherwise: Failure['outcome'],
+      timeoutMs = TIMEOUT_MS
     ): Promise<T | Failure> => {
-      const timeout = AbortSignal.timeout(TIMEOUT_MS)
+      const timeout = AbortSignal.timeout(timeoutMs)
       try {
         return await work(AbortSignal.any([stop, timeout]))
       } catch (error) {
@@ -130,7 +138,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     }
     const connection = await attempt(
       (signal) => libp2p.dial(multiaddr(address), { signal, onProgress, force: true }),
-      'DIAL_FAILED'
+      'DIAL_FAILED',
+      isBrief ? BRIEF_DIAL_MS : TIMEOUT_MS
     )
     // An overloaded node accepts the connection, and gets no further.
     if ('outcome' in connection) {

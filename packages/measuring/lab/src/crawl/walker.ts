@@ -63,5 +63,6 @@ export interface Walker extends AsyncDisposable {
   obstacleTo(address: string): Failure['outcome'] | undefined
   /** Whether the process can open more sockets, if each visit needs its own. */
   hasSpareSockets?(): boolean
-  open(address: string, traffic: Traffic, signal: AbortSignal): Promise<Link | Failure>
+  /** @param isBrief gives up sooner if nobody answers, because an earlier visit has waited in full */
+  open(address: string, traffic: Traffic, signal: AbortSignal, isBrief?: boolean): Promise<Link | Failure>
 }

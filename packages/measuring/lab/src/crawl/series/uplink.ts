@@ -59,8 +59,8 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
     return answers > before ? 'up again' : 'down'
   }
 
-  return async (address, traffic, stop) => {
-    const link = await open(address, traffic, stop)
+  return async (address, traffic, stop, isBrief) => {
+    const link = await open(address, traffic, stop, isBrief)
     const isAbsent = 'outcome' in link && (link.outcome === 'TIMEOUT' || link.outcome === 'REFUSED')
     if (!isAbsent || stop.aborted || steadyMs() - answeredAt < RECENT_MS) return link
     const before = answers
