@@ -375,3 +375,22 @@ it('gives valid sessions for a damaged file, or an error with its name', (t) => 
   )
   fc.assert(property, { seed: 1, numRuns: 500 })
 })
+
+it('reads a damaged date that still has a meaning, and warns of it', (t) => {
+  const warnings: string[] = []
+  const read = reader(t, (path) => readTrace(path, (text) => warnings.push(text)))
+  const ends = [
+    '2004-03-13 01:00:75',
+    '13 Marhc 2004 01:01:15',
+    '13.3.4 01:01:15',
+    '0004-03-13 01:01:15',
+    '2004-03-13 13:01:15 AM',
+    '2004-03-14T03:11:15+25:70'
+  ]
+  for (const end of ends) {
+    assert.deepEqual(read(`node,start,end\na,2004-03-13 01:00,${end}`), [[{ from: 0, to: 75_000 }]], end)
+    assert.match(warnings.splice(0).join(), /damaged dates.* 2004-03-13T01:01:15/)
+  }
+  read('node,start,end\na,2004-03-13 01:00,0001-01-01 00:00')
+  assert.deepEqual(warnings, [])
+})

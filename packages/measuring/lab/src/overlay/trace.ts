@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { readTime } from '../experiment/quantities.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
 import { CRAWLED, originOfTrace, withoutPauses } from './crawled-trace.ts'
-import { isDate, orderOf, readClock, readDate } from './dates.ts'
+import { isDamagedDate, isDate, orderOf, readClock, readDate } from './dates.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf, YES } from './header.ts'
 import { type Line, readTable, type Table, withColumns } from './table.ts'
@@ -91,7 +91,7 @@ interface Body {
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const { sessions, names, continued, hidden, rounded } = chooseReading(readTable(path), path, warn)
+  const { sessions, names, continued, hidden, rounded, damaged } = chooseReading(readTable(path), path, warn)
   if (hidden[0] !== undefined)
     warn?.(
       `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].number}). To replay them, remove the # or move its column to the right.`
@@ -99,6 +99,10 @@ export function readTrace(path: string, warn?: (text: string) => void): Session[
   if (rounded !== undefined)
     warn?.(
       `The trace ${path} seems to have rounded Unix times, such as ${rounded}, so sessions may have the wrong length or be skipped. Save the times with all their digits.`
+    )
+  if (damaged !== undefined)
+    warn?.(
+      `The trace ${path} has damaged dates, such as '${damaged.cell}', which is read as ${new Date(damaged.ms).toISOString()}.`
     )
   if (continued > 0)
     warn?.(
@@ -176,7 +180,8 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
   const times = withColumns(rows, [start, end])
   const mark = decimalMarkOf(times, path, table.lines)
   const plain = (cell = '') => withPlainNumber(cell, mark)
-  const order = orderOf(times.flatMap(({ cells }) => cells).filter(isDate))
+  const dates = times.flatMap(({ cells }) => cells).filter(isDate)
+  const order = orderOf(dates)
   if (order === undefined)
     throw new RangeError(
       `${path} has dates that may begin with the day or the month: write them as 2024-12-31`
@@ -242,7 +247,11 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
     )
   ).length
   const hidden = table.skipped.filter(({ cells }) => isIntactSession(cells, columns))
-  return { sessions, names: [...nodes.keys()], reading, continued, hidden, rounded }
+  const damaged = dates
+    .filter((cell) => !isOpenEnd(cell) && isDamagedDate(cell))
+    .map((cell) => ({ cell, ms: readDate(cell, order) }))
+    .find(({ ms }) => !Number.isNaN(ms))
+  return { sessions, names: [...nodes.keys()], reading, continued, hidden, rounded, damaged }
 }
 
 /** Whether the # of a comment is outside the cells of a session. It may then begin a note, and not be meant to hide the row. */
