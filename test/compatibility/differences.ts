@@ -26,6 +26,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'It expects a backup to delete the copy of a live node that was not named, which 0.6.0 kept.'
   },
   {
+    file: 'packages/tools/cli/test/records.test.ts',
+    test: 'a mistake is refused with its line',
+    reason: 'It expects a CSV file in Latin-1 to be refused.'
+  },
+  {
     file: 'packages/measuring/testing/test/node-process.test.ts',
     test: 'what needs a real machine fails',
     reason:

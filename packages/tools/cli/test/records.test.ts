@@ -104,6 +104,22 @@ test('the dates of a column have one order of day and month', async (t) => {
     6
   )
   await assert.rejects(dates('1/31/2024', '5/5/2024', '31/1/2024'), /line 4: .* has the day first/)
+  await assert.rejects(dates('1/2/2024', '5/5/2024'), /line 2: .* is ambiguous/)
+  assert.match(JSON.stringify(await dates('1/2/2024', '1/31/2024', '3/4/2024')), /2024-01-02.*2024-03-04/)
+  assert.match(JSON.stringify(await dates('1/2/2024', '31/1/2024')), /2024-02-01/)
+})
+
+test('a CSV file in Windows-1252 is read with a warning', async (t) => {
+  const file = join(temporaryFolder(t), 'records')
+  const warnings: string[] = []
+  const ids = (content: Buffer | string) => {
+    writeFileSync(file, content)
+    const records = readRecords(file, ['id'], new Map(), (text) => warnings.push(text))
+    return Array.fromAsync(records, ({ fields }) => fields.id)
+  }
+  assert.deepEqual([await ids('id\nZo\ufffd'), warnings], [['Zo\ufffd'], []])
+  assert.deepEqual(await ids(Buffer.from('id\nZoë \x80', 'latin1')), ['Zoë €'])
+  assert.match(warnings.join(), /Windows-1252/)
 })
 
 test('a year of two digits is read, with one warning for its column', async (t) => {
@@ -126,7 +142,8 @@ test('a mistake is refused with its line and its cause', async (t) => {
     ['id,id\na,b', /line 1: two columns/],
     ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],
     ['id,name\na,b\nc,"d\ne,f', /line 3: a quote/],
-    [Buffer.from('id\na\nZoë\n', 'latin1'), /line 3: .*save it as UTF-8/],
+    [Buffer.concat([Buffer.from('id\né\n'), Buffer.from('Zoë\n', 'latin1')]), /line 3: .*save it as UTF-8/],
+    [Buffer.from('{"id": "Zoë"}', 'latin1'), /line 1: .*save it as UTF-8/],
     ['{"id": 1}\n{"id": 2,}', /line 2: the record is not JSON/],
     ['{"id": 1}\n{"id": 2\n', /line 2: .*cut off/],
     ['[{"id": 1},\n', /no closing \]/],

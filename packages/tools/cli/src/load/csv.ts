@@ -9,12 +9,11 @@ import {
   type DateOrder,
   DELIMITERS,
   isDelimiterHint,
-  onlyOrderOf,
   parseDate
 } from '@halley/lab/spreadsheet'
 import type { Value } from '@halley/model'
 import { CsvError, parse } from 'csv-parse'
-import { dateIn } from './dates.ts'
+import { dateIn, isAmbiguousDate, orderShownBy } from './dates.ts'
 import { numberIn } from './numbers.ts'
 import {
   atLine,
@@ -29,6 +28,7 @@ import {
  * @param head the beginning of the text
  * @param fields the header is the first line that has all of these
  * @param warn is told if the header may be a title, of columns that are renamed, and of years without a century
+ * @param reread reads the file again from its start, with all cells as text. A pipe has none
  * @throws CliError FILE_INVALID
  */
 export async function* csvRecords(
@@ -36,7 +36,8 @@ export async function* csvRecords(
   head: string,
   fields: readonly string[],
   types: ColumnTypes,
-  warn?: (doubt: string) => void
+  warn?: (doubt: string) => void,
+  reread?: () => AsyncIterable<FileRecord>
 ): AsyncGenerator<FileRecord> {
   const named = [...fields, ...types.keys()]
   const { line: headerLine, delimiter } = findHeader(head, named)
@@ -85,7 +86,15 @@ export async function* csvRecords(
       }
       previous = { cells, line }
       totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
-      const record = { line, fields: fieldsOf(cells, names, types, delimiter, line) }
+      let rowTypes = types
+      for (const [at, name] of names.entries()) {
+        if (types.get(name) !== 'date' || !isAmbiguousDate(cells[at]?.trim() ?? '')) continue
+        const order = orders.get(name) ?? (reread && (await firstOrderIn(reread(), name)))
+        if (order === undefined) continue
+        orders.set(name, order)
+        rowTypes = new Map(rowTypes).set(name, order === 'day' ? 'dmy-date' : 'mdy-date')
+      }
+      const record = { line, fields: fieldsOf(cells, names, rowTypes, delimiter, line) }
       for (const [at, name] of names.entries()) {
         const value = record.fields[name]
         if (!(value instanceof Date)) continue
@@ -203,10 +212,20 @@ function fieldsOf(
   return Object.fromEntries(entries)
 }
 
+async function firstOrderIn(
+  records: AsyncIterable<FileRecord>,
+  column: string
+): Promise<DateOrder | undefined> {
+  for await (const { fields } of records) {
+    const order = orderShownBy(String(fields[column]).trim())
+    if (order !== undefined) return order
+  }
+  return undefined
+}
+
 /** A column that has both 1/31/2024 and 31/1/2024 was damaged on its way. @param orders what the earlier cells have shown, by column */
 function checkOrder(orders: Map<string, DateOrder>, name: string, cell: string, line: number): void {
-  const date = parseDate(cell)
-  const order = date && onlyOrderOf(date)
+  const order = orderShownBy(cell)
   if (order === undefined) return
   const earlier = orders.get(name) ?? order
   if (order !== earlier)

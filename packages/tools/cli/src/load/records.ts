@@ -26,7 +26,9 @@ export async function* readRecords(
   types: ColumnTypes,
   warn?: (doubt: string) => void
 ): AsyncGenerator<FileRecord> {
-  const rest = withNewlines(textOf(bytesOf(file)))
+  const isPipe = await isStream(file)
+  const isLatin = !isPipe && (await isSingleByte(file))
+  const rest = withNewlines(isLatin ? latinTextOf(file) : textOf(bytesOf(file)))
   try {
     let head = ''
     while (head.length < HEAD_CHARACTERS) {
@@ -42,9 +44,12 @@ export async function* readRecords(
     })()
     const isJson = /^\s*[[{]/.test(head) && !/\.[ct]sv$/i.test(file)
     if (isJson && types.size > 0) throw atLine(1, 'this is JSON, and --types is for CSV')
+    if (isLatin && isJson) throw await notText(file)
+    if (isLatin) warn?.(`is not in UTF-8, and is read as Windows-1252 (Latin-1); if that is wrong, ${SAVE}`)
+    const reread = () => readRecords(file, [...fields, ...types.keys()], new Map())
     // The parser is loaded only here, so that other commands start faster.
     const { csvRecords } = await import('./csv.ts')
-    yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types, warn)
+    yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types, warn, isPipe ? undefined : reread)
   } catch (error) {
     throw inFile(file, isNotText(error) ? await notText(file) : error)
   } finally {
@@ -59,6 +64,32 @@ export function inFile(file: string, error: unknown): unknown {
 }
 
 const SAVE = 'save it as UTF-8, which spreadsheets call "CSV UTF-8"'
+
+/** Whether the file has bytes beyond ASCII, and none of them is UTF-8. A file with both kinds is damaged, and Windows-1252 would garble it. */
+async function isSingleByte(file: string): Promise<boolean> {
+  let hasInvalid = false
+  for await (const text of textOf(bytesOf(file), false)) {
+    if (/[^\p{ASCII}\ufffd]/u.test(text)) return false
+    hasInvalid ||= text.includes('\ufffd')
+  }
+  // A valid file may contain the replacement character itself.
+  return hasInvalid && !(await isUnicode(file))
+}
+
+async function isUnicode(file: string): Promise<boolean> {
+  try {
+    for await (const _ of textOf(bytesOf(file)));
+    return true
+  } catch (error) {
+    if (isNotText(error)) return false
+    throw error
+  }
+}
+
+async function* latinTextOf(file: string): AsyncGenerator<string> {
+  const decoder = new TextDecoder('windows-1252')
+  for await (const bytes of bytesOf(file)) yield decoder.decode(bytes, { stream: true })
+}
 
 async function notText(file: string): Promise<CliError> {
   const why = `is neither UTF-8 nor UTF-16; ${SAVE}`
