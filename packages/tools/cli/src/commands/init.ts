@@ -44,7 +44,7 @@ export function addLabInit(lab: Command, terminal: Terminal): void {
   lab
     .command('init')
     .description(
-      'Create a project with a protocol of your own, an experiment for it, and Coral as an example.'
+      'Create a project for designing your own DHT protocol. The project contains a starter protocol, an experiment that measures it, and Coral as a worked example.'
     )
     .argument('[name]', `folder to create (default: ${LAB})`, folderArgument)
     .withJson()

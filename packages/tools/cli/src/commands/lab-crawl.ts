@@ -47,38 +47,41 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('crawl')
     .description(
-      'Crawl a running kad-dht or Mainline network: its nodes, their software, round trips and routing tables. With --every, also their sessions.'
+      'Crawl a running kad-dht or Mainline network. The crawler records each node’s software, round-trip time and routing table. With --every, it also measures how long nodes stay online.'
     )
-    .option('--bootstrap <multiaddr...>', 'nodes of a libp2p kad-dht where the crawl begins')
+    .option('--bootstrap <multiaddr...>', 'crawl a libp2p kad-dht, starting from these nodes')
     .option(
       '--mainline <host:port>',
-      'a node of the BitTorrent DHT where the crawl begins; may be repeated',
+      'crawl the BitTorrent DHT, starting from this node; repeat the option to name several nodes',
       (address: string, earlier: string[] = []) => [...earlier, address]
     )
-    .integer('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE)
-    .integer('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT)
-    .option('--protocol <name>', 'the protocol of the kad-dht (default: that of the first node)')
+    .integer('--rate <nodes>', 'visit at most this many nodes per second', [1, 1_000], RATE)
+    .integer('--limit <nodes>', 'visit at most this many nodes in each crawl', [1, 1_000_000], LIMIT)
+    .option(
+      '--protocol <name>',
+      'query a kad-dht with this protocol ID (default: the protocol that the first node speaks)'
+    )
     .option(
       '--contact <text>',
-      'who you are, for the operators of the nodes of a kad-dht: a page, or an e-mail address'
+      'send this URL or email address to the nodes of a kad-dht, so that their operators can reach you'
     )
     .option(
       '--every <duration>',
-      'crawl at this interval, from 1s to 7d, and derive sessions. The same command continues after a restart',
+      'repeat the crawl at this interval, from 1s to 7d, and derive the nodes’ sessions. To resume an interrupted series, run the same command again',
       durationArgument
     )
     .option(
       '--for <duration>',
-      'with --every: begin no crawl this long after the first in the folder (default: until Ctrl-C)',
+      'with --every, end the series this long after its first crawl (default: run until you press Ctrl-C)',
       durationArgument
     )
     .option(
       '--out <folder>',
-      'folder for the results (default: crawl-, and the time; with --every: crawls-, and the address)'
+      'write the results to this folder (default: crawl-TIME, or crawls-ADDRESS with --every)'
     )
     .option(
       '--report <folder>',
-      'do not crawl, but write the report of what a killed command has left in this folder'
+      'instead of crawling, write a report from the data that a killed crawl left in this folder'
     )
     .withJson()
     .examples(

@@ -70,16 +70,19 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('watch')
     .description(
-      'Let objects in a running Halley network record how long its nodes stay. The same command collects what they saw.'
+      'Measure how long the nodes of a running Halley network stay online. The first run creates objects that observe their neighbours. Run the same command again to collect their observations.'
     )
-    .argument('<keys...>', 'names of the objects. Each sees up to 20 nodes around its key')
+    .argument('<keys...>', 'keys of the observing objects; each object observes up to 20 nodes near its key')
     .option(
       '--every <duration>',
-      'how often new objects record their neighbours',
+      'make new objects record their neighbours at this interval',
       durationArgument,
       '600000ms'
     )
-    .option('--out <file>', 'write the sessions there, as churn.trace of an experiment reads them')
+    .option(
+      '--out <file>',
+      'write the sessions to this file, which an experiment can replay as its churn.trace'
+    )
     .withNode()
     .examples('halley lab watch north south', 'halley lab watch north south --out sessions.txt')
     .action(async (typed: string[], options: WatchCommand) => {

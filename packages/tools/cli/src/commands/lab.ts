@@ -41,7 +41,7 @@ interface CometCommand extends Pick<RunCommand, 'out' | 'replace' | 'threads' | 
 export function addLab(program: Command, terminal: Terminal): void {
   const lab = program
     .command('lab')
-    .description('Measure distributed hash tables: experiments with tables and plots for papers.')
+    .description('Run experiments on distributed hash tables, and produce tables and plots for papers.')
   for (const add of [addLabInit, addRun, addComet, addList, addCompare, addWhy, addCrawl, addLabWatch])
     add(lab, terminal)
 }
@@ -49,22 +49,24 @@ export function addLab(program: Command, terminal: Terminal): void {
 function addRun(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('run')
-    .description('Run an experiment, and write a folder of results. After Ctrl-C, the same command resumes.')
-    .argument('[experiment]', 'YAML file, or the name of a bundled experiment')
+    .description(
+      'Run an experiment and write its results to a folder. If you interrupt it, run the same command again to resume.'
+    )
+    .argument('[experiment]', 'path of the experiment’s YAML file, or the name of a bundled experiment')
     .addOption(
       new Option(
         '--on <place>',
-        'sim: in virtual time; local: with up to 300 real nodes in processes on this machine, in real time; network: measuring objects in the running network of --node'
+        'choose where the experiment runs: "sim" simulates it in virtual time, "local" starts up to 300 real nodes on this machine, and "network" puts measuring objects into the running network that --node names'
       )
         .choices(['sim', 'local', 'network'])
         .default('sim')
     )
     .option(
       '--out <folder>',
-      'folder for the results (default: the name of the experiment, and -results, -local-results or -network-results)'
+      'write the results to this folder (default: the experiment’s name followed by -results, -local-results or -network-results)'
     )
-    .option('--replace', 'replace the results in that folder, and measure again')
-    .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+    .option('--replace', 'discard any results in the output folder and measure again')
+    .integer('--threads <count>', 'run this many simulations in parallel', [1, 256], 'the number of cores')
     .withNodes()
     .examples(
       'halley lab run experiment.yaml',
@@ -84,16 +86,19 @@ function addComet(lab: Command, terminal: Terminal): void {
   lab
     .command('comet')
     .description(
-      "Repeat the evaluation of the Comet paper with real objects, and draw its four figures beside the paper's numbers."
+      'Reproduce the evaluation of the Comet paper with real objects. The report plots the paper’s four figures next to the published numbers.'
     )
-    .option('--out <folder>', 'folder for the results (default: comet-evaluation, or comet-quick)')
+    .option(
+      '--out <folder>',
+      'write the results to this folder (default: comet-evaluation, or comet-quick with --quick)'
+    )
     .option(
       '--latencies <file>',
-      'measured round trips for the tracker, as for latency.file (default: two generated models)'
+      'read the round-trip times for the tracker experiment from this file, which has the format of latency.file (default: two generated models)'
     )
-    .option('--quick', 'a small trial, whose numbers cannot be compared with the paper')
-    .option('--replace', 'replace the results in that folder, and measure again')
-    .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+    .option('--quick', 'run a small trial; its numbers are not comparable with the paper’s')
+    .option('--replace', 'discard any results in the output folder and measure again')
+    .integer('--threads <count>', 'run this many simulations in parallel', [1, 256], 'the number of cores')
     .withJson()
     .examples('halley lab comet', 'halley lab comet --quick')
     .action(async ({ out, json, quick = false, replace = false, ...options }: CometCommand) => {
@@ -112,9 +117,9 @@ function addList(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('list')
     .description(
-      'List the bundled experiments and which published results they meet, or print one as a template for your own.'
+      'List the bundled experiments and show which published results they reproduce. Name an experiment to print its file, which you can use as a template.'
     )
-    .argument('[name]', 'the experiment whose file is printed')
+    .argument('[name]', 'print the file of this experiment')
     .withJson()
     .examples('halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
     .action(async (name: string | undefined, { json }: JsonOption) => {
@@ -154,10 +159,10 @@ function addCompare(lab: Command, terminal: Terminal): void {
   lab
     .command('compare')
     .description(
-      'Compare two folders of results: runs with the same seed, and which differences are more than chance.'
+      'Compare the results of two experiments. The command pairs runs that have the same seed, and reports which differences are statistically significant.'
     )
-    .argument('<before>', 'folder of results')
-    .argument('<after>', 'folder of results')
+    .argument('<before>', 'folder that holds the baseline results')
+    .argument('<after>', 'folder that holds the results to compare with the baseline')
     .withJson()
     .examples('halley lab compare first second')
     .action(async (before: string, after: string, { json }: JsonOption) => {
@@ -170,11 +175,11 @@ function addCompare(lab: Command, terminal: Terminal): void {
 function addWhy(lab: Command, terminal: Terminal): void {
   lab
     .command('why')
-    .description('Repeat a simulated lookup, and explain what it did and what it should have found.')
-    .argument('<folder>', 'folder of results')
+    .description('Replay a simulated lookup and explain what it did and what it should have found.')
+    .argument('<folder>', 'folder that holds the results of a simulated experiment')
     .argument(
       '[number]',
-      'the line of the lookup in lookups.jsonl (default: the first one that failed)',
+      'explain the lookup on this line of lookups.jsonl (default: the first lookup that failed)',
       (text) => integerArgument(text, 1, 1e12)
     )
     .withJson()

@@ -36,7 +36,9 @@ const PAGE = 10_000
 export function addTracker(program: Command, terminal: Terminal): void {
   const parent = program
     .command('tracker')
-    .description('Manage the BitTorrent trackers of the whole network, through a node that has --tracker.')
+    .description(
+      'Manage the BitTorrent trackers of the whole network. These commands must be sent to a node that was started with --tracker.'
+    )
   const addAllow = () => addChange(parent, terminal, 'allow')
   const addDeny = () => addChange(parent, terminal, 'deny')
   const forTorrents = [addStatus, addSwarms, addSet, addDeploy, addAllow, addDeny, addList]
@@ -49,7 +51,7 @@ export function addTracker(program: Command, terminal: Terminal): void {
 function addStatus(parent: Command, terminal: Terminal): Command {
   return parent
     .command('status')
-    .description('Show how many swarms, seeds and leechers the network has, and its policy.')
+    .description('Show the trackers’ settings and the number of swarms, seeds and leechers in the network.')
     .examples('halley tracker status')
     .action(async (options: NodeOptions) => {
       const overview = await overviewOf(options)
@@ -72,7 +74,7 @@ function addSwarms(parent: Command, terminal: Terminal): Command {
   return parent
     .command('swarms')
     .description('List the swarms with the most peers.')
-    .integer('--limit <number>', 'how many', [1, 10_000], '20')
+    .integer('--limit <number>', 'list at most this many swarms', [1, 10_000], '20')
     .examples('halley tracker swarms --limit 5')
     .action(async (options: NodeOptions & { limit?: number }) => {
       const body = await request(options, { method: 'GET', path: `/swarms?limit=${options.limit ?? 20}` })
@@ -90,16 +92,20 @@ function addSwarms(parent: Command, terminal: Terminal): Command {
 function addSet(parent: Command, terminal: Terminal): Command {
   const command: Command = parent
     .command('set')
-    .description('Change settings of all trackers. Those that are not named stay as they are.')
+    .description('Change the settings of all trackers. Settings that you omit keep their current values.')
     .option(
       '--interval <duration>',
-      'time between the announcements of a client; at first 30m',
+      'tell clients to announce at this interval, which is 30m in a new network',
       durationArgument
     )
-    .option('--private <on|off>', 'clients need a key', switchArgument)
-    .option('--allowed-only <on|off>', 'serve only the torrents of the allow list', switchArgument)
-    .option('--join-dht <on|off>', 'the DHT and the trackers serve the same swarms', switchArgument)
-    .option('--full-scrape <on|off>', 'a scrape without an info-hash lists all swarms', switchArgument)
+    .option('--private <on|off>', 'require every client to present a passkey', switchArgument)
+    .option('--allowed-only <on|off>', 'serve only the torrents on the allow list', switchArgument)
+    .option('--join-dht <on|off>', 'share swarms between the DHT and the trackers', switchArgument)
+    .option(
+      '--full-scrape <on|off>',
+      'list all swarms in response to a scrape that names no info-hash',
+      switchArgument
+    )
     .examples('halley tracker set --interval 15m', 'halley tracker set --private on --allowed-only on')
     .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
       const { interval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
@@ -116,10 +122,13 @@ function addDeploy(parent: Command, terminal: Terminal): Command {
   const command: Command = parent
     .command('deploy')
     .description(
-      'Let an object choose the peers that clients are offered, at all gateways and in all swarms.'
+      'Deploy a tracker object, which chooses the peers that each client is offered. The object applies to all swarms on all gateways.'
     )
-    .argument('[file]', 'the tracker object, in JavaScript or TypeScript')
-    .option('--remove', 'remove the deployed object, so that each gateway returns to what its flags say')
+    .argument('[file]', 'JavaScript or TypeScript file that defines the tracker object')
+    .option(
+      '--remove',
+      'remove the deployed object; each gateway then reverts to the options that it was started with'
+    )
     .examples('halley tracker deploy own-network.aso.ts', 'halley tracker deploy --remove')
     .action(async (file: string | undefined, options: NodeOptions & { remove?: boolean }) => {
       if ((file === undefined) !== Boolean(options.remove)) command.error('give either a file or --remove')
@@ -148,23 +157,24 @@ interface ChangeOptions extends NodeOptions {
 }
 
 const CHANGES = {
-  allow: 'Add torrents to the allow list, which counts with "set --allowed-only on".',
-  deny: 'Take torrents down: end their swarms, and refuse them from now on.'
+  allow:
+    'Add torrents to the allow list. The list takes effect once you run "halley tracker set --allowed-only on".',
+  deny: 'Add torrents to the deny list. The trackers drop their swarms and refuse further announcements for them.'
 }
 
 function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANGES): Command {
   const command: Command = parent
     .command(list)
     .description(CHANGES[list])
-    .argument('[torrents...]', 'info-hashes in hex, or magnet links')
+    .argument('[torrents...]', 'torrents to add or remove, as hexadecimal info-hashes or magnet links')
     .option(
       '--file <file>',
-      'list with an info-hash at the start of each line, as opentracker reads it; - for standard input'
+      'read the torrents from this file, or from standard input if it is -. Each line begins with an info-hash, as in opentracker’s lists'
     )
-    .option('--replace', 'the list has only these torrents afterwards')
-    .option('--allow-empty', 'with --replace: accept a file without any info-hash')
-    .option('--remove', 'remove these torrents from the list')
-    .option('--skip-invalid', 'skip other lines of the file, as opentracker does, instead of refusing it')
+    .option('--replace', 'replace the whole list with the given torrents')
+    .option('--allow-empty', 'let --replace empty the list if the file contains no info-hashes')
+    .option('--remove', 'remove the given torrents from the list instead of adding them')
+    .option('--skip-invalid', 'skip invalid lines, as opentracker does, instead of rejecting the file')
     .examples(
       `halley tracker ${list} 08ada5a7a6183aae1e09d831df6748d566095a10`,
       `halley tracker ${list} --file list.txt --replace`
@@ -202,8 +212,8 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
 function addList(parent: Command, terminal: Terminal): Command {
   return parent
     .command('list')
-    .description('Print the info-hashes of a list, one in each line.')
-    .addArgument(new Argument('<list>', 'which one').choices(['allow', 'deny']))
+    .description('Print the info-hashes on the allow list or the deny list, one per line.')
+    .addArgument(new Argument('<list>', 'name of the list to print').choices(['allow', 'deny']))
     .examples('halley tracker list deny > blacklist.txt')
     .action(async (list: string, options: NodeOptions) => {
       for await (const hashes of itemsOf<string>(options, `/lists/${list}`, 'hashes'))
@@ -214,9 +224,11 @@ function addList(parent: Command, terminal: Terminal): Command {
 function addAddKey(parent: Command, terminal: Terminal): Command {
   return parent
     .command('add-key')
-    .description('Make a key for a user, and print it. The user announces to /KEY/announce.')
-    .argument('[key]', 'a key to import or renew, in place of a random one', trimPasted)
-    .option('--ttl <duration>', 'when it expires (default: never)', durationArgument)
+    .description(
+      'Create a passkey for a user and print it. The user’s client then announces to /KEY/announce.'
+    )
+    .argument('[key]', 'import or renew this passkey instead of generating a random one', trimPasted)
+    .option('--ttl <duration>', 'make the passkey expire after this time (default: never)', durationArgument)
     .examples('halley tracker add-key --ttl 30d')
     .action(async (key: string | undefined, options: NodeOptions & { ttl?: string }) => {
       const view = await request(options, { method: 'POST', path: '/keys', body: { key, ttl: options.ttl } })
@@ -227,8 +239,8 @@ function addAddKey(parent: Command, terminal: Terminal): Command {
 function addRevokeKey(parent: Command, terminal: Terminal): Command {
   return parent
     .command('revoke-key')
-    .description('Revoke a key. Its bytes are kept.')
-    .argument('<key>', 'the key', trimPasted)
+    .description('Revoke a passkey. The trackers keep its upload and download totals.')
+    .argument('<key>', 'passkey to revoke', trimPasted)
     .examples('halley tracker revoke-key 5f1c0e7a9b3d48c2a6e4d0b8f7391c55')
     .action(async (key: string, options: NodeOptions) => {
       const view = await request<KeyView>(options, { method: 'DELETE', path: keyPath(key) })
@@ -240,9 +252,9 @@ function addKeys(parent: Command, terminal: Terminal): Command {
   return parent
     .command('keys')
     .description(
-      'List the keys, with the bytes that each has uploaded and downloaded. With --json, each is a line of JSON.'
+      'List the passkeys with their upload and download totals. With --json, the command prints one line of JSON per passkey.'
     )
-    .argument('[key]', 'only this one', trimPasted)
+    .argument('[key]', 'show only this passkey', trimPasted)
     .examples('halley tracker keys', 'halley tracker keys --json')
     .action(async (key: string | undefined, options: NodeOptions) => {
       const keys: KeyView[] = []
@@ -259,13 +271,13 @@ function addFeed(parent: Command, terminal: Terminal): Command {
   return parent
     .command('feed')
     .description(
-      'Print the bytes, seeding time and completed downloads of each key and torrent, in order, as lines of JSON.'
+      'Print the accounting feed as JSON Lines, oldest entry first. Each entry reports the traffic, seeding time and completed downloads of one passkey on one torrent.'
     )
     .integer(
       '--after <position>',
-      'begin after this entry',
+      'print only the entries after this position',
       [0, 999_999_999_999_999],
-      'the oldest that is kept'
+      'start with the oldest entry that is kept'
     )
     .examples('halley tracker feed --after 1200')
     .action(async (options: NodeOptions & { after?: number }) => {

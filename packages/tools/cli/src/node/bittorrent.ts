@@ -20,43 +20,46 @@ export function withBittorrent(command: Command): Command {
   return command
     .option(
       '--bittorrent <host:port>',
-      'be a node of the Mainline DHT at this UDP address; may be given once for IPv4 and once for IPv6',
+      'serve the Mainline DHT on this UDP address; you can give the option once for IPv4 and once for IPv6',
       eachArgument(hostPort)
     )
     .option(
       '--bittorrent-bootstrap <host:port>',
-      'Mainline node to join; repeatable (default: none, and only the other gateways of the network are contacted)',
+      'join the Mainline DHT through this node; repeatable (default: none, so the node contacts only the network’s other gateways)',
       eachArgument(hostPort)
     )
-    .option('--bittorrent-proximity', 'offer DHT clients mostly near peers; give it to all gateways')
+    .option(
+      '--bittorrent-proximity',
+      'offer DHT clients mostly nearby peers; set this option on all gateways'
+    )
     .option(
       '--tracker <host:port>',
-      'be a BitTorrent tracker at this address, by HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
+      'run a BitTorrent tracker on this address, over HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
       eachArgument(hostPort)
     )
     .option(
       '--tracker-proximity',
-      'offer the clients of the UDP and HTTP trackers mostly near peers; give it to all gateways'
+      'offer the clients of the UDP and HTTP trackers mostly nearby peers; set this option on all gateways'
     )
     .option(
       '--tracker-proxy <address>',
-      'proxy in front of the tracker or the pkarr relay, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
+      'let the tracker and the pkarr relay trust X-Forwarded-For from this proxy, or from a range such as 10.0.0.0/8; repeatable (default: none)',
       proxiesArgument
     )
     .option(
       '--tracker-object <file>',
-      'object that chooses the peers that BitTorrent clients are offered, unless one is deployed'
+      'let the object in this file choose the peers that BitTorrent clients are offered; a deployed tracker object takes precedence'
     )
-    .option('--pkarr <host:port>', 'be a relay for pkarr clients at this HTTP address', hostPort)
+    .option('--pkarr <host:port>', 'run a relay for pkarr clients on this HTTP address', hostPort)
     .integer(
       '--announce-rate <number>',
-      'BitTorrent announcements per second from one address',
+      'accept at most this many BitTorrent announcements per second from one address',
       [1, 1_000_000],
       '20 by the DHT, 50 to the trackers'
     )
     .integer(
       '--announce-rate-all <number>',
-      'BitTorrent announcements per second from all addresses together',
+      'accept at most this many BitTorrent announcements per second from all addresses together',
       [1, 1_000_000],
       '20000 by the DHT, 50000 to the trackers'
     )
