@@ -10,6 +10,7 @@ import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { PEERS_PER_ADDRESS } from './address-limit.ts'
 import { chosenSwarms } from './choice/chooser.ts'
+import { guardedDht } from './choice/guarded-dht.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
 import { guardedSwarms, nearSwarms } from './choice/tracker-swarms.ts'
 import { type BittorrentCounts, throttled } from './counts.ts'
@@ -151,7 +152,7 @@ export class Stores {
     })
     const unguarded = trackerProximity ? nearSwarms(table, load) : table
     const chosen = (store: Swarms, times?: LruMap<string, number>) =>
-      chooser === undefined ? store : chosenSwarms(store, chooser, times)
+      chooser === undefined ? store : guardedDht(chosenSwarms(store, chooser, times), chooser)
     return {
       trackers: chooser === undefined ? unguarded : guardedSwarms(table, chooser),
       dht: chosen(writeBehind, this.#times),

@@ -32,6 +32,8 @@ export interface Announcement {
   readonly rttMs?: number | undefined
   /** The announcement came through the DHT, so the torrent is not private (BEP 27). */
   readonly isPublic?: boolean
+  /** The UDP port from which an announcement by the DHT came, as did the lookup before it. */
+  readonly sourcePort?: number
   /** 20 bytes that the client chose for itself. */
   readonly peerId?: Uint8Array | undefined
   /** The user's key, if it is valid. */

@@ -5,15 +5,14 @@
 // torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
 
 import { Shares } from '@halley/membership'
-import { LruMap } from '@halley/model'
-import { type Endpoint, holderOf, isLocal, isUnicast, showEndpoint } from '../addresses.ts'
+import { type Endpoint, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isRefusal } from '../errors.ts'
 import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
 import type { Load } from '../load/backlog.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import { type SwarmPeer, type Swarms, swarmName } from '../swarms.ts'
+import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { cachedFilters } from './filters.ts'
 import type { Asker } from './follow-ups.ts'
 import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
@@ -53,7 +52,7 @@ export interface AnswersOptions {
 
 const NO_HASH: Refused = { error: 'protocol', text: 'info_hash is not 20 bytes' }
 const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 bytes' }
-const BUSY: Refused = { error: 'server', text: 'busy' }
+export const BUSY: Refused = { error: 'server', text: 'busy' }
 
 export class Answers {
   readonly #options: AnswersOptions
@@ -62,8 +61,6 @@ export class Answers {
   readonly #puts = new RateLimit(limits.PUTS)
   readonly #gets = new RateLimit(limits.GETS)
   readonly #itemsInFlight = new Shares(limits.ITEMS_IN_FLIGHT)
-  /** The clients whose last lookup of a swarm a tracker object has refused. */
-  readonly #refused = new LruMap<string, true>(limits.MAX_ADDRESSES)
   readonly #filtersOf: ReturnType<typeof cachedFilters>
   /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
@@ -128,7 +125,6 @@ export class Answers {
     }
     const peers = swarms.peers(infoHash, from, want)
     const valuesOf = (known: readonly SwarmPeer[]) => {
-      if (this.#refused.size > 0) this.#refused.delete(lookupName(infoHash, from))
       if (proximity && roundTrip && !swarms.isChosen && !load?.isBehind)
         return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
@@ -136,7 +132,6 @@ export class Answers {
     // A client whose swarm cannot be read still needs the nodes, to continue its lookup.
     const withoutPeers = (error: unknown): Answer => {
       if (!(error instanceof BittorrentError)) throw error
-      if (isRefusal(error)) this.#refused.set(lookupName(infoHash, from), true)
       this.#warnIfBusy(error)
       return { ...near, token }
     }
@@ -191,14 +186,12 @@ export class Answers {
     const { swarms, acceptsLocal, nearest, proximity } = this.#options
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
-    // An error would make the client drop this gateway, for its other torrents too.
-    if (swarms.isChosen && this.#refused.peek(lookupName(infoHash, from)))
-      return { id: nearest.self(from.family) }
     const release = this.#enter(this.#announcementsInFlight, 'announcements', from.ip)
     if (release === undefined) return BUSY
     return swarms
       .announce(infoHash, peer, {
         isPublic: true,
+        ...(swarms.isChosen && { sourcePort: from.port }),
         rttMs: roundTrip?.ms,
         ...(seed !== undefined && { seed })
       })
@@ -299,10 +292,6 @@ export class Answers {
   #warnIfBusy(error: unknown): void {
     if (error instanceof BittorrentError && error.code === 'SWARM_BUSY') this.#options.counts?.busy(error)
   }
-}
-
-function lookupName(infoHash: Uint8Array, from: Requester): string {
-  return swarmName(infoHash, from.family) + showEndpoint(from)
 }
 
 function itemOf(args: Query['args']): Item | Refused {

@@ -67,6 +67,22 @@ test('a crowded gateway', async (t) => {
   )
 
   await t.test(
+    'asks the object about an announcement by DHT that follows no lookup, and only then',
+    async (t) => {
+      const { dht, ways } = gateway
+      await admin.deploy(atATime(1))
+      const { mock } = t.mock.method(ObjectChooser.prototype, 'choose')
+      await ways[0].announce(randomBytes(20), 1)
+      assert.equal(mock.callCount(), 1)
+      const { token } = (await dht.ask('get_peers', { info_hash: randomBytes(20) })).r
+      const info_hash = randomBytes(20)
+      for (const port of [1, 2])
+        assert.ifError((await dht.ask('announce_peer', { info_hash, port, token })).e)
+      assert.equal((await scrape(info_hash)).incomplete, 1)
+    }
+  )
+
+  await t.test(
     'reports the packets that Linux has dropped',
     { skip: process.platform !== 'linux' },
     async () => {

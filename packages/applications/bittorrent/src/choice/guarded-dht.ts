@@ -1,0 +1,60 @@
+// Lets the tracker object decide before a client of the DHT is stored. A client usually looks a swarm up before it announces itself, and the verdict on
+// the lookup then counts. But a token is valid for every swarm, so the object is asked about an announcement that follows no lookup.
+import { steadyMs } from '@halley/clock'
+import { LruMap } from '@halley/model'
+import { type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
+import { BittorrentError, isOutage, isRefusal } from '../errors.ts'
+import { MAX_ADDRESSES, TOKEN_SECRET_MS } from '../mainline/limits.ts'
+import { type Announcement, type Swarms, swarmName } from '../swarms.ts'
+import { PEERS_DEFAULT } from '../tracker/limits.ts'
+import { type Chooser, clientOf } from './chooser.ts'
+
+/** @param chosen the swarms, whose peers `chooser` selects */
+export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Swarms {
+  const verdicts = new LruMap<string, { readonly isAdmitted: boolean; readonly at: number }>(MAX_ADDRESSES)
+
+  const ask = async (infoHash: Uint8Array, peer: Endpoint, { seed, rttMs }: Announcement) => {
+    const want = { max: PEERS_DEFAULT, family: familyOf(peer.ip), rttMs, ...(seed && { seedsFirst: false }) }
+    try {
+      await chosen.peers(infoHash, peer, want)
+    } catch (error) {
+      if (!isOutage(error) || error.code === 'SWARM_BUSY') throw error
+      // Clients are stored during an outage too, although their swarm cannot be read.
+      await chooser.choose(infoHash, clientOf(peer, want), [])
+    }
+    return true
+  }
+
+  return {
+    ...chosen,
+    async peers(infoHash, requester, want) {
+      const remember = (isAdmitted: boolean) =>
+        verdicts.set(nameOf(infoHash, requester), { isAdmitted, at: now() })
+      try {
+        const peers = await chosen.peers(infoHash, requester, want)
+        if (want.max > 0) remember(true)
+        return peers
+      } catch (error) {
+        if (isRefusal(error)) remember(false)
+        throw error
+      }
+    },
+    async announce(infoHash, peer, what) {
+      const verdict = verdicts.peek(nameOf(infoHash, { ip: peer.ip, port: what.sourcePort ?? peer.port }))
+      const isRecent = verdict !== undefined && now() - verdict.at < TOKEN_SECRET_MS
+      const isAdmitted = isRecent ? verdict.isAdmitted : await ask(infoHash, peer, what).catch(admitsDespite)
+      // A refused client gets no error, which would make it drop this gateway for its other torrents too.
+      if (isAdmitted) await chosen.announce(infoHash, peer, what)
+    }
+  }
+}
+
+/** A client for which the object has failed is stored, or a mistake would empty all swarms. @throws the error if the object was not asked */
+function admitsDespite(error: unknown): boolean {
+  if (isOutage(error) || !(error instanceof BittorrentError)) throw error
+  return !isRefusal(error)
+}
+
+function nameOf(infoHash: Uint8Array, client: Endpoint): string {
+  return swarmName(infoHash, familyOf(client.ip)) + showEndpoint(client)
+}
