@@ -81,13 +81,17 @@ export function httpClients(port: number): Clients {
       const hash = newHash()
       const socket = connect({ host: HOST, port, timeout: GIVE_UP_MS })
       socket.write(`GET /announce?info_hash=${hash}&peer_id=${hash}&port=1&left=1&compact=1 HTTP/1.0\r\n\r\n`)
-      const end = (outcome: Outcome) => {
+      let outcome: Outcome = 'refused'
+      // The gateway closes first, or this process would run out of ports.
+      const end = () => {
         socket.destroy()
         done(outcome)
       }
-      socket.on('data', (answer) => end(answer.includes('5:peers') ? 'served' : 'refused'))
-      socket.on('end', () => end('refused'))
-      socket.on('error', () => end('refused'))
+      socket.on('data', (answer) => {
+        if (answer.includes('5:peers')) outcome = 'served'
+      })
+      socket.on('end', end)
+      socket.on('error', end)
       socket.on('timeout', () => socket.destroy())
     }
   }

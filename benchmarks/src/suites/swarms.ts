@@ -1,22 +1,29 @@
 // Finds the peak rate of BitTorrent gateways, offers them twice as much, and checks that they are well afterwards. This process is the client.
 import { writeFile } from 'node:fs/promises'
 import { setImmediate, setTimeout } from 'node:timers/promises'
+import { Program } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, percent, tableOfRecords } from '../figures.ts'
 import { ALONE, ask, temporaryFolder } from '../nodes.ts'
+import { divide, ownAffinity, pin } from '../storm/cores.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
 import { portOf } from './bittorrent-client.ts'
-import { type Clients, dhtClients, httpClients, udpClients } from './swarm-clients.ts'
+import { type Clients, dhtClients, httpClients, type Outcome, udpClients } from './swarm-clients.ts'
 
 const FLAGS = ['--bittorrent', '127.0.0.1:0', '--tracker', '127.0.0.1:0', '--announce-rate-all', '1000000']
 /** It adds a peer, so that a lookup which it has served can be told from a refused one. */
 const POLICY = `export default { perClient: { sample: 30 }, onGet: ({ payload }) => [...payload.peers, { ip: '127.0.0.1', port: 2 }] }`
 const CHOICES = { size: ['one', 'three'], policy: ['plain', 'policy'], way: ['udp', 'http', 'dht'] } as const
-const PHASES_MS = { full: { peak: 2_500, overload: 6_000 }, short: { peak: 1_000, overload: 4_000 } }
+const PHASES_MS = {
+  full: { warmUp: 3_000, peak: 2_000, overload: 6_000 },
+  short: { warmUp: 1_000, peak: 1_000, overload: 4_000 }
+}
 const PROMPT_MS = 2_000
 const RECOVERY_MS = 3_000
-/** Clients of each gateway while its peak is measured. The plain UDP tracker answers in batches, and so needs more. */
-const IN_FLIGHT = { batched: 2_000, other: 200 }
+/** The pools of clients, for each gateway, of which the faster gives its peak. The plain UDP tracker answers in batches, and so needs more. */
+const POOLS = { batched: [1_000, 3_000], other: [100, 200] } as const
+/** How long a refused client of a pool waits, so that refusals do not lower the peak. */
+const RETRY_MS = 200
 /** Clients that start in one round of this process's event loop, which reads 32 packets of a socket. More would overflow its own buffer. */
 const STARTS_IN_A_ROW = 16
 
@@ -53,17 +60,38 @@ async function measure(
   const phasesMs = PHASES_MS[isShort ? 'short' : 'full']
   await using stack = new AsyncDisposableStack()
   const gateways = await startGateways(stack, size, hasPolicy)
+  const cores = divide(ownAffinity())
+  const move = async (nodes?: string, clients?: string) => {
+    await Promise.all([pin(process.pid, clients), ...gateways.map(({ pid }) => pin(pid, nodes))])
+  }
   const rows: Row[] = []
   for (const way of ways) {
     const clients: Clients[] = []
     for (const gateway of gateways) clients.push(stack.use(await clientsOf(gateway, way, hasPolicy)))
     let turn = 0
     const join: Join = (done) => clients[turn++ % size]!.join(done)
-    const inFlight = size * IN_FLIGHT[way === 'udp' && !hasPolicy ? 'batched' : 'other']
-    const peak = await peakOf(join, inFlight, phasesMs.peak)
+    const pools = POOLS[way === 'udp' && !hasPolicy ? 'batched' : 'other']
+    const pool = new Pool(join)
+    pool.resize(size * pools[0])
+    // The first clients meet cold code, and a gateway that takes no shortcuts yet.
+    await until(() => pool.served > 4 * size * pools[0], 'the warm-up')
+    await setTimeout(phasesMs.warmUp)
+    await using row = new AsyncDisposableStack()
+    row.defer(() => move(cores?.all, cores?.all))
+    await move(cores?.nodes, cores?.clients)
+    // A client costs nearly as much as a plain tracker's answer, so one core of clients cannot overload a whole core.
+    const isHalved = size === 1 && !hasPolicy && way !== 'dht' && cores !== undefined
+    if (isHalved) {
+      const spinner = new Program('taskset', ['-c', cores.nodes, 'sh', '-c', 'while :; do :; done'])
+      row.defer(async () => void (await spinner.stop()))
+    }
+    let peak = 0
+    for (const clients of pools) peak = Math.max(peak, await pool.rateWith(size * clients, phasesMs.peak))
+    pool.resize(0)
     const loaded = await overload(join, 2 * peak, phasesMs.overload)
-    const name = `${size}, ${way.toUpperCase()}${hasPolicy ? ', tracker object' : ''}`
+    const name = `${size}, ${way.toUpperCase()}${hasPolicy ? ', tracker object' : ''}${isHalved ? ', half a core' : ''}`
     rows.push({ name, peak, ...loaded, slowestAfterMs: await slowestOfFew(join) })
+    process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
   }
   return rows
 }
@@ -93,22 +121,37 @@ async function clientsOf({ bittorrent }: HalleyProgram, way: string, hasPolicy: 
   return way === 'udp' ? udpClients(port) : httpClients(port)
 }
 
-/** Clients a second, if each answer starts the next. The warm-up lasts until the first clients, who meet a gateway that takes no shortcuts yet, are served. */
-async function peakOf(join: Join, inFlight: number, ms: number): Promise<number> {
-  let served = 0
-  let isOver = false
-  const next = (): void =>
-    join((outcome) => {
-      if (outcome === 'served') served++
-      if (!isOver) next()
-    })
-  for (let started = 0; started < inFlight; started++) next()
-  await Promise.all([setTimeout(ms), until(() => served > 3 * inFlight, 'the warm-up')])
+/** Clients of which each answer starts the next, so that they keep a gateway busy without overloading it. */
+class Pool {
   served = 0
-  const begun = performance.now()
-  await setTimeout(ms)
-  isOver = true
-  return figure((1_000 * served) / (performance.now() - begun))
+  readonly #join: Join
+  #size = 0
+  #inFlight = 0
+
+  constructor(join: Join) {
+    this.#join = join
+  }
+
+  resize(size: number): void {
+    this.#size = size
+    for (; this.#inFlight < size; this.#inFlight++) this.#join(this.#answered)
+  }
+
+  /** Clients a second. */
+  async rateWith(size: number, ms: number): Promise<number> {
+    this.resize(size)
+    const before = this.served
+    const begun = performance.now()
+    await setTimeout(ms)
+    return figure((1_000 * (this.served - before)) / (performance.now() - begun))
+  }
+
+  readonly #answered = async (outcome: Outcome): Promise<void> => {
+    if (outcome === 'served') this.served++
+    else await setTimeout(RETRY_MS)
+    this.#inFlight--
+    this.resize(this.#size)
+  }
 }
 
 /** Resolves RECOVERY_MS after the load. `prompt` is the rate of the second half, when the queues have filled, and leaves out what is served after the end. */
@@ -161,7 +204,7 @@ export function show(rows: readonly Row[]): string {
     '3 s later, ms': row.slowestAfterMs === null ? 'failed' : count(row.slowestAfterMs)
   }))
   return [
-    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. Clients then [arrive at twice the peak](bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as the shared cores allow. "Offered" and "served" are shares of the peak, the latter in the second half of that time. "Refused" and "lost" are shares of the clients.`,
+    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. The gateways share one core, and the clients have another. The peak is the rate of warm gateways with the better of two pools of clients that wait for their answers. Clients then [arrive at twice the peak](bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as their core allows. "Offered" and "served" are shares of the peak, the latter in the second half of that time. "Refused" and "lost" are shares of the clients.`,
     tableOfRecords(records)
   ].join('\n\n')
 }
