@@ -13,6 +13,8 @@ import { invalidAddress, listenError } from './errors.ts'
 const HEADER_BYTES = 8_192
 /** Open connections of one server, besides WebSockets. */
 const MAX_CONNECTIONS = 10_000
+/** Connections that may wait to be accepted: the default limit of Linux. Beyond it, clients repeat their handshake after 1, 3, 7 and 15 s. */
+const BACKLOG = 4_096
 /** Time for a client to send all headers. */
 const HEADERS_MS = 10_000
 /** Time for a client to send the whole request. */
@@ -100,7 +102,12 @@ export async function closeHttp(server: Server): Promise<void> {
 
 /** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
 export async function listenHttp(server: Server, at: Endpoint, isDualStack: boolean): Promise<number> {
-  server.listen({ host: at.ip, port: at.port, ipv6Only: at.ip.includes(':') && !isDualStack })
+  server.listen({
+    host: at.ip,
+    port: at.port,
+    backlog: BACKLOG,
+    ipv6Only: at.ip.includes(':') && !isDualStack
+  })
   await once(server, 'listening').catch((error) => {
     throw listenError(showEndpoint(at), error)
   })

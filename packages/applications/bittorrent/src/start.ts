@@ -184,7 +184,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         listen,
         bootstrap,
         load,
-        transport: load,
+        transport: load.udp(),
         rates,
         counts,
         proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,

@@ -25,6 +25,8 @@ export const OVERLOADED = new BittorrentError('SWARM_BUSY', 'requests arrive fas
 export interface Load {
   /** Whether requests have lain unread in the kernel for a while. They can be neither answered nor refused there, so reading them comes first. */
   readonly isBehind: boolean
+  /** Whether requests have lately been refused for lack of CPU. */
+  readonly isOverloaded?: boolean
   now(): number
   /** As `LoadMeter.include`. */
   include(waitMs: () => number): () => void

@@ -1,25 +1,30 @@
 // Connects the gateway's sockets and queues (backlog.ts) to the node's measure of load, and reports the packets that the kernel has dropped.
-//
-// In one round of the event loop, Node.js reads at most 32 packets of a socket, and accepts one connection. A round with fewer shows that the kernel's
-// queue is empty. So no request has lain unread for longer than the current run of full rounds.
 import type { Server } from 'node:net'
-import { every, type LoadMeter, steadyMs } from '@halley/clock'
+import { every, KernelQueue, type LoadMeter, steadyMs } from '@halley/clock'
 import { showEndpoint } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { listenUdp } from '../udp.ts'
 import type { Load } from './backlog.ts'
 import { droppedAt } from './dropped-packets.ts'
+import { BEHIND_MS, Intake } from './intake.ts'
 
-const FULL_ROUND = { packets: 32, connections: 1 }
-/** The kernel holds 511 connections, which 5,000 a second fill in this time. */
-const BEHIND_MS = 100
+/** A gateway counts as overloaded for this long after it has refused a request for lack of CPU. */
+const OVERLOADED_MS = 1_000
 const DROPS_MS = 1_000
+
+interface WatchedUdp {
+  readonly intake: Intake
+  readonly listen: typeof listenUdp
+  now(): number
+}
 
 export class GatewayLoad implements Load {
   readonly now = steadyMs
   readonly #meter: LoadMeter | undefined
   readonly #counts: BittorrentCounts
   readonly #queues: KernelQueue[] = []
+  readonly #backlogs = new Set<() => number>()
+  #refusedAt = Number.NEGATIVE_INFINITY
 
   constructor(meter: LoadMeter | undefined, counts: BittorrentCounts) {
     this.#meter = meter
@@ -30,29 +35,73 @@ export class GatewayLoad implements Load {
     return this.#queues.some(({ waitMs }) => waitMs >= BEHIND_MS)
   }
 
+  get isOverloaded(): boolean {
+    return this.now() - this.#refusedAt < OVERLOADED_MS
+  }
+
+  get hasBacklog(): boolean {
+    return this.isBehind || this.#backlogs.values().some((waitMs) => waitMs() > 0)
+  }
+
   include(waitMs: () => number): () => void {
-    return this.#meter?.include(waitMs) ?? (() => {})
+    const exclude = this.#meter?.include(waitMs)
+    this.#backlogs.add(waitMs)
+    return () => {
+      exclude?.()
+      this.#backlogs.delete(waitMs)
+    }
   }
 
   refused(): void {
+    this.#refusedAt = this.now()
     this.#meter?.refused()
   }
 
-  watch(server: Server): void {
-    const queue = new KernelQueue(FULL_ROUND.connections, this.#meter)
+  /** Returns the intake for the server's requests. Under overload, connections that have piled up are closed unread: a refusal by HTTP costs nearly as much as an answer. */
+  watch(server: Server): Intake {
+    const queue = new KernelQueue(this.#meter)
+    const intake = new Intake(queue, this)
     this.#queues.push(queue)
-    server.on('connection', () => queue.read())
+    queue.watch(server)
+    server.on('listening', () => {
+      if (this.#meter)
+        server.once(
+          'close',
+          this.#meter.include(() => queue.waitMs)
+        )
+    })
+    // The limit is set for the next connection, because Node.js applies it before it creates a socket.
+    const setLimit = () => {
+      server.maxConnections = intake.isBehind && intake.isFull([]) ? 0 : Number.POSITIVE_INFINITY
+      if (server.maxConnections === 0) setImmediate(setLimit)
+    }
+    server.on('connection', setLimit)
+    server.on('drop', () => {
+      queue.count()
+      this.refused()
+      this.#counts.add('trackerBusy')
+      this.#counts.full('HTTP requests', 'the gateway is short of CPU, and closes new connections')
+    })
+    return intake
   }
 
-  /** Opens a socket that is watched. */
-  readonly listen: typeof listenUdp = async (at, received, onFault, isDualStack) => {
-    const queue = new KernelQueue(FULL_ROUND.packets, this.#meter)
+  /** The sockets of one protocol, with the intake for their requests. */
+  udp(): WatchedUdp {
+    const queue = new KernelQueue(this.#meter, 'packets')
+    this.#queues.push(queue)
+    return {
+      intake: new Intake(queue, this),
+      listen: (...args) => this.#listen(queue, ...args),
+      now: this.now
+    }
+  }
+
+  async #listen(queue: KernelQueue, ...[at, received, onFault, isDualStack]: Parameters<typeof listenUdp>) {
     const counted: typeof received = (packet, from, via) => {
-      queue.read()
+      queue.count()
       return received(packet, from, via)
     }
     const socket = await listenUdp(at, counted, onFault, isDualStack)
-    this.#queues.push(queue)
     let reported = 0
     const report = (dropped: number) => {
       if (dropped > reported) {
@@ -62,54 +111,15 @@ export class GatewayLoad implements Load {
       reported = dropped
     }
     // Only a socket that had a full round can have overflowed, so a lightly loaded gateway reads no file.
+    let checkedRounds = 0
     const stopChecking = every(DROPS_MS, () => {
-      if (queue.hadFullRound) droppedAt(socket.local).then(report).catch(onFault)
-      queue.hadFullRound = false
+      if (queue.fullRounds > checkedRounds) droppedAt(socket.local).then(report).catch(onFault)
+      checkedRounds = queue.fullRounds
     })
     const close = () => {
       stopChecking()
       return socket.close()
     }
     return { ...socket, close }
-  }
-}
-
-class KernelQueue {
-  hadFullRound = false
-  readonly #fullRound: number
-  readonly #meter: LoadMeter | undefined
-  #readInRound = 0
-  #isWatching = false
-  /** When the first request of the current run of full rounds may have arrived. */
-  #since: number | undefined
-
-  constructor(fullRound: number, meter: LoadMeter | undefined) {
-    this.#fullRound = fullRound
-    this.#meter = meter
-  }
-
-  get waitMs(): number {
-    return this.#since === undefined ? 0 : steadyMs() - this.#since
-  }
-
-  read(): void {
-    this.#readInRound++
-    if (this.#isWatching) return
-    this.#isWatching = true
-    setImmediate(this.#endRound)
-  }
-
-  readonly #endRound = (): void => {
-    const isFull = this.#readInRound >= this.#fullRound
-    this.#readInRound = 0
-    if (isFull) {
-      this.hadFullRound = true
-      this.#since ??= steadyMs() - (this.#meter?.unreadMs ?? 0)
-      this.#meter?.wake()
-      setImmediate(this.#endRound)
-    } else {
-      this.#isWatching = false
-      this.#since = undefined
-    }
   }
 }

@@ -4,22 +4,25 @@
 // `answers` computes the answer to a query, and `Queries` matches responses to this node's own. `Proofs` prevents amplification: an answer that is longer than
 // its query waits until a ping (a challenge) has proved the sender's address, or else is shortened. An indivisible one is sent whole, at a low rate.
 // `RoundTrips` pings clients, so that they can be offered near peers. A `readOnly` sender answers no queries (BEP 43), and so is not pinged.
-import { LruMap } from '@halley/model'
+import { LruMap, TokenBucket } from '@halley/model'
 import {
   COMPACT_BYTES,
   compactOf,
   type Endpoint,
   type Family,
+  holderOf,
   isLocal,
   isUnicast,
   readCompact,
   showEndpoint
 } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
-import type { Answers } from './answers.ts'
+import { OVERLOADED } from '../load/backlog.ts'
+import { holdersOf, type Intake, UNWATCHED } from '../load/intake.ts'
+import { type Answers, BUSY } from './answers.ts'
 import { FollowUps } from './follow-ups.ts'
 import { bytesOf, encodeError, isBytes, KRPC_ERRORS, type Query, type Response, readMessage } from './krpc.ts'
-import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
+import { MAX_ADDRESSES, MUTE_MS, REFUSALS, SHORT_BYTES } from './limits.ts'
 import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
 import { type OnResponse, Queries } from './queries.ts'
@@ -33,6 +36,8 @@ export interface NodeOptions {
   readonly table: RoutingTable
   readonly answers: Answers
   readonly counts: BittorrentCounts
+  /** Admits lookups. Announcements bypass it, because their lookups have been paid for. Default: all are admitted. */
+  readonly intake?: Intake | undefined
   send(packet: Uint8Array, to: Endpoint): void
   /** Called when the node has changed its own id. */
   renamed(id: Uint8Array): void
@@ -52,12 +57,15 @@ export class MainlineNode {
   readonly #proofs: Proofs
   readonly #roundTrips: RoundTrips
   readonly #followUps: FollowUps
+  readonly #intake: Intake
+  readonly #refusals = new TokenBucket(REFUSALS)
   readonly #address = new OwnAddress()
   /** Addresses that were pinged, each with the time from which it may be pinged again. */
   readonly #pinged = new LruMap<string, number>(MAX_ADDRESSES)
 
   constructor(options: NodeOptions) {
     this.#options = options
+    this.#intake = options.intake ?? UNWATCHED
     const { counts, draw, now } = options
     const send = (packet: Uint8Array, to: Endpoint) => {
       counts.add('packetsOut')
@@ -84,8 +92,9 @@ export class MainlineNode {
   receive(packet: Uint8Array, from: Requester): void {
     const { counts } = this.#options
     const now = this.#options.now()
-    const message = readMessage(packet)
     counts.add('packetsIn')
+    if (this.#ignores(packet, from, now)) return void counts.add('refusedBusy')
+    const message = readMessage(packet)
     if (message === undefined || from.port === 0) {
       counts.add('packetsDropped')
       return
@@ -126,6 +135,12 @@ export class MainlineNode {
       this.#ping(contact, (response) => done(response !== undefined && contact.id.equals(response.id)))
   }
 
+  /** Even a refusal costs a third of a lookup and its announcement, so most of a flood is dropped unparsed. */
+  #ignores(packet: Uint8Array, { ip }: Requester, now: number): boolean {
+    if (!this.#intake.isBehind || !this.#intake.isFull([holderOf(ip)])) return false
+    return Buffer.prototype.includes.call(packet, LOOKUP) && !this.#refusals.take(now)
+  }
+
   #receiveQuery(query: Query, from: Requester, bytes: number): void {
     // A client that was just pinged is treated as read-only, so that it is not pinged a second time to prove its address.
     const resume = () => this.#answer({ ...query, readOnly: true }, from, bytes)
@@ -136,17 +151,23 @@ export class MainlineNode {
   #answer(query: Query, from: Requester, bytes: number): void {
     const { table, answers, counts } = this.#options
     const now = this.#options.now()
+    const infoHash = query.method === 'get_peers' ? bytesOf(query.args, 'info_hash', ID_BYTES) : undefined
+    const holders = infoHash && holdersOf(from.ip, infoHash)
+    if (holders && this.#intake.refuses(holders)) {
+      counts.busy(OVERLOADED)
+      return this.#reply(BUSY, query, from, bytes)
+    }
     table.asked(query.id, from, now)
     const roundTrip = answers.needsRoundTrip(query) ? this.#roundTrips.of(from) : undefined
-    const result = answers.to(query, from, now, roundTrip)
+    const compute = () => answers.to(query, from, now, roundTrip)
+    const result = holders ? this.#intake.run(holders, compute) : compute()
     const reply = (answer: Answer) => this.#reply(answer, query, from, bytes)
     if (result instanceof Promise) result.then(reply).catch(counts.fault)
     else reply(result)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
-    if (roundTrip === undefined || query.method !== 'get_peers' || !this.#options.followsUp?.()) return
-    const infoHash = bytesOf(query.args, 'info_hash', ID_BYTES)
+    if (roundTrip === undefined || infoHash === undefined || !this.#options.followsUp?.()) return
     const asker = { client: { ...from, roundTrip }, seed: query.args.get('noseed') === 1 }
-    if (infoHash !== undefined) this.#followUps.asked(infoHash, asker, now)
+    this.#followUps.asked(infoHash, asker, now)
   }
 
   /** @param bytes the length of the query, which limits the answer to an unproven address (proofs.ts) */
@@ -237,6 +258,7 @@ export class MainlineNode {
   }
 }
 
+const LOOKUP = Buffer.from('1:q9:get_peers')
 const MAX_CONCURRENT_PINGS = 8
 
 /** The counter for each answered method. */

@@ -23,6 +23,7 @@ import { BittorrentCounts } from '../counts.ts'
 import { invalidAddress } from '../errors.ts'
 import type { Items } from '../items/item.ts'
 import type { Load } from '../load/backlog.ts'
+import type { Intake } from '../load/intake.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { RateOptions } from '../rates.ts'
 import type { Swarms } from '../swarms.ts'
@@ -62,6 +63,7 @@ export interface MainlineOptions {
 /** The sockets, and the clock that times their packets. A simulation has its own. */
 export interface Transport {
   readonly listen: typeof listenUdp
+  readonly intake?: Intake
   now(): number
 }
 
@@ -155,6 +157,7 @@ class Listener {
     this.#parts = parts
     this.#family = familyOf(parts.place.ip)
     this.#node = new MainlineNode({
+      intake: parts.transport.intake,
       ...parts,
       family: this.#family,
       send: (packet, to) => {

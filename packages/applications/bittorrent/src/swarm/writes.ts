@@ -138,6 +138,8 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     const [to, next] = this.#deferred
     this.#turnTimer = undefined
     if (to === undefined) return
+    // A put costs as much as fifty answers, and the table offers these peers meanwhile.
+    if (this.#load.isBehind || this.#load.isOverloaded) return this.#defer(to)
     this.#deferred.delete(to)
     this.#schedule(to)
     if (next !== undefined) this.#defer(next)

@@ -5,6 +5,8 @@ import { COMPACT_BYTES, familyOf, ipBytes, readCompact } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
 import { refused } from '../errors.ts'
 import { createHttpServer, releaseConnection } from '../http.ts'
+import type { GatewayLoad } from '../load/gateway-load.ts'
+import { type Intake, UNWATCHED } from '../load/intake.ts'
 import { filesOf, isTransient, type TrackerCore } from './core.ts'
 import type { FullScrape } from './full-scrape.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
@@ -18,6 +20,7 @@ export interface HttpOptions {
   /** How many connections may be open. */
   readonly connections?: number | undefined
   readonly fullScrape?: FullScrape | undefined
+  readonly load?: GatewayLoad | undefined
   readonly web?: WebTracker | undefined
 }
 
@@ -56,7 +59,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
       if (method !== 'GET') return respond(response, 405, USAGE)
       if (url.action === undefined) return respond(response, 404, USAGE)
       if (socket.remoteAddress === undefined) return void response.destroy()
-      serve(response, url)
+      Promise.resolve(intake.run([], () => serve(response, url)))
         .catch((error: unknown) => encode(failureOf(core, error)))
         .then((body) => respond(response, 200, body))
         .catch((error: unknown) => {
@@ -65,6 +68,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
         })
     }
   )
+  const intake: Intake = options.load?.watch(server) ?? UNWATCHED
   server.on('upgrade', (request, socket, head) => {
     // WebSockets stay open, so web-tracker.ts limits them separately, by the client's address even behind a proxy.
     releaseConnection(socket)

@@ -13,6 +13,7 @@ import type { Ledger } from '../ledger/ledger.ts'
 import type { GatewayLoad } from '../load/gateway-load.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
+import type { listenUdp } from '../udp.ts'
 import { ConnectionIds } from './connection-ids.ts'
 import { type CoreOptions, TrackerCore } from './core.ts'
 import { FullScrape } from './full-scrape.ts'
@@ -59,7 +60,8 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
   const random = [randomBytes(16).toString('base64url')]
   const ids = new ConnectionIds(options.secrets ?? (() => random))
-  const udp = new UdpTracker(core, ids, shared?.ledger)
+  const sockets = options.load?.udp()
+  const udp = new UdpTracker(core, ids, shared?.ledger, sockets?.intake)
   const web = shared && new WebTracker(core, shared.table, shared.ledger)
   const fullScrape = shared && new FullScrape(shared.table, core.rules)
   const opened: Listening[] = []
@@ -75,8 +77,8 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
         ({ ip, port }) => familyOf(ip) === 4 && port === endpoint.port && port !== 0
       )
       const isDualStack = endpoint.ip === '::' && !hasIpv4Listener
-      const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape })
-      opened.push(await listenBoth(server, udp, endpoint, isDualStack, options.load))
+      const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape, load: options.load })
+      opened.push(await listenBoth(server, udp, endpoint, isDualStack, sockets?.listen))
     }
   } catch (error) {
     await stop()
@@ -113,13 +115,12 @@ async function listenBoth(
   tracker: UdpTracker,
   { ip, port }: Endpoint,
   isDualStack: boolean,
-  load: GatewayLoad | undefined
+  open: typeof listenUdp | undefined
 ): Promise<Listening> {
-  load?.watch(server)
   for (let tries = 1; ; tries++) {
     const at = { ip, port: await listenHttp(server, { ip, port }, isDualStack) }
     try {
-      const socket = await tracker.listen(at, isDualStack, load?.listen)
+      const socket = await tracker.listen(at, isDualStack, open)
       return { at, stop: () => Promise.all([closeHttp(server), socket.close()]) }
     } catch (error) {
       await new Promise((resolve) => server.close(resolve))

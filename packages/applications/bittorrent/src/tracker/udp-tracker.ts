@@ -5,6 +5,8 @@ import { wallMs } from '@halley/clock'
 import { canonicalIp, type Endpoint, familyOf } from '../addresses.ts'
 import { refused } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
+import { OVERLOADED } from '../load/backlog.ts'
+import { holdersOf, type Intake, UNWATCHED } from '../load/intake.ts'
 import { HASH_BYTES, type Offer } from '../swarms.ts'
 import { listenUdp, type Sender, type UdpSocket } from '../udp.ts'
 import type { ConnectionIds } from './connection-ids.ts'
@@ -43,10 +45,12 @@ export class UdpTracker {
   readonly #core: TrackerCore
   readonly #ids: ConnectionIds
   readonly #ledger: Ledger | undefined
+  readonly #intake: Intake
   #waiting: Waiting[] | undefined
 
   /** @param ledger that of the core's table, with which announcements are served in batches */
-  constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger) {
+  constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger, intake = UNWATCHED) {
+    this.#intake = intake
     this.#core = core
     this.#ids = ids
     this.#ledger = ledger
@@ -86,11 +90,16 @@ export class UdpTracker {
     } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.servesInRounds)
       this.#wait(this.#ledger, packet, from)
     else
-      this.#send(
-        packet,
-        from,
+      this.#takeIn(packet, from, () =>
         action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from)
       )
+  }
+
+  /** A request outside a batch costs many times as much as its refusal. */
+  #takeIn(packet: Buffer, from: Client, answer: () => Promise<Buffer>): void {
+    const holders = holdersOf(from.ip, packet.subarray(HEAD_BYTES, HEAD_BYTES + HASH_BYTES))
+    if (this.#intake.refuses(holders)) from.send(failed(packet, this.#core.reasonOf(OVERLOADED)))
+    else this.#send(packet, from, Promise.resolve(this.#intake.run(holders, answer)))
   }
 
   #send(request: Buffer, to: Client, answer: Promise<Buffer>): void {

@@ -5,11 +5,10 @@
 // starting requests. A health check on a new connection then does not wait for the clients ahead of it to be served, either.
 
 import type { LoadMeter } from '@halley/clock'
-import { steadyMs } from '@halley/clock'
+import { KernelQueue, steadyMs } from '@halley/clock'
 import { RequestQueue, sourceOf } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
-import { AcceptQueue } from '../connections/accept-queue.ts'
 import type { ConnectionCounts } from '../connections/connections.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'
@@ -41,7 +40,7 @@ export const LOAD_METRICS: MetricTable<LoadMeter> = {
 type Ended = (now: number) => void
 
 export class Overload {
-  readonly acceptQueue: AcceptQueue
+  readonly acceptQueue: KernelQueue
   readonly #load: LoadMeter
   readonly #counts: ConnectionCounts
   readonly #queue = new RequestQueue()
@@ -51,7 +50,7 @@ export class Overload {
   constructor(load: LoadMeter, counts: ConnectionCounts) {
     this.#load = load
     this.#counts = counts
-    this.acceptQueue = new AcceptQueue(load)
+    this.acceptQueue = new KernelQueue(load)
   }
 
   /** Connects the queues to the meter. Returns a function that disconnects them. */

@@ -1,0 +1,91 @@
+// Decides when the requests of one protocol start, and when new clients are turned away at the lowest cost.
+//
+// A request in the kernel's queue can be neither answered nor refused, and only an upper bound of its wait is known (`KernelQueue`). So while that bound
+// is high, requests are read but held back. A pool of clients that wait for their answers then runs dry, and the queue empties. If it does not, clients
+// arrive faster than the gateway can serve them. An overloaded gateway limits its requests in flight, and spends next to nothing on the other clients.
+import type { KernelQueue } from '@halley/clock'
+import { type Holder, Shares } from '@halley/membership'
+import { holderOf } from '../addresses.ts'
+import { swarmName } from '../swarms.ts'
+
+/** Requests are held back if the kernel's queue has not been empty for this long. */
+export const BEHIND_MS = 100
+/** The longest hold. A queue that is still not empty then shows overload. */
+export const HOLD_MS = 500
+/** Requests in flight under overload. That is enough for 5,000 a second if each takes 50 ms. */
+export const WINDOW = 256
+
+interface Overload {
+  readonly isOverloaded: boolean
+  /** Whether work waits for the CPU, in the kernel or in a queue. */
+  readonly hasBacklog: boolean
+  now(): number
+  refused(): void
+}
+
+type Queue = Pick<KernelQueue, 'waitMs' | 'mayBeBurst'>
+
+export class Intake {
+  readonly #queue: Queue
+  readonly #load: Overload
+  readonly #inFlight = new Shares(WINDOW)
+  #hold: Promise<void> | undefined
+
+  constructor(queue: Queue, load: Overload) {
+    this.#queue = queue
+    this.#load = load
+  }
+
+  get isBehind(): boolean {
+    return this.#queue.waitMs >= BEHIND_MS
+  }
+
+  /** Whether a client has to be turned away. @param holders its address and swarm, as far as they are known */
+  isFull(holders: readonly Holder[]): boolean {
+    if (this.#inFlight.hasRoomFor(holders)) return false
+    const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS && !this.#queue.mayBeBurst
+    return isFlooded || this.#load.isOverloaded
+  }
+
+  /** Like `isFull`, and counts the refusal. */
+  refuses(holders: readonly Holder[]): boolean {
+    if (!this.isFull(holders)) return false
+    // A slow network fills the window too, and must not prolong the overload.
+    if (this.#load.hasBacklog) this.#load.refused()
+    return true
+  }
+
+  /** Runs a request, at once if the gateway is not behind. */
+  run<T>(holders: readonly Holder[], serve: () => T | Promise<T>): T | Promise<T> {
+    if (this.isBehind) this.#hold ??= this.#caughtUp()
+    const result = this.#hold === undefined ? serve() : this.#hold.then(serve)
+    if (result instanceof Promise) {
+      const leave = this.#inFlight.take(holders)
+      result.then(leave, leave)
+    }
+    return result
+  }
+
+  #caughtUp(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const until = this.#load.now() + HOLD_MS
+    const check = (): void => {
+      if (this.isBehind && this.#load.now() < until) return void setImmediate(check)
+      this.#hold = undefined
+      resolve()
+    }
+    setImmediate(check)
+    return promise
+  }
+}
+
+/** For a server whose sockets nothing watches. It neither holds nor refuses. */
+export const UNWATCHED = new Intake(
+  { waitMs: 0, mayBeBurst: true },
+  { isOverloaded: false, hasBacklog: false, now: () => 0, refused() {} }
+)
+
+/** Who is charged for a request, so that neither one address nor one swarm fills the window. */
+export function holdersOf(ip: string, infoHash: Uint8Array): Holder[] {
+  return [holderOf(ip), `peer ${swarmName(infoHash, 4)}`]
+}
