@@ -14,6 +14,8 @@ export const BEHIND_MS = 100
 export const HOLD_MS = 500
 /** Requests in flight under overload. That is enough for 5,000 a second if each takes 50 ms. */
 export const WINDOW = 256
+/** The window once a hold has failed to empty the queue. A slow machine would take seconds to fill the larger one. */
+export const MIN_WINDOW = 32
 
 interface Overload {
   readonly isOverloaded: boolean
@@ -42,9 +44,10 @@ export class Intake {
 
   /** Whether a client has to be turned away. @param holders its address and swarm, as far as they are known */
   isFull(holders: readonly Holder[]): boolean {
-    if (this.#inFlight.hasRoomFor(holders)) return false
-    const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS && !this.#queue.mayBeBurst
-    return isFlooded || this.#load.isOverloaded
+    if (this.#inFlight.taken < MIN_WINDOW) return false
+    const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS
+    if (!this.#load.isOverloaded) return isFlooded && !this.#queue.mayBeBurst
+    return isFlooded || !this.#inFlight.hasRoomFor(holders)
   }
 
   /** Like `isFull`, and counts the refusal. */

@@ -109,7 +109,7 @@ export const PUTS = { address: 5, all: 2_000, burst: 10 } as const
 /** Gets of items. Each reads a quorum. */
 export const GETS = { address: 50, all: 5_000, burst: 10 } as const
 /** Lookups that an overloaded gateway refuses with an error while it is behind with reading: a few percent of a core. It ignores further ones. */
-export const REFUSALS = { size: 500, gain: 1, everyMs: 2 } as const
+export const REFUSALS = { size: 500, gain: 1, everyMs: 5 } as const
 /** Announcements in progress: as many as one gateway accepts in two seconds. */
 export const ANNOUNCEMENTS_IN_FLIGHT = 20_000
 /** Gets and puts of items in progress, of which one address may have 1,000. */

@@ -8,7 +8,7 @@ import { TokenBucket } from '@halley/model'
 import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
 import { OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
-import { BEHIND_MS, HOLD_MS, holdersOf, Intake, WINDOW } from '../../src/load/intake.ts'
+import { BEHIND_MS, HOLD_MS, holdersOf, Intake, MIN_WINDOW, WINDOW } from '../../src/load/intake.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
 import { TrackerCore } from '../../src/tracker/core.ts'
 import { gatewayAt } from '../gateway.ts'
@@ -33,8 +33,8 @@ test('a flooded gateway', async (t) => {
     const { mock } = t.mock.method(TrackerCore.prototype, 'announce', () =>
       gate.promise.then(() => Promise.reject(OVERLOADED))
     )
-    for (const at of range(WINDOW)) void httpGet(tracker, announcePath(hash(at), 1))
-    await until(() => mock.callCount() === WINDOW, 'a full window')
+    for (const at of range(MIN_WINDOW)) void httpGet(tracker, announcePath(hash(at), 1))
+    await until(() => mock.callCount() === MIN_WINDOW, 'a full window')
     const isServed = () =>
       fetch(`http://${tracker}`, { method: 'HEAD' }).then(
         () => true,
@@ -102,6 +102,7 @@ test('the window spares a burst, and the clients beside one that floods', () => 
   state.waitMs = BEHIND_MS + HOLD_MS
   assert.equal(intake.refuses(flooder), false)
   state.isOverloaded = true
+  state.waitMs = 0
   const other = holdersOf('192.0.2.2', Buffer.alloc(20, 2))
   assert.deepEqual([intake.refuses(flooder), intake.refuses(other), state.refusals], [true, false, 0])
   state.hasBacklog = true
