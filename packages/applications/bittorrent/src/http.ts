@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, type ListenOptions, Server as TcpServer } from 'node:net'
 import { Shares } from '@halley/membership'
 import { hasDescriptorsFor } from 'halley'
 import { canonicalIp, type Endpoint, holderOf, parseEndpoint, showEndpoint } from './addresses.ts'
@@ -25,6 +25,8 @@ const CHECK_MS = 1_000
 const STALLED_MS = 60_000
 /** Time that an idle connection is kept open. */
 const IDLE_MS = 5_000
+/** Time between two attempts to open a port again. */
+const REOPEN_MS = 100
 /** Time for open requests to finish when the server stops. */
 const GRACE_MS = 5_000
 
@@ -38,6 +40,9 @@ export interface HttpServerOptions {
 
 /** For each socket, the function that frees its place among the open connections. */
 const releases = new WeakMap<object, () => void>()
+
+/** Where each server listens, until it is stopped. */
+const listening = new WeakMap<Server, ListenOptions>()
 
 /** The server does not listen yet. */
 export function createHttpServer(options: HttpServerOptions, listener: RequestListener): Server {
@@ -95,6 +100,7 @@ class Request extends IncomingMessage {
 
 /** Takes no more requests, and gives open ones time to finish. */
 export async function closeHttp(server: Server): Promise<void> {
+  listening.delete(server)
   const grace = setTimeout(() => server.closeAllConnections(), GRACE_MS)
   await new Promise((resolve) => server.close(resolve))
   clearTimeout(grace)
@@ -102,16 +108,31 @@ export async function closeHttp(server: Server): Promise<void> {
 
 /** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
 export async function listenHttp(server: Server, at: Endpoint, isDualStack: boolean): Promise<number> {
-  server.listen({
-    host: at.ip,
-    port: at.port,
-    backlog: BACKLOG,
-    ipv6Only: at.ip.includes(':') && !isDualStack
-  })
+  const options = { host: at.ip, backlog: BACKLOG, ipv6Only: at.ip.includes(':') && !isDualStack }
+  server.listen({ ...options, port: at.port })
   await once(server, 'listening').catch((error) => {
     throw listenError(showEndpoint(at), error)
   })
-  return (server.address() as AddressInfo).port
+  const { port } = server.address() as AddressInfo
+  listening.set(server, { ...options, port })
+  return port
+}
+
+/**
+ * Makes the kernel reset all connections that wait to be accepted, by closing the port and opening it again. Open connections stay.
+ * Accepting and closing each one would cost a third of an answer, and a round of the event loop.
+ */
+export function resetWaiting(server: Server): void {
+  const reopen = () => {
+    const options = listening.get(server)
+    if (options === undefined || server.listening) return
+    server.listen(options)
+    // A failure is reported as the server's error.
+    setTimeout(reopen, REOPEN_MS).unref()
+  }
+  // The method of an HTTP server would close its idle connections too.
+  TcpServer.prototype.close.call(server)
+  reopen()
 }
 
 /** @throws BittorrentError ADDRESS_INVALID */

@@ -52,6 +52,11 @@ export class KernelQueue {
     if (this.#isRoundFull) this.#since ??= steadyMs() - (this.#load?.unreadMs ?? 0)
   }
 
+  /** The kernel has discarded all that waited. */
+  emptied(): void {
+    this.#since = steadyMs()
+  }
+
   get #isRoundFull(): boolean {
     return this.accepted - this.#acceptedByLastRound >= this.#fullRound
   }

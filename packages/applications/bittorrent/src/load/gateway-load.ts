@@ -1,8 +1,9 @@
 // Connects the gateway's sockets and queues (backlog.ts) to the node's measure of load, and reports the packets that the kernel has dropped.
-import type { Server } from 'node:net'
+import type { Server } from 'node:http'
 import { every, KernelQueue, type LoadMeter, steadyMs } from '@halley/clock'
 import { showEndpoint } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
+import { resetWaiting } from '../http.ts'
 import { listenUdp } from '../udp.ts'
 import type { Load } from './backlog.ts'
 import { droppedAt } from './dropped-packets.ts'
@@ -57,30 +58,24 @@ export class GatewayLoad implements Load {
     this.#meter?.refused()
   }
 
-  /** Returns the intake for the server's requests. Under overload, connections that have piled up are closed unread: a refusal by HTTP costs nearly as much as an answer. */
+  /** Returns the intake for the server's requests. Under overload, connections that have piled up are reset unread: a refusal by HTTP costs nearly as much as an answer. */
   watch(server: Server): Intake {
     const queue = new KernelQueue(this.#meter)
     const intake = new Intake(queue, this)
     this.#queues.push(queue)
     queue.watch(server)
-    server.on('listening', () => {
-      if (this.#meter)
-        server.once(
-          'close',
-          this.#meter.include(() => queue.waitMs)
-        )
+    let exclude: (() => void) | undefined
+    server.on('close', () => {
+      exclude?.()
+      exclude = undefined
     })
-    // The limit is set for the next connection, because Node.js applies it before it creates a socket.
-    const setLimit = () => {
-      server.maxConnections = intake.isBehind && intake.isFull([]) ? 0 : Number.POSITIVE_INFINITY
-      if (server.maxConnections === 0) setImmediate(setLimit)
-    }
-    server.on('connection', setLimit)
-    server.on('drop', () => {
-      queue.count()
-      this.refused()
+    server.on('connection', () => {
+      exclude ??= this.#meter?.include(() => queue.waitMs)
+      if (!intake.isBehind || !intake.refuses([])) return
+      resetWaiting(server)
+      queue.emptied()
       this.#counts.add('trackerBusy')
-      this.#counts.full('HTTP requests', 'the gateway is short of CPU, and closes new connections')
+      this.#counts.full('HTTP requests', 'the gateway is short of CPU, and resets the connections that wait')
     })
     return intake
   }

@@ -29,7 +29,7 @@ test('a flooded gateway', async (t) => {
     waitMs = 600_000
   }
 
-  await t.test('closes new connections until it has caught up, and tells the meter', async (t) => {
+  await t.test('resets the connections that wait until it has caught up, and tells the meter', async (t) => {
     const { mock } = t.mock.method(TrackerCore.prototype, 'announce', () =>
       gate.promise.then(() => Promise.reject(OVERLOADED))
     )
@@ -41,9 +41,9 @@ test('a flooded gateway', async (t) => {
         () => false
       )
     flood()
-    await until(async () => !(await isServed()), 'a closed connection')
+    await until(async () => (await Promise.all(range(4).map(isServed))).includes(false), 'a reset')
     assert.equal(meterOf(node)!.waitMs, waitMs)
-    assert.match(gateway.notices.join(), /closes new connections/)
+    assert.match(gateway.notices.join(), /resets the connections/)
     waitMs = 0
     await until(isServed, 'an answer')
   })
