@@ -9,6 +9,7 @@ import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
 import type { PeersResult } from './suites/peers.ts'
 import type { RoundTripsResult } from './suites/round-trips.ts'
+import type { StormResult } from './suites/storm.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 import { SUITES } from './suites.ts'
 import { summaryOf } from './summary.ts'
@@ -48,11 +49,17 @@ function withSummary(readme: string): string {
   const known = readResult<PeersResult>('dht')!
   const unseen = readResult<UnseenResult>('unseen')
   const trips = readResult<RoundTripsResult>('round-trips')
-  const results = [trips, known, unseen].filter((written) => written !== undefined)
+  const storm = readResult<StormResult>('storm')
+  const results = [trips, known, unseen, storm].filter((written) => written !== undefined)
   const versions = [...new Set(results.map(({ version }) => version))].sort().join(' and ')
   const machines = [...new Set(results.map(machineOf))].join('; ')
-  const caption = `_\`npm run bench -- round-trips dht unseen\`: Halley ${versions}, ${machines}_`
-  const summary = summaryOf(known.result.networks[0]!, unseen?.result, trips?.result.columns)
+  const caption = `_\`npm run bench -- round-trips dht unseen storm=values5,etcd5\`: Halley ${versions}, ${machines}_`
+  const summary = summaryOf(
+    known.result.networks[0]!,
+    unseen?.result,
+    trips?.result.columns,
+    storm?.result.rows
+  )
   const place = /(?:^\|.*\n)+\n_`npm run bench .*/m
   if (!place.test(readme)) throw new Error('the README has no table with "npm run bench" below it')
   return readme.replace(place, () => `${summary}\n\n${caption}`)

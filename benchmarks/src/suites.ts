@@ -55,7 +55,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
-    takes: '11 min',
+    takes: '12 min',
     input:
       'numbers of nodes, by default 3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
@@ -64,7 +64,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   dht: {
     what: 'the same among 20 nodes, for the hash tables only',
-    takes: '10 min',
+    takes: '13 min',
     heading: 'Among 20 nodes',
     load: () => import('./suites/dht.ts')
   },
@@ -78,8 +78,8 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/joins.ts')
   },
   load: {
-    what: 'latencies and rates with more requests in flight, larger values, more puts, popular keys',
-    takes: '4 min',
+    what: 'latencies and rates with more requests in flight, larger values, more puts, popular keys, fixed rates',
+    takes: '5 min',
     heading: 'Under load',
     load: () => import('./suites/load.ts')
   },

@@ -1,48 +1,59 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
-import { count, showMedian, showRounds, sum, table } from './figures.ts'
-import { IN_FLIGHT, type OneSize, PEERS, rowOf } from './suites/peers.ts'
+//
+// In each row, all systems do the same work. That rules out the puts of the suite `dht`, which only Halley writes to disk.
+import { count, percent, showMedian, showRounds, sum, table } from './figures.ts'
+import { TIMELY_MS } from './storm/plan.ts'
+import { IN_FLIGHT, type OneSize, rowOf } from './suites/peers.ts'
 import { type RoundTripsResult, showTrips } from './suites/round-trips.ts'
+import type { StormResult } from './suites/storm.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 
-const SYSTEMS = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': 'kad-dht' }
+const SYSTEMS = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': 'kad-dht', etcd: 'etcd' }
 const UNSEEN_NODES = 200
 
 /** A dash stands for what was not measured. */
 export function summaryOf(
   { nodes, rows, failures }: OneSize,
   unseen: UnseenResult = [],
-  trips: RoundTripsResult['columns'] = []
+  trips: RoundTripsResult['columns'] = [],
+  storm: StormResult['rows'] = {}
 ): string {
-  const known = (step: string, figure: 'p50Ms' | 'cpuMs') => (name: string) => {
-    const row = rowOf(rows, name, step, IN_FLIGHT[0])
-    return row && cell(`${showMedian(row, figure)} ms`, sum(Object.values(row.failures)))
-  }
-  const cpu = (figure: 'getCpuMs' | 'putCpuMs') => (name: string) => {
-    const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
-    return row && cell(`${showRounds(row[figure])} ms`, row.failures)
-  }
+  const clusters: Partial<StormResult['rows']> = { halley: storm.values5, etcd: storm.etcd5 }
   const roundTrips = (row: string) => (name: string) => {
     const samples = trips.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
     return samples && showTrips(samples)
   }
+  const readTime = (name: string) => {
+    const row = rowOf(rows, name, 'get', IN_FLIGHT[0])
+    return row && cell(`${showMedian(row, 'p50Ms')} ms`, sum(Object.values(row.failures)))
+  }
+  const writeCpu = (name: string) => {
+    const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
+    return row && cell(`${showRounds(row.putCpuMs)} ms`, row.failures)
+  }
+  const timelyShare = (name: string) => {
+    const faults =
+      clusters[name]?.events.filter(({ event }) => event === 'pause' || event === 'restart') ?? []
+    const timely = sum(faults.map(({ requests, timelyPercent }) => (requests * timelyPercent) / 100))
+    return percent(timely / sum(faults.map(({ requests }) => requests)))
+  }
   const lines = {
-    'join and get: round trips': roundTrips('join, and a first get'),
-    'get after joining: round trips': roundTrips('get of a value'),
-    'put after joining: round trips': roundTrips('put'),
-    [`get, ${nodes} nodes: median time`]: known('get', 'p50Ms'),
-    [`put, ${nodes} nodes: median time`]: known('put', 'p50Ms'),
-    [`get, ${nodes} nodes: CPU`]: known('get', 'cpuMs'),
-    [`put, ${nodes} nodes: CPU`]: known('put', 'cpuMs'),
-    [`get, ${UNSEEN_NODES} nodes: CPU`]: cpu('getCpuMs'),
-    [`put, ${UNSEEN_NODES} nodes: CPU`]: cpu('putCpuMs'),
-    'a put is': (name: string) => PEERS.find((peer) => peer.name === name)?.acknowledged
+    'Round trips to join a network and read a key': roundTrips('join, and a first get'),
+    'Round trips for the first write after joining': roundTrips('put'),
+    [`Time of a read, ${nodes} nodes`]: readTime,
+    [`CPU time of a write, summed over ${UNSEEN_NODES} nodes`]: writeCpu,
+    'Peak requests a second, 5 nodes on one core': (name: string) => clusters[name]?.peak,
+    [`Served within ${TIMELY_MS} ms while 1 of 5 nodes fails`]: timelyShare
   }
   const heads = Object.entries(SYSTEMS).map(([name, head]) =>
     failures?.[name] === undefined ? head : `${head} (failed)`
   )
   return table(
     ['', ...heads],
-    Object.entries(lines).map(([label, cellOf]) => [label, ...Object.keys(SYSTEMS).map(cellOf)])
+    Object.entries(lines).map(([label, cellOf]) => [
+      label,
+      ...Object.keys(SYSTEMS).map((name) => cellOf(name))
+    ])
   )
 }
 

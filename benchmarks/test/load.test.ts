@@ -56,6 +56,17 @@ test('a fixed number of requests is in flight, and each is counted once', async 
   assert.deepEqual(failures, {})
 })
 
+test('a load continues until it has enough requests for a p99, unless that takes too long', async () => {
+  for (const [maxSeconds, expected] of [
+    [60, 100],
+    [0, 0]
+  ] as const) {
+    const pace = { inFlight: 1, seconds: 0, atLeast: { requests: 100, maxSeconds } }
+    const { latencies } = await load(filled(), { ...LOAD, pace })
+    assert.equal(latencies.length, expected)
+  }
+})
+
 test('a fixed rate does not depend on the answers', async () => {
   const shelf = filled()
   await load(shelf, { ...LOAD, pace: { perSecond: 500, seconds: 0.1 } })

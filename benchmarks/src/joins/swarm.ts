@@ -72,7 +72,7 @@ const swarm = {
     for (let at = from; at < from + count; at++) {
       // The offset makes a get go through another node than the put of its key.
       const node = nodes[(op === 'put' ? at : at + 7) % nodes.length]!
-      const request = op === 'put' ? node.put(keyOf(at), VALUE) : node.get(keyOf(at), true)
+      const request = op === 'put' ? node.put(keyOf(at), VALUE) : node.get(keyOf(at))
       if (!(await succeeds(request))) failures++
     }
     return failures

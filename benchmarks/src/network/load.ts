@@ -33,8 +33,14 @@ export interface Load {
 export type Popularity = 'uniform' | 'zipfian'
 
 export type Pace =
-  | { readonly inFlight: number; readonly seconds: number }
+  | { readonly inFlight: number; readonly seconds: number; readonly atLeast?: SampleSize }
   | { readonly perSecond: number; readonly seconds: number }
+
+/** A load continues beyond its `seconds` until this many requests have succeeded, but for no longer than `maxSeconds` in all. */
+export interface SampleSize {
+  readonly requests: number
+  readonly maxSeconds: number
+}
 
 export interface Loaded {
   /** The latency of each successful request, in milliseconds. */
@@ -70,8 +76,13 @@ export async function load(system: System, what: Load): Promise<Loaded> {
   const begun = performance.now()
   if ('perSecond' in pace) await atRate(pace.perSecond, pace.seconds, once)
   else {
+    const { seconds, atLeast } = pace
+    const isOver = (now: number): boolean => {
+      const hasTooFew = atLeast !== undefined && latencies.length < atLeast.requests
+      return now >= begun + 1_000 * (hasTooFew ? atLeast.maxSeconds : seconds)
+    }
     const client = async (): Promise<void> => {
-      for (let now = begun; now < begun + 1_000 * pace.seconds; now = performance.now())
+      for (let now = begun; !isOver(now); now = performance.now())
         if (!(await once(now))) await setTimeout(REFUSED_PAUSE_MS)
     }
     await Promise.all(Array.from({ length: pace.inFlight }, client))

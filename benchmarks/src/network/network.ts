@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { figure, type Latency, latencyOf, type Medians, mediansOf } from '../figures.ts'
+import { figure, type Latency, latencyOf, type Medians, median, mediansOf } from '../figures.ts'
 import type { StartOptions } from '../systems/system.ts'
 import { type Child, startChild } from './child.ts'
 import type { Load } from './load.ts'
@@ -164,6 +164,8 @@ export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPL
 
 /** The results of a load on a network. The CPU time is that of all processes for one request, including the client. */
 export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'> {
+  /** The successful requests of a round, or the median of several. Absent from results of 0.7.0. */
+  readonly requests?: number
   readonly failures: Readonly<Record<string, number>>
 }
 
@@ -174,6 +176,7 @@ export async function measure(network: Network, load: Load, node = 0, client = n
   const { latencies, seconds, failures } = result
   return {
     perSecond: figure(latencies.length / seconds),
+    requests: latencies.length,
     ...latencyOf(latencies),
     failures,
     cpuMs: figure((1_000 * cpuSeconds) / latencies.length)
@@ -182,7 +185,12 @@ export async function measure(network: Network, load: Load, node = 0, client = n
 
 /** Several rounds of the same load as one: medians, and all failures. */
 export function combined(rounds: readonly Measured[]): Measured {
-  return { ...mediansOf(rounds, 'perSecond', 'p50Ms', 'p99Ms', 'cpuMs'), failures: failuresOf(rounds) }
+  const requests = median(rounds.flatMap((round) => round.requests ?? []))
+  return {
+    ...mediansOf(rounds, 'perSecond', 'p50Ms', 'p99Ms', 'cpuMs'),
+    requests,
+    failures: failuresOf(rounds)
+  }
 }
 
 /** The failures of several loads together, by code. */

@@ -1,4 +1,4 @@
-// Measures Halley alone under different loads: more requests in flight, larger values, more puts and hot keys.
+// Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
 import { count, failed, percent, showMedian, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
 import { combined, failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'
@@ -13,6 +13,10 @@ const SIZES = [
   { valueBytes: 100_000, count: 400 }
 ] as const
 const GETS = [0.95, 0.5] as const
+/** The fixed rates, as shares of the rate with IN_FLIGHT requests in flight. */
+const SHARES = [0.1, 0.25, 0.5, 0.75, 0.9] as const
+/** A round at a low rate lasts until it has sent this many requests, so that 20 of them lie beyond its p99. */
+const PACED_REQUESTS = 2_000
 
 export interface LoadResult {
   readonly rounds: number
@@ -22,6 +26,8 @@ export interface LoadResult {
     readonly gets: number
     readonly popularity: Popularity
   } & Measured)[]
+  /** Absent from results of 0.7.0. */
+  readonly paced?: readonly ({ readonly share: number } & Measured)[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<LoadResult> {
@@ -53,10 +59,16 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
         const found = await ask({ objects: objectsOf(size), gets, popularity, pace })
         cases.push({ valueBytes: size.valueBytes, gets, popularity, ...found })
       }
-  return { rounds, inFlight, cases }
+  const paced = []
+  for (const share of SHARES) {
+    const perSecond = Math.max(1, Math.round(share * cases[0]!.perSecond))
+    const pace = { perSecond, seconds: isShort ? seconds : Math.max(seconds, PACED_REQUESTS / perSecond) }
+    paced.push({ share, ...(await plain(pace)) })
+  }
+  return { rounds, inFlight, cases, paced }
 }
 
-export function show({ rounds, inFlight, cases }: LoadResult): string {
+export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
   const heads = ['a second', 'p50 ms', 'p99 ms', 'failed']
   const cells = (one: Measured) =>
     (['perSecond', 'p50Ms', 'p99Ms'] as const).map((name) => showMedian(one, name))
@@ -70,6 +82,13 @@ export function show({ rounds, inFlight, cases }: LoadResult): string {
         failed(failuresOf(same))
       ]
     })
+  const fixedRates = paced && [
+    `In the last table, the same requests arrive at a fixed rate, which is a share of the rate with ${IN_FLIGHT} in flight. A latency counts from the time at which its request was due.`,
+    table(
+      ['share', 'requests a round', ...heads],
+      paced.map((one) => [percent(one.share), one.requests, ...cells(one), failed(one.failures)])
+    )
+  ]
   return [
     `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. With \`BUSY\`, an overloaded node refuses a request.`,
     table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
@@ -77,6 +96,7 @@ export function show({ rounds, inFlight, cases }: LoadResult): string {
     table(
       ['in flight', ...heads],
       inFlight.map((one) => [count(one.inFlight), ...cells(one), failed(one.failures)])
-    )
+    ),
+    ...(fixedRates ?? [])
   ].join('\n\n')
 }

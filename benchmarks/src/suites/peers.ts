@@ -4,6 +4,7 @@
 // because their idle nodes together would use most of a core.
 import { existsSync, readFileSync } from 'node:fs'
 import { count, failed, figure, showMedian, sum, table } from '../figures.ts'
+import type { Pace, SampleSize } from '../network/load.ts'
 import { combined, type Measured, measure, Network, settle } from '../network/network.ts'
 import { usageOf } from '../network/usage.ts'
 import { isInstalled } from '../systems/program.ts'
@@ -111,9 +112,17 @@ interface Plan {
   /** Load before each step. */
   readonly leadInSeconds: number
   readonly seconds: number
+  /** Prolongs the rounds whose p99 is shown. */
+  readonly atLeast?: SampleSize
 }
 
-const FULL: Plan = { rounds: 3, warmUpSeconds: 21, leadInSeconds: 0.5, seconds: 3 }
+const FULL: Plan = {
+  rounds: 3,
+  warmUpSeconds: 21,
+  leadInSeconds: 0.5,
+  seconds: 3,
+  atLeast: { requests: 500, maxSeconds: 30 }
+}
 const SHORT: Plan = { rounds: 1, warmUpSeconds: 0.1, leadInSeconds: 0.1, seconds: 0.3 }
 
 /** One system in one step, such as `get greeting, 32 in flight`. */
@@ -283,19 +292,19 @@ async function takeSteps(
   peer: Peer,
   network: Network,
   round: number,
-  { leadInSeconds, seconds }: Plan,
+  { leadInSeconds, seconds, atLeast }: Plan,
   found: Map<string, Measured[]>
 ): Promise<void> {
   for (const { step, kind, gets } of STEPS.filter(({ kind }) => kindsOf(peer).includes(kind))) {
     const load = { objects: objectsOf(kind), gets }
-    const ask = (inFlight: number, seconds: number, seed: string) => {
-      const pace = { inFlight, seconds }
-      return measure(network, { ...load, fresh: `${seed}-${round}`, seed, pace }, round % network.size)
-    }
-    await ask(Math.max(...IN_FLIGHT), leadInSeconds, 'lead-in')
+    const ask = (pace: Pace, seed: string) =>
+      measure(network, { ...load, fresh: `${seed}-${round}`, seed, pace }, round % network.size)
+    await ask({ inFlight: Math.max(...IN_FLIGHT), seconds: leadInSeconds }, 'lead-in')
     for (const inFlight of IN_FLIGHT) {
       const name = `${step}, ${inFlight} in flight`
-      found.set(name, [...(found.get(name) ?? []), await ask(inFlight, seconds, `with-${inFlight}`)])
+      const pace =
+        atLeast && inFlight === IN_FLIGHT[0] ? { inFlight, seconds, atLeast } : { inFlight, seconds }
+      found.set(name, [...(found.get(name) ?? []), await ask(pace, `with-${inFlight}`)])
     }
   }
 }
@@ -315,10 +324,10 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   const [first] = networks
   const there = PEERS.filter(({ name }) => first?.rows.some(({ peer }) => peer === name))
   return [
-    `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are medians with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
+    `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are measured with one request at a time, and throughput with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s or longer. Each figure is the median of the rounds. The puts are not the same work, because only some systems wait for a disk.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
-      tableOf(network)
+      tableOf(network, seconds)
     ]),
     'The systems differ:',
     there
@@ -327,29 +336,44 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   ].join('\n\n')
 }
 
-export function tableOf({ rows, residentMb, failures }: OneSize): string {
+/** @param seconds of a round */
+export function tableOf({ rows, residentMb, failures }: OneSize, seconds: number): string {
   const linesOf = ({ name, acknowledged, hasHandlers }: Peer): string[][] => {
     if (failures?.[name] !== undefined)
-      return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
+      return [[`${name} (failed: ${failures[name]})`, ...Array(8).fill('–')]]
     const cell = (step: string, inFlight: number, of: 'p50Ms' | 'perSecond') => {
       const found = rowOf(rows, name, step, inFlight)
       if (found === undefined) return '–'
       const shown = showMedian(found, of)
       return sum(Object.values(found.failures)) > 0 ? `${shown} (failed: ${failed(found.failures)})` : shown
     }
-    // A round of a slow system has too few requests for a p99.
-    const latency = (step: string) => cell(step, IN_FLIGHT[0], 'p50Ms')
+    const latency = (step: string) => [
+      cell(step, IN_FLIGHT[0], 'p50Ms'),
+      showP99(rowOf(rows, name, step, IN_FLIGHT[0]), seconds)
+    ]
     const rate = (step: string) => cell(step, IN_FLIGHT[1], 'perSecond')
-    const timings = [latency('get'), latency('put'), rate('get'), rate('put')]
+    const timings = [...latency('get'), ...latency('put'), rate('get'), rate('put')]
     const line = [name, ...timings, acknowledged, count(residentMb[name])]
     const active = Object.keys(HANDLERS).map((kind) => {
       const step = `get ${kind}`
-      return [`${name}, ${kind}`, latency(step), '–', rate(step), '–', '–', '–']
+      return [`${name}, ${kind}`, ...latency(step), '–', '–', rate(step), '–', '–', '–']
     })
     return hasHandlers ? [line, ...active] : [line]
   }
   const lines = PEERS.filter(({ name }) => name in residentMb).flatMap(linesOf)
-  return table(['', 'get, ms', 'put, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node'], lines)
+  const latencies = ['get', 'put'].flatMap((step) => [`${step} p50, ms`, `${step} p99, ms`])
+  return [
+    table(['', ...latencies, 'gets a second', 'puts a second', 'a put is', 'MB a node'], lines),
+    'Beside each p99, n is the number of requests in one round. Up to n = 100, the p99 is the slowest of them.'
+  ].join('\n\n')
+}
+
+/** Such as `14 ± 4.3, n = 1,250`. If a result has no count, its rate gives an estimate. */
+function showP99(row: Row | undefined, seconds: number): string {
+  if (row === undefined) return '–'
+  const estimate = Math.round(figure(row.perSecond * seconds))
+  const requests = row.requests === undefined ? `≈ ${count(estimate)}` : `= ${count(row.requests)}`
+  return `${showMedian(row, 'p99Ms')}, n ${requests}`
 }
 
 export function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {

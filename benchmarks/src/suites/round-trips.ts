@@ -76,12 +76,15 @@ export async function bench(checkout?: string, isShort = false): Promise<RoundTr
 
 export function show({ plan: { machines, nodesEach, samples }, columns }: RoundTripsResult): string {
   const heads = columns.map(({ system, loss }) => (loss === 0 ? system : `${system}, ${loss} % of loss`))
+  const isSameWork = (system: string, row: string) => system === 'halley' || row !== 'get of an object'
   const rows = Object.keys(ROWS).map((row) => [
     row,
-    ...columns.map(({ rows }) => rows[row] && showTrips(rows[row]))
+    ...columns.map(({ system, rows }) =>
+      rows[row] && isSameWork(system, row) ? showTrips(rows[row]) : undefined
+    )
   ])
   return [
-    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. hyperdht has no objects, so it gets a value instead. kad-dht runs on its own, without libp2p’s pings, which would use up the cores. [The overlay](../internals/overlay.md#round-trips) says what the round trips are spent on.`,
+    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. All nodes keep their data in memory, and only Halley has objects with code. kad-dht runs on its own, without libp2p’s pings, which would use up the cores. [The overlay](../internals/overlay.md#round-trips) says what the round trips are spent on.`,
     table(['round trips', ...heads], rows)
   ].join('\n\n')
 }

@@ -23,7 +23,12 @@ const LABELS = {
 /** The figures of each round. */
 type Rounds = Record<keyof typeof LABELS, readonly number[]>
 type Counts = Record<'size' | 'visitorConnections' | 'failures', number>
-export type UnseenResult = readonly (Rounds & Counts & { readonly system: string })[]
+interface Subject {
+  readonly system: string
+  /** Absent from results of 0.7.0, in which hyperdht stopped at the first copy. */
+  readonly readsLatest?: boolean
+}
+export type UnseenResult = readonly (Rounds & Counts & Subject)[]
 
 export async function bench(input = SIZES, isShort = false): Promise<UnseenResult> {
   const sizes = input.split(',').map(Number)
@@ -61,6 +66,7 @@ async function measure(size: number, plan: typeof FULL): Promise<UnseenResult> {
       costs.map((cost) => figure(cost[name] / plan.keys))
     result.push({
       system,
+      readsLatest: true,
       size: nodes,
       getDials: each(gets, 'dials'),
       getCpuMs: each(gets, 'cpuMs'),
@@ -88,8 +94,11 @@ export function show(result: UnseenResult): string {
     ],
     ['failed requests', ...networks.map(({ failures }) => failures)]
   ]
+  const reads = result.every(({ readsLatest }) => readsLatest)
+    ? 'In both systems, a get compares several copies and returns the latest.'
+    : 'The gets are not the same work: Halley compares two copies, whereas hyperdht returns the first that it finds.'
   return [
-    `Each network runs in one process, and settles for ${FULL.settleMs / 1_000} s. In a round it rests for ${FULL.restMs / 1_000} s, or ${FULL.keys} keys are put or read, each through another node. ${meaningOfSpread(ROUNDS)} The CPU of a request includes what all nodes use meanwhile. hyperdht returns the first copy that it finds.`,
+    `Each network runs in one process, keeps its data in memory, and settles for ${FULL.settleMs / 1_000} s. In a round it rests for ${FULL.restMs / 1_000} s, or ${FULL.keys} keys are put or read, each through another node. ${meaningOfSpread(ROUNDS)} The CPU of a request includes what all nodes use meanwhile. ${reads}`,
     table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], [...rows, ...counts])
   ].join('\n\n')
 }

@@ -17,8 +17,8 @@ export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => 
   return {
     addresses: [String(node.address().port)],
     put: async (key, value) => void (await node.mutablePut(pairOf(key), value, { seq: sequence() })),
-    get: async (key, anyCopy) => {
-      const found = await node.mutableGet(pairOf(key).publicKey, { latest: anyCopy !== true })
+    get: async (key) => {
+      const found = await node.mutableGet(pairOf(key).publicKey, { latest: true })
       if (found === null) throw absent(key)
       return found.value
     },

@@ -19,8 +19,8 @@ export interface System {
   /** Process ids of programs that do the node's work. */
   readonly pids?: readonly number[]
   put(key: string, value: Uint8Array): Promise<void>
-  /** Resolves to the bytes that were put, or to the reply of an active object. Rejects if nothing is found. `anyCopy`: the key was put only once. */
-  get(key: string, anyCopy?: boolean): Promise<unknown>
+  /** Resolves to the bytes that were put, or to the reply of an active object. Rejects if nothing is found. */
+  get(key: string): Promise<unknown>
   /** Puts an active object, if the system has them. */
   putActive?(key: string, code: string): Promise<void>
   /** Starts an HTTP gateway to the node, and resolves to its URL. */
