@@ -54,6 +54,7 @@ const ENTRIES = {
 /** The packages whose modules are joined into few files, because Node takes longer to find and link 500 modules than to compile them. */
 const JOINED = [
   ...[
+    'clock',
     'local-client',
     'membership',
     'model',

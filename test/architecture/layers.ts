@@ -65,11 +65,13 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // Its short names, such as `text` and `list`, would crowd the index.
   ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],
   ['@halley/model/entries', 'packages/dht/model/src/entries.ts'],
+  ['@halley/model/json', 'packages/dht/model/src/json.ts'],
   ['@halley/model/recovery', 'packages/dht/model/src/recovery.ts'],
   ['@halley/model/retries', 'packages/dht/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
+  ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],
   // The library exports these, and loads libp2p only for a node.
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],

@@ -4,13 +4,24 @@
 // Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement Proposal).
 import { isIP, isIPv6 } from 'node:net'
 import type { Holder } from '@halley/membership'
+import { memoize } from '@halley/model'
+import { canonicalIp, ipText, parseIpv6 } from '@halley/network/ip'
 import { invalidAddress } from './errors.ts'
+
+export { canonicalIp }
 
 /** Size of a compact peer, by family. */
 export const COMPACT_BYTES = { 4: 6, 6: 18 } as const
 
 /** Room for an IPv4 address, so that the checks of each packet allocate nothing. */
 const OCTETS = new Uint8Array(4)
+
+/** The checks of one packet need the same address several times, so the bytes are cached. Callers must not change them. */
+const ipv6Bytes = memoize(4_096, (ip: string) => {
+  const bytes = Buffer.alloc(16)
+  bytes.set(parseIpv6(ip).toByteArray())
+  return bytes
+})
 
 export type Family = 4 | 6
 
@@ -22,11 +33,6 @@ export interface Endpoint {
 
 export function familyOf(ip: string): Family {
   return ip.includes(':') ? 6 : 4
-}
-
-/** The family of a valid address, as a `BlockList` names it. */
-export function typeOf(ip: string): 'ipv4' | 'ipv6' {
-  return familyOf(ip) === 4 ? 'ipv4' : 'ipv6'
 }
 
 /** Writes a valid address, in 4 or 16 bytes. Returns the offset after it. */
@@ -74,26 +80,10 @@ export function compactList(peers: readonly Endpoint[], family: Family): Buffer 
   return bytes
 }
 
-/** The canonical text (RFC 5952) of an address of 4 or 16 bytes. */
-function ipText(bytes: Uint8Array): string {
-  if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`
-  let groups = ''
-  for (let at = 0; at < 16; at += 2) groups += `:${((bytes[at]! << 8) | bytes[at + 1]!).toString(16)}`
-  // A URL shortens the longest run of zeros as the RFC says, and puts the address in brackets.
-  return new URL(`http://[${groups.slice(1)}]`).hostname.slice(1, -1)
-}
-
 /** Reads a compact peer at the offset. */
 export function readCompact(bytes: Uint8Array, at: number, family: Family): Endpoint {
   const end = at + COMPACT_BYTES[family] - 2
   return { ip: ipText(bytes.subarray(at, end)), port: (bytes[end]! << 8) | bytes[end + 1]! }
-}
-
-/** The canonical text of an address that a socket reports: without a zone, and `::ffff:192.0.2.1` as `192.0.2.1`. */
-export function canonicalIp(ip: string): string {
-  if (!ip.includes(':')) return ip
-  const bytes = ipv6Bytes(ip)
-  return isMapped(bytes) ? ipText(bytes.subarray(12)) : ipText(bytes)
 }
 
 /**
@@ -152,25 +142,4 @@ export function showEndpoint({ ip, port }: Endpoint): string {
 
 function isMapped(bytes: Uint8Array): boolean {
   return bytes[10] === 0xff && bytes[11] === 0xff && bytes.subarray(0, 10).every((byte) => byte === 0)
-}
-
-function ipv6Bytes(ip: string): Buffer {
-  const zone = ip.indexOf('%')
-  const text = zone < 0 ? ip : ip.slice(0, zone)
-  const bytes = Buffer.alloc(16)
-  const [head = '', tail] = text.split('::')
-  const front = groupsOf(head)
-  front.forEach((group, at) => void bytes.writeUInt16BE(group, 2 * at))
-  const back = tail === undefined ? [] : groupsOf(tail)
-  back.forEach((group, at) => void bytes.writeUInt16BE(group, 2 * (8 - back.length + at)))
-  return bytes
-}
-
-function groupsOf(text: string): number[] {
-  if (text === '') return []
-  return text.split(':').flatMap((group) => {
-    if (!group.includes('.')) return [Number.parseInt(group, 16)]
-    const four = ipBytes(group)
-    return [four.readUInt16BE(0), four.readUInt16BE(2)]
-  })
 }

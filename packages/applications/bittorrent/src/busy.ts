@@ -1,10 +1,13 @@
 // Retries requests to the Halley network with exponential backoff, while the node is busy or slow, and limits how long clients wait for them.
 import { setTimeout } from 'node:timers/promises'
+import { retry } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 import { HalleyError } from 'halley'
 import { BittorrentError } from './errors.ts'
 
-/** The backoff in milliseconds. After the last try the error is passed on. */
-const WAITS_MS = [100, 200, 400, 800, 1_600]
+/** The pauses add up to three seconds. After the last retry the error is passed on. */
+const FIRST_PAUSE_MS = 100
+const RETRIES = 5
 
 /** Retries a request that the node refuses as BUSY. The refusal has changed nothing, and BitTorrent clients would wait minutes to retry. */
 export function whileBusy<T>(request: () => Promise<T>): Promise<T> {
@@ -16,16 +19,14 @@ export function whileSlow<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['TIMEOUT', 'READ_QUORUM_UNMET', 'WRITE_QUORUM_UNMET'])
 }
 
-async function repeat<T>(request: () => Promise<T>, codes: readonly string[]): Promise<T> {
-  for (const waitMs of WAITS_MS) {
-    try {
-      return await request()
-    } catch (error) {
-      if (!(error instanceof HalleyError && codes.includes(error.code))) throw error
-      await setTimeout(waitMs)
+function repeat<T>(request: () => Promise<T>, codes: readonly string[]): Promise<T> {
+  return retry(request, {
+    sleep: setTimeout,
+    pauseAfter: (error, retries) => {
+      const isRetryable = error instanceof HalleyError && codes.includes(error.code)
+      return isRetryable && retries < RETRIES ? backoffMs(retries, FIRST_PAUSE_MS) : 'give up'
     }
-  }
-  return request()
+  })
 }
 
 /** How long a client waits for an object: longer than for a round of the ledger, and less than the 5 s after which some give up. */

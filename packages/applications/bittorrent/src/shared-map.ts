@@ -2,6 +2,7 @@
 // losing changes of different names.
 //
 // This package merges its shared data itself, because an object's handlers run on a budget, and a takedown has to work during a flood.
+import { eachOf } from '@halley/clock'
 import { isPlainObject, TRACKER_PREFIX } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { whileBusy } from './busy.ts'
@@ -116,12 +117,7 @@ export class Serial {
 }
 
 /** Calls `act` for each item, a few at a time, and again if the node is busy. */
-export async function inParallel<T>(items: Iterable<T>, act: (item: T) => Promise<unknown>): Promise<void> {
-  const left = Iterator.from(items)
-  const work = async () => {
-    for (let next = left.next(); !next.done; next = left.next()) await whileBusy(() => act(next.value))
-  }
+export function inParallel<T>(items: Iterable<T>, act: (item: T) => Promise<unknown>): Promise<void> {
   // All calls end before the first failure is passed on, so that a retry does not overlap with them.
-  for (const result of await Promise.allSettled([work(), work(), work(), work()]))
-    if (result.status === 'rejected') throw result.reason
+  return eachOf(items, { atOnce: 4, onFailure: 'continue' }, (item) => whileBusy(() => act(item)))
 }

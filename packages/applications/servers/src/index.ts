@@ -1,4 +1,4 @@
-// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use only the public API of Halley.
+// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use their node only through the public API.
 import type { Application } from './common/serving.ts'
 
 export { runAlone } from './common/alone.ts'

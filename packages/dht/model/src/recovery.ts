@@ -2,7 +2,7 @@
 // requests. Web pages load this file.
 //
 // Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so a new code cannot stop a page for good.
-import { type Cause, causeOf } from './retries.ts'
+import { backoffMs, type Cause, causeOf } from './retries.ts'
 
 /** What has to happen before another attempt can succeed, and the longest pause between attempts, in milliseconds. */
 const PAUSES_MS = {
@@ -88,5 +88,5 @@ export function recoveryOf({ code = '', details }: Failed): Recovery {
 
 /** Exponential backoff, without jitter. @param failures attempts in a row that have failed before this one */
 export function recoveryPauseMs(failed: Failed, failures: number): number {
-  return Math.min(FIRST_PAUSE_MS * 2 ** failures, PAUSES_MS[recoveryOf(failed)])
+  return backoffMs(failures, FIRST_PAUSE_MS, PAUSES_MS[recoveryOf(failed)])
 }

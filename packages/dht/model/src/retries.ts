@@ -130,3 +130,8 @@ export function effectOf(failed: Failed): Effect {
 export function isRemembered({ code, details }: Failed): boolean {
   return code === 'WRITE_QUORUM_UNMET' || (code === 'TIMEOUT' && details?.outcome !== undefined)
 }
+
+/** Exponential backoff: `firstMs` before the first retry, and twice as long after each retry, up to `longestMs`. Callers add their own jitter. */
+export function backoffMs(retries: number, firstMs: number, longestMs = Number.POSITIVE_INFINITY): number {
+  return Math.min(firstMs * 2 ** retries, longestMs)
+}

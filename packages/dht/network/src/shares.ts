@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net'
 import type { Holder } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { parseIpv6 } from './ip.ts'
 
 export { type Holder, NO_SOURCE, Shares } from '@halley/membership'
 
@@ -16,9 +17,8 @@ export function holdersOf({
 /** The IP address at the far end of a connection; for a relayed one, that of the relay. An IPv6 /64 is one address: a machine has all of it. */
 export function sourceOf(address: Multiaddr | string): Holder {
   const [, , host = ''] = address.toString().split('/')
-  if (!isIPv6(host)) return `address ${host}`
-  const [before = [], after = []] = host.split('::').map((half) => half.split(':').filter(Boolean))
-  const groups = [...before, ...Array<string>(8 - before.length - after.length).fill('0'), ...after]
   const isIPv4Mapped = host.startsWith('::ffff:')
-  return `address ${isIPv4Mapped ? host : groups.slice(0, 4).join(':')}`
+  if (isIPv4Mapped || !isIPv6(host)) return `address ${host}`
+  const prefix = parseIpv6(host).parts.slice(0, 4)
+  return `address ${prefix.map((group) => group.toString(16)).join(':')}`
 }

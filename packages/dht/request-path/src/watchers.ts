@@ -32,6 +32,7 @@ import {
   sourceOf,
   UNSTORED
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { Replication, SeenVersions } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
 import type { Parts } from './parts.ts'
@@ -299,7 +300,7 @@ export class Watchers {
   #schedule(watched: Watched, seen: WatchCursor | undefined): void {
     const change = this.#changeSince(watched, seen)
     if (change === 'none') return
-    const pace = Math.min(MAX_INTERVAL_MS, MIN_INTERVAL_MS * 2 ** Math.min(watched.emptyRounds, 10))
+    const pace = backoffMs(Math.min(watched.emptyRounds, 10), MIN_INTERVAL_MS, MAX_INTERVAL_MS)
     const settled = this.#init.now() + (change === 'settled' ? 0 : SETTLE_MS)
     this.#scheduleRoundBy(watched, Math.max(settled, watched.roundAt + pace))
   }

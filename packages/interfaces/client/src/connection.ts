@@ -10,7 +10,7 @@
 // A lost connection does not tell whether a request has run. If an attempt may have run, the error has `outcome: 'unknown'`.
 
 import { steadyMs } from '@halley/clock'
-import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
+import { backoffMs, causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
 import { Diagnosis } from './diagnosis.ts'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
@@ -283,7 +283,7 @@ export class Connection implements Transport {
 
   #retry(request: Request, error: HalleyError, minMs: number): void {
     request.error = error
-    request.nextMs = steadyMs() + Math.max(minMs, backoffMs(request.attempts++))
+    request.nextMs = steadyMs() + Math.max(minMs, jitteredBackoffMs(request.attempts++))
     if (request.nextMs > request.endMs) request.done(lastError(request, error))
     else this.#waiting.add(request)
   }
@@ -307,7 +307,8 @@ export class Connection implements Transport {
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =
-        nowMs + Math.max(backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)), retryAfterMs(error) * Math.random())
+        nowMs +
+        Math.max(jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)), retryAfterMs(error) * Math.random())
     for (const request of link.sent.values()) {
       request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
       if (isFinal)
@@ -416,12 +417,12 @@ export function unknownOutcome(http: HttpRequest): HalleyError {
 }
 
 /** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
-export function backoffMs(attempts: number): number {
-  return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
+export function jitteredBackoffMs(attempts: number): number {
+  return backoffMs(attempts, 50, 5_000) * (0.5 + Math.random())
 }
 
 export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
-  return sleep(backoffMs(attempts), signal)
+  return sleep(jitteredBackoffMs(attempts), signal)
 }
 
 /** Ends early if the signal aborts. */

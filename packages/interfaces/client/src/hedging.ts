@@ -13,12 +13,12 @@
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
 import {
-  backoffMs,
   clientClosed,
   type HttpRequest,
   isAboutCaller,
   isForClass,
   isVerdict,
+  jitteredBackoffMs,
   mayAct,
   QUERIES_PATH,
   type Reply,
@@ -341,7 +341,7 @@ class Call {
     if (isOverdue || this.#outdated.size === count) return this.#giveUp()
     // All nodes are tried without delay, and then again with backoff.
     const rounds = ++this.#failures / count
-    const pauseMs = Number.isInteger(rounds) ? backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
+    const pauseMs = Number.isInteger(rounds) ? jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
     this.#sendIn(Math.max(pauseMs, error.code === 'BUSY' ? retryAfterMs(error) : 0))
   }
 

@@ -19,7 +19,7 @@ import {
 import { steadyMs } from '@halley/clock'
 import { recoveryOf } from '@halley/model/recovery'
 import { Caller, type CallerInit } from './caller.ts'
-import { backoffMs, type Reply, sleep, type Transport, withQuery } from './connection.ts'
+import { jitteredBackoffMs, type Reply, sleep, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } from './errors.ts'
 import type { Hedging, Node } from './hedging.ts'
 import { requestOf } from './instances.ts'
@@ -212,7 +212,7 @@ class Joins implements RoomTransport {
       // All nodes are tried without delay, and then again with backoff.
       const rounds = Math.floor(failures / length)
       const pauseMs =
-        failures > 0 && failures % length === 0 ? backoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
+        failures > 0 && failures % length === 0 ? jitteredBackoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
       await sleep(Math.max(pauseMs, this.#busyMs(this.#at)), ending)
     }
     return !init.closed.aborted

@@ -1,6 +1,6 @@
-// Converts values to and from the JSON of the HTTP API. What JSON lacks is written as an object with one property, such as
-// {"$bytes": "aGk="} or {"$object": ["Set", [1, 2]]}. This does what packages/dht/model/src/values/json.ts does in nodes, but without Node.js,
-// and it also rejects what cannot be stored.
+// How a client converts values to and from the JSON of the HTTP API (packages/dht/model/src/values/json-format.ts). It rejects what cannot be
+// stored before it sends anything, and uses the base64 of browsers.
+import { isPlainObject, type JsonReader, readJson, setOwn, writeJson } from '@halley/model/json'
 import { HalleyError } from './errors.ts'
 import { checkBytes } from './limits.ts'
 
@@ -28,10 +28,11 @@ export function toJson(
   limit: 'value' | 'payload' | 'presence' = 'value'
 ): unknown {
   let used = 0
-  return convert(value, place, 0, (bytes) => {
+  const checked = storable(value, place, 0, (bytes) => {
     used += bytes
     checkBytes(used, limit, 'VALUE_TOO_LARGE')
   })
+  return writeJson(checked, { base64: toBase64 })
 }
 
 /**
@@ -61,52 +62,51 @@ function cborBytes(value: unknown): number {
   return head(entries.length) + sum(entries.flat())
 }
 
-/** @param take called before each part is converted, with a lower bound of its encoded size */
-function convert(value: unknown, place: string, depth: number, take: (bytes: number) => void): unknown {
+/**
+ * Checks that the value can be stored, and returns a copy without undefined properties.
+ * @param take called before each part is copied, with a lower bound of its encoded size
+ */
+function storable(value: unknown, place: string, depth: number, take: (bytes: number) => void): Value {
   take(1 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0))
   if (value === null || typeof value === 'boolean') return value
   if (typeof value === 'string') {
     if (value.isWellFormed()) return value
     throw invalid(place, 'is text with half of a surrogate pair')
   }
-  if (typeof value === 'number') {
-    if (Object.is(value, -0)) return { $number: '-0' }
-    return Number.isFinite(value) ? value : { $number: String(value) }
-  }
-  if (typeof value === 'bigint') return { $bigint: String(value) }
+  if (typeof value === 'number' || typeof value === 'bigint') return value
   if (typeof value !== 'object') throw invalid(place, `is ${typeof value}`)
-  if (value instanceof Uint8Array) return { $bytes: toBase64(value) }
+  if (value instanceof Uint8Array) return value
   if (depth > DEPTH) throw invalid(withoutRounds(place), 'is nested too deeply, or contains itself')
   if (Array.isArray(value))
-    return Array.from(value, (part, at) => convert(part, `${place}[${at}]`, depth + 1, take))
+    return Array.from(value, (part, at) => storable(part, `${place}[${at}]`, depth + 1, take))
   if (!isPlainObject(value))
-    return { $object: builtIn(value, place, (part, step) => convert(part, place + step, depth + 1, take)) }
-  const entries = Object.entries(value).filter(([, part]) => part !== undefined)
-  for (const [name] of entries) take(1 + name.length)
-  const json = Object.fromEntries(
-    entries.map(([name, part]) => [name, convert(part, `${place}.${name}`, depth + 1, take)])
-  )
-  return entries.length === 1 && SPECIAL.test(entries[0]?.[0] ?? '') ? { $object: json } : json
+    return builtIn(value, place, (part, step) => storable(part, place + step, depth + 1, take))
+  const copy: Record<string, Value> = {}
+  for (const [name, part] of Object.entries(value)) {
+    if (part === undefined) continue
+    take(1 + name.length)
+    setOwn(copy, name, storable(part, `${place}.${name}`, depth + 1, take))
+  }
+  return copy
 }
 
-/** Converts a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the page, or behind a framework's Proxy. */
-function builtIn(value: object, place: string, inner: (part: unknown, step: string) => unknown): unknown {
+/** Copies a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the page, or behind a framework's Proxy. */
+function builtIn(value: object, place: string, inner: (part: unknown, step: string) => Value): Value {
   switch (Object.prototype.toString.call(value)) {
     case '[object Date]': {
       const time = (value as Date).getTime()
       if (Number.isNaN(time)) throw invalid(place, 'is an invalid Date')
-      return ['Date', new Date(time).toISOString()]
+      return new Date(time)
     }
     case '[object Map]':
-      return [
-        'Map',
+      return new Map(
         Array.from(value as Map<unknown, unknown>, ([key, item], at) => [
           inner(key, `.keys()[${at}]`),
           inner(item, `.values()[${at}]`)
         ])
-      ]
+      )
     case '[object Set]':
-      return ['Set', Array.from(value as Set<unknown>, (item, at) => inner(item, `.values()[${at}]`))]
+      return new Set(Array.from(value as Set<unknown>, (item, at) => inner(item, `.values()[${at}]`)))
     default:
       throw invalid(place, `is an instance of ${value.constructor?.name || 'a class'}`)
   }
@@ -114,39 +114,20 @@ function builtIn(value: object, place: string, inner: (part: unknown, step: stri
 
 /** The value that a node wrote as JSON. */
 export function fromJson(json: unknown): Value {
-  if (Array.isArray(json)) return json.map(fromJson)
-  if (!isPlainObject(json)) return json as Value
-  const [name = '', ...others] = Object.keys(json)
-  if (others.length > 0 || !SPECIAL.test(name)) return properties(json)
-  const inner = json[name]
-  if (name === '$object') return Array.isArray(inner) ? fromBuiltIn(inner) : properties(inner as object)
-  if (name === '$bigint') return BigInt(inner as string)
-  return name === '$number' ? Number(inner) : fromBase64(inner as string)
+  return readJson(json, LENIENT)
 }
 
-function fromBuiltIn([type, content]: readonly unknown[]): Value {
-  if (type === 'Date') return new Date(content as string)
-  if (type === 'Map') return new Map(fromJson(content) as [Value, Value][])
-  if (type === 'Set') return new Set(fromJson(content) as Value[])
-  throw new TypeError('unknown type of value')
+const LENIENT: JsonReader = {
+  bigint: (text) => BigInt(text as string),
+  bytes: (text) => fromBase64(text as string),
+  number: Number,
+  date: (text) => new Date(text as string),
+  collection: (items, isMap) => (isMap ? new Map(items as [Value, Value][]) : new Set(items)),
+  invalid: (message) => new TypeError(message)
 }
 
 /** The limit on nesting, which also stops at a cycle. It is more than nodes accept. */
 const DEPTH = 100
-
-/** The property names that mark a type which JSON lacks. */
-const SPECIAL = /^\$(?:bytes|bigint|number|object)$/
-
-function properties(json: object): Value {
-  return Object.fromEntries(Object.entries(json).map(([name, part]) => [name, fromJson(part)]))
-}
-
-function isPlainObject(thing: unknown): thing is Record<string, unknown> {
-  if (typeof thing !== 'object' || thing === null) return false
-  const prototype = Object.getPrototypeOf(thing)
-  // An object from another frame of the page has the prototype of that frame.
-  return prototype === null || Object.getPrototypeOf(prototype) === null
-}
 
 /** Bytes per call of `String.fromCharCode`, because the number of arguments is limited. */
 const PIECE = 4_096

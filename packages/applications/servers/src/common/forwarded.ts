@@ -4,34 +4,23 @@
 // A client that lies about the protocol or the host only spoils its own links, as it can with `Host`. So unless the operator has listed
 // proxies, or the connection itself has TLS, these two are taken from anybody.
 import type { IncomingMessage } from 'node:http'
-import { BlockList, isIP } from 'node:net'
+import { clientBehind, hopsIn, type IsProxy, listedProxies } from '@halley/network/ip'
 
 /** A request to a server that has a list of proxies. */
-export type Proxied = IncomingMessage & { readonly proxies?: BlockList | undefined }
+export type Proxied = IncomingMessage & { readonly proxies?: IsProxy | undefined }
 
 /** @param listed addresses, and ranges such as 10.0.0.0/8 @throws Error if one is neither */
-export function proxiesOf(listed: readonly string[]): BlockList | undefined {
+export function proxiesOf(listed: readonly string[]): IsProxy | undefined {
   if (listed.length === 0) return undefined
-  const proxies = new BlockList()
-  for (const text of listed) {
-    const [, address = '', bits] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? []
-    if (isIP(address) === 0) throw new Error(`--http-proxy ${text}: this is neither an address nor a range`)
-    proxies.addSubnet(address, Number(bits ?? (isIP(address) === 4 ? 32 : 128)), familyOf(address))
-  }
-  return proxies
+  return listedProxies(
+    listed,
+    (text) => new Error(`--http-proxy ${text}: this is neither an address nor a range`)
+  )
 }
 
 /** The client's address. Undefined if the connection is gone, or a listed proxy has written something other than an address. */
 export function clientOf(request: Proxied): string | undefined {
-  let address = request.socket.remoteAddress
-  // Each proxy appends the address of its own client, so the list is read from the right.
-  for (const hop of hopsOf(request).reverse()) {
-    if (!isListed(request, address)) break
-    const [, bracketed, withPort] = /^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/.exec(hop) ?? []
-    address = bracketed ?? withPort ?? hop
-    if (isIP(address) === 0) return undefined
-  }
-  return address
+  return clientBehind((address) => isListed(request, address), request.socket.remoteAddress, hopsOf(request))
 }
 
 /** Whether the request says that it has come through a proxy that is not listed. `clientOf` then returns that proxy. */
@@ -72,8 +61,7 @@ export function unmapped(address = 'unknown'): string {
 
 function hopsOf(request: Proxied): string[] {
   const { 'x-forwarded-for': hops, 'x-real-ip': real } = request.headers
-  const list = `${hops ?? real ?? parametersOf(request, 'for')}`
-  return list.split(',').flatMap((hop) => hop.trim() || [])
+  return hopsIn(`${hops ?? real ?? parametersOf(request, 'for')}`)
 }
 
 /** The protocol or the host as the proxy nearest to the client reports it. Undefined if there is no such header, or it is not trusted. */
@@ -94,9 +82,5 @@ function parametersOf({ headers: { forwarded } }: Proxied, name: string): string
 }
 
 function isListed({ proxies }: Proxied, address: string | undefined): boolean {
-  return address !== undefined && proxies?.check(address, familyOf(address)) === true
-}
-
-function familyOf(address: string): 'ipv4' | 'ipv6' {
-  return isIP(address) === 4 ? 'ipv4' : 'ipv6'
+  return proxies?.(address) === true
 }

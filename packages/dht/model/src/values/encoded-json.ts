@@ -6,7 +6,8 @@
 import { VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, MAJOR, SIMPLE, timeAt } from './cbor.ts'
 import { decodeFast } from './fast-value.ts'
-import { base64Of, isFormName } from './json.ts'
+import { base64Of } from './json.ts'
+import { isFormName } from './json-format.ts'
 import type { EncodedValue, Value } from './value.ts'
 
 export interface WrittenJson {

@@ -1,13 +1,4 @@
-// Values as JSON, for HTTP and the command line. Values that JSON lacks are written as an object with one property:
-//
-//   bytes {"$bytes": "aGk="} (in base64)     big integers {"$bigint": "5"}     NaN, infinity and -0 {"$number": "NaN"}
-//
-// If an object of a user happens to look like this, it is wrapped once more: {"$object": {"$bytes": "…"}}.
-//
-// Other names, such as `$date`, are plain data in stored exports and in the requests of released clients. So the remaining types use an
-// array in `$object`, which those never contain:
-//
-//   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}     {"$object": ["Map", [[key, value], …]]}     {"$object": ["Set", [member, …]]}
+// How nodes and commands convert values to and from JSON (json-format.ts). They use the fast base64 of Node.js, and check every form that they read.
 import { ModelError } from '../errors.ts'
 import {
   boxedCollection,
@@ -16,12 +7,33 @@ import {
   plainCollection,
   unboxed
 } from './collections.ts'
+import {
+  type BuiltIn,
+  type JsonReader,
+  type JsonWriter,
+  MalformedForm,
+  readJson,
+  writeJson
+} from './json-format.ts'
 import { parseJsonText } from './json-text.ts'
-import { isPlainObject, type Value } from './value.ts'
+import type { Value } from './value.ts'
+
+const TAGGED: JsonWriter = { base64: base64Of }
+const PLAIN: JsonWriter = { base64: base64Of, builtIn: plain }
+
+const STRICT: JsonReader = {
+  bigint: bigintOf,
+  bytes: bytesOf,
+  number: numberOf,
+  date: dateOf,
+  collection: withoutRepeats(plainCollection),
+  invalid: (message) => new ModelError('VALUE_INVALID', message)
+}
+const BOXING: JsonReader = { ...STRICT, collection: withoutRepeats(boxedCollection) }
 
 /** The value in a form that JSON.stringify writes without loss. */
 export function toJson(value: Value): unknown {
-  return write(value, tagged)
+  return writeJson(value, TAGGED)
 }
 
 /**
@@ -29,37 +41,7 @@ export function toJson(value: Value): unknown {
  * becomes an object if its keys can be names, and otherwise an array of pairs.
  */
 export function toPlainJson(value: Value): unknown {
-  return write(value, plain)
-}
-
-type BuiltIn = Date | Map<Value, Value> | Set<Value>
-
-function write(value: Value, builtIn: (value: BuiltIn) => unknown): unknown {
-  if (typeof value === 'bigint') return { $bigint: value.toString() }
-  if (typeof value === 'number') {
-    if (Object.is(value, -0)) return { $number: '-0' }
-    return Number.isFinite(value) ? value : { $number: String(value) }
-  }
-  if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) return value.map((part) => write(part, builtIn))
-  if (value instanceof Uint8Array) return { $bytes: base64Of(value) }
-  if (value instanceof Date || value instanceof Map || value instanceof Set) return builtIn(value)
-  const names = Object.keys(value)
-  const written: Record<string, unknown> = {}
-  for (const name of names)
-    setOwn(written, name, write((value as Record<string, Value>)[name] as Value, builtIn))
-  return names.length === 1 && isFormName(names[0] as string) ? { $object: written } : written
-}
-
-/** Whether an object with only this property would be taken for a form such as `$bytes`. */
-export function isFormName(name: string): boolean {
-  return READERS.has(name)
-}
-
-/** `object[name] = value` that also works for `__proto__`, where an assignment would change the prototype. */
-export function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
-  if (name !== '__proto__') object[name] = value
-  else Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
+  return writeJson(value, PLAIN)
 }
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/='
@@ -83,17 +65,12 @@ export function base64Of(bytes: Uint8Array, start = 0, end = bytes.length): stri
   return text
 }
 
-function tagged(value: BuiltIn): unknown {
-  if (value instanceof Date) return { $object: ['Date', value.toJSON()] }
-  return { $object: [value instanceof Map ? 'Map' : 'Set', write(contentOf(value), tagged)] }
-}
-
 function plain(value: BuiltIn): unknown {
   if (value instanceof Date) return value.toJSON()
-  if (value instanceof Set || !hasNames(value)) return write(contentOf(value), plain)
+  if (value instanceof Set || !hasNames(value)) return toPlainJson(contentOf(value))
   const object: Record<string, Value> = {}
   for (const [key, item] of value) object[unboxed(key, value.size) as string] = item
-  return write(object, plain)
+  return toPlainJson(object)
 }
 
 /** Whether all keys are text or numbers, and remain different as text. */
@@ -111,12 +88,12 @@ function hasNames(map: Map<Value, Value>): boolean {
  * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks the rest.
  */
 export function fromJson(json: unknown): Value {
-  return readWhole(json, plainCollection)
+  return readJson(json, STRICT)
 }
 
 /** Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may be boxed (collections.ts). */
 export function boxedFromJson(json: unknown): Value {
-  return readWhole(json, boxedCollection)
+  return readJson(json, BOXING)
 }
 
 /**
@@ -128,79 +105,12 @@ export function parseJson(text: string, what: string): Value {
   return fromJson(parseJsonText(text, what))
 }
 
-type Reader = (inner: unknown, depth: number, build: CollectionBuilder) => Value
-
-const READERS: ReadonlyMap<string, Reader> = new Map<string, Reader>([
-  ['$bigint', bigintOf],
-  ['$bytes', bytesOf],
-  ['$number', numberOf],
-  ['$object', objectOf]
-])
-
-class MalformedForm extends Error {
-  /** Where it is in the value. Each level adds its step while the error passes, so valid values cost nothing. */
-  path = ''
-}
-
-function readWhole(json: unknown, build: CollectionBuilder): Value {
-  try {
-    return read(json, 0, build)
-  } catch (error) {
-    if (!(error instanceof MalformedForm)) throw error
-    const place = error.path === '' ? '' : ` (at ${error.path.slice(0, 200).toWellFormed()})`
-    throw new ModelError('VALUE_INVALID', error.message + place)
+function withoutRepeats(build: CollectionBuilder): JsonReader['collection'] {
+  return (items, isMap) => {
+    const collection = build(isMap ? (items as Value[][]).flat() : items, isMap)
+    if (collection !== undefined) return collection
+    throw new MalformedForm(isMap ? 'a Map repeats a key' : 'a Set repeats a member')
   }
-}
-
-function readPart(json: unknown, step: string | number, depth: number, build: CollectionBuilder): Value {
-  try {
-    return read(json, depth + 1, build)
-  } catch (error) {
-    if (error instanceof MalformedForm)
-      error.path = (typeof step === 'number' ? `[${step}]` : `.${step}`) + error.path
-    throw error
-  }
-}
-
-function read(json: unknown, depth: number, build: CollectionBuilder): Value {
-  if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
-  if (Array.isArray(json)) return json.map((part, at) => readPart(part, at, depth, build))
-  if (!isPlainObject(json)) return json as Value
-  const names = Object.keys(json)
-  const reader = names.length === 1 ? READERS.get(names[0] as string) : undefined
-  return reader === undefined
-    ? properties(json, depth, build)
-    : reader(json[names[0] as string], depth + 1, build)
-}
-
-function properties(json: unknown, depth: number, build: CollectionBuilder): Value {
-  if (!isPlainObject(json)) throw new MalformedForm(OBJECT_FORMS)
-  const object: Record<string, Value> = {}
-  for (const name of Object.keys(json)) setOwn(object, name, readPart(json[name], name, depth, build))
-  return object
-}
-
-/** Reads the content of `$object`. */
-function objectOf(inner: unknown, depth: number, build: CollectionBuilder): Value {
-  return Array.isArray(inner) ? builtInOf(inner, depth, build) : properties(inner, depth, build)
-}
-
-const OBJECT_FORMS =
-  '$object must be an object, ["Date", text], ["Map", [[key, value], …]] or ["Set", [member, …]]'
-
-function builtInOf([type, content, ...others]: unknown[], depth: number, build: CollectionBuilder): Value {
-  if (others.length === 0 && type === 'Date') return dateOf(content)
-  const isMap = type === 'Map' && Array.isArray(content) && content.every(isPair)
-  if (others.length > 0 || !(isMap || (type === 'Set' && Array.isArray(content))))
-    throw new MalformedForm(OBJECT_FORMS)
-  const items = read(content, depth, build) as Value[]
-  const collection = build(isMap ? (items as Value[][]).flat() : items, isMap)
-  if (collection !== undefined) return collection
-  throw new MalformedForm(isMap ? 'a Map repeats a key' : 'a Set repeats a member')
-}
-
-function isPair(json: unknown): boolean {
-  return Array.isArray(json) && json.length === 2
 }
 
 /** A day, or a time with its zone. Without a zone it would depend on the machine that reads it. */

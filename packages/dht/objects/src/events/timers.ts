@@ -15,6 +15,7 @@ import {
   type Tick,
   type Timer
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../invocation.ts'
 import type { ObjectsOptions } from '../options.ts'
 
@@ -133,7 +134,7 @@ export function afterFailure(
 ): readonly Timer[] {
   const timer = timers.find(({ name }) => name === tick.name) as Timer
   const { every, failures = 0 } = timer
-  const due = Math.round(now + retryPauseMs(RETRY_MS * 2 ** failures))
+  const due = Math.round(now + retryPauseMs(backoffMs(failures, RETRY_MS)))
   const withRetry = (retry: Partial<Timer>): Timer[] =>
     timers.map((one) => (one === timer ? { ...timer, due, failures: failures + 1, ...retry } : one))
   if (every === undefined)

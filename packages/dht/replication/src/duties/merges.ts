@@ -16,6 +16,7 @@
 // Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond MAX_KEYS are merged
 // by their next get.
 import { type Cancel, type Deadline, Deadlines, type Key, type Millis, needsMerge } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { BackgroundParts } from '../parts.ts'
 import { jittered } from '../throttle.ts'
 import { countHomesBefore } from './precedence.ts'
@@ -91,7 +92,7 @@ export class Merges {
     const pending = this.#pending.get(key)
     if (pending?.phase !== 'merging') return
     pending.failures = done ? 0 : pending.failures + 1
-    if (!done) this.#wait(pending, Math.min(LONGEST_RETRY_MS, RETRY_MS * 2 ** (pending.failures - 1)))
+    if (!done) this.#wait(pending, backoffMs(pending.failures - 1, RETRY_MS, LONGEST_RETRY_MS))
     else if (pending.hasMore) this.#wait(pending, CHECK_MS)
     else this.#pending.delete(key)
     this.#ended()
@@ -156,7 +157,7 @@ export class Merges {
 
   #checkAgainAsNonHome(pending: Pending): void {
     pending.checks = 0
-    this.#wait(pending, Math.min(LONGEST_NON_HOME_MS, CHECK_MS * 2 ** pending.nonHomeChecks++))
+    this.#wait(pending, backoffMs(pending.nonHomeChecks++, CHECK_MS, LONGEST_NON_HOME_MS))
     this.#ended()
   }
 

@@ -36,6 +36,7 @@ import {
   type Timer,
   type TimerEntry
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { ReplicationEffect } from '../effects.ts'
 import type { ReplicationOptions } from '../options.ts'
 import type { Parts } from '../parts.ts'
@@ -245,7 +246,7 @@ export class Timers {
   #ended(alarm: Alarm): void {
     if (alarm.nextDue === 'unchanged') {
       const tries = alarm.tries + 1
-      const ms = Math.min(LONGEST_RETRY_MS, RETRY_MS * 2 ** tries)
+      const ms = backoffMs(tries, RETRY_MS, LONGEST_RETRY_MS)
       this.#wait(alarm, this.#init.now() + ms, this.#retries, tries)
     }
     this.#release(alarm)

@@ -13,6 +13,8 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
+import { retry } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 import { StorageError } from '../errors.ts'
 
 /** Only the user who runs the node may read its objects. A folder that exists keeps its mode, so the files are private, too. */
@@ -59,7 +61,7 @@ export function draftOf(file: string): string {
 
 /** Renames a file within its folder. Resolves when that is durable. */
 export async function renameFile(from: string, to: string, rename: Rename = renameSync): Promise<void> {
-  await retry(() => rename(from, to))
+  await whileBlocked(() => rename(from, to))
   syncFolder(dirname(to))
 }
 
@@ -78,7 +80,7 @@ export async function createPrivately(
     await create(hidden)
     // File systems without modes, such as exFAT, may refuse this. Their folders are not private either.
     if ((statSync(dirname(hidden)).mode & 0o777) === PRIVATE_FOLDER) chmodSync(hidden, PRIVATE_FILE)
-    await retry(() => renameSync(hidden, file))
+    await whileBlocked(() => renameSync(hidden, file))
   } finally {
     await removeHidden(file)
   }
@@ -86,7 +88,7 @@ export async function createPrivately(
 
 /** Removes what `createPrivately` has left if the process ended meanwhile. */
 export function removeHidden(file: string): Promise<void> {
-  return retry(() => rmSync(hidingFolderOf(file), { recursive: true, force: true }))
+  return whileBlocked(() => rmSync(hidingFolderOf(file), { recursive: true, force: true }))
 }
 
 function hidingFolderOf(file: string): string {
@@ -95,25 +97,24 @@ function hidingFolderOf(file: string): string {
 
 /** Removes the file if it exists. */
 export function removeFile(file: string): Promise<void> {
-  return retry(() => rmSync(file, { force: true }))
+  return whileBlocked(() => rmSync(file, { force: true }))
 }
 
 /** The errors of Windows if another program, such as a virus scanner or a backup, has the file open. That is usually over in a moment. */
 const BLOCKED = new Set(['EPERM', 'EACCES', 'EBUSY'])
 
-/** The pauses between the attempts, in milliseconds: five seconds together. */
-const PAUSES = [10, 20, 40, 80, 160, 320, 640, 1_280, 2_560]
+/** The pauses add up to five seconds. */
+const FIRST_PAUSE_MS = 10
+const RETRIES = 9
 
-async function retry(attempt: () => void): Promise<void> {
-  for (const pause of PAUSES) {
-    try {
-      return attempt()
-    } catch (error) {
-      if (!BLOCKED.has(String((error as NodeJS.ErrnoException).code))) throw error
+function whileBlocked(attempt: () => void): Promise<void> {
+  return retry(attempt, {
+    sleep: wait,
+    pauseAfter: (error, retries) => {
+      const isBlocked = BLOCKED.has(String((error as NodeJS.ErrnoException).code))
+      return isBlocked && retries < RETRIES ? backoffMs(retries, FIRST_PAUSE_MS) : 'give up'
     }
-    await wait(pause)
-  }
-  attempt()
+  })
 }
 
 /** Makes new names in the folder durable. Windows cannot open folders, and does this by itself. */

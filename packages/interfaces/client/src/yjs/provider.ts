@@ -6,11 +6,12 @@
 // (unsent.ts). No failure ends a loop: it pauses, and tries again.
 
 import type { RoomHandle } from '@halley/aso/room'
+import { retry } from '@halley/clock'
 import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/model/recovery'
 import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'
-import { pause, sleep } from '../connection.ts'
+import { jitteredBackoffMs, pause, sleep } from '../connection.ts'
 import { HalleyError, retryAfterMs } from '../errors.ts'
 import { presenceOf, RemoteStates } from './awareness.ts'
 import type { YDocument } from './document.ts'
@@ -500,15 +501,14 @@ function isTransient(error: Failed): boolean {
 }
 
 /** Retries one read of a long catch-up. If the catch-up began again after each timeout, a long document would never arrive from a busy cluster. */
-async function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
-  for (let failures = 0; ; failures++) {
-    try {
-      return await read()
-    } catch (error) {
-      if (room.status === 'left' || !isTransient(error as Failed)) throw error
-      await pause(Math.min(failures, 5))
+function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
+  return retry(read, {
+    sleep,
+    pauseAfter: (error, retries) => {
+      if (room.status === 'left' || !isTransient(error as Failed)) return 'give up'
+      return jitteredBackoffMs(Math.min(retries, 5))
     }
-  }
+  })
 }
 
 /** Undefined if the entry has been compacted meanwhile. */

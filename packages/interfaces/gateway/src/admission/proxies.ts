@@ -1,20 +1,16 @@
 // The addresses of clients, and of the proxies in front of the gateway, such as nginx. The operator has to list the proxies, because any
 // client can send `X-Forwarded-For`.
-import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
+import { isIP, isIPv4, isIPv6 } from 'node:net'
+import { canonicalIp, type IsProxy, listedProxies } from '@halley/network/ip'
 
-/** Whether an address belongs to a listed proxy. */
-export type IsProxy = (address: string | undefined) => boolean
+export type { IsProxy }
 
 /** @param named addresses, and ranges such as 10.0.0.0/8 */
 export function namedProxies(named: readonly string[]): IsProxy {
-  if (named.length === 0) return () => false
-  const list = new BlockList()
-  const familyOf = (address: string) => (isIPv6(address) ? 'ipv6' : 'ipv4')
-  for (const text of named) {
-    const [address = '', bits] = text.split('/')
-    list.addSubnet(address, Number(bits ?? (isIPv6(address) ? 128 : 32)), familyOf(address))
-  }
-  return (address = '') => isIP(address) !== 0 && list.check(address, familyOf(address))
+  return listedProxies(
+    named,
+    (text) => new RangeError(`the proxy "${text}" is neither an address nor a range`)
+  )
 }
 
 /**
@@ -34,21 +30,11 @@ export function clientAddress(given = ''): string | undefined {
 export function normalizeHost(host: string): string | undefined {
   // The zone of a link-local address, such as `%eth0`, is only meaningful on one machine.
   const address = host.replace(/^\[(.*)\](?::\d*)?$/, '$1').replace(/%[\w.-]+$/, '')
-  if (isIPv6(address))
-    return parsedHost(`[${address}]`)
-      ?.slice(1, -1)
-      .replace(IPV4_MAPPED, (_, high: string, low: string) => toIpv4(high, low))
+  if (isIPv6(address) && !address.includes('%')) return canonicalIp(address)
   return /^[^\s/?#@\\[\]%]+$/.test(host) ? parsedHost(host)?.replace(/\.$/, '') : undefined
 }
 
 /** URL.parse normalizes the spelling of a host. */
 function parsedHost(host: string): string | undefined {
   return URL.parse(`http://${host}`)?.hostname
-}
-
-/** An IPv4 address as an IPv6 socket shows it. */
-const IPV4_MAPPED = /^::ffff:([\da-f]+):([\da-f]+)$/
-
-function toIpv4(high: string, low: string): string {
-  return parsedHost(`0x${high}${low.padStart(4, '0')}`) ?? ''
 }

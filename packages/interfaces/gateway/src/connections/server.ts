@@ -4,8 +4,8 @@ import { lookup } from 'node:dns/promises'
 import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
 import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
+import { addressIn, type IsProxy } from '@halley/network/ip'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
-import type { IsProxy } from '../admission/proxies.ts'
 import { errorAnswer } from '../errors/error-answers.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
@@ -48,7 +48,8 @@ export function createServer(
     ...(certificate === undefined
       ? { http }
       : { https: { ...http, ...certificate, handshakeTimeout: headersMs } }),
-    trustProxy: isProxy,
+    // Fastify reads the hops of X-Forwarded-For, and no other header with an address.
+    trustProxy: (hop = '') => isProxy(addressIn(hop)),
     routerOptions: { maxParamLength: headerBytes },
     frameworkErrors: (error, _request, reply: FastifyReply) => {
       const { status, body } = errorAnswer(error, onFault)

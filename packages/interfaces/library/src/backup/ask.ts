@@ -1,5 +1,6 @@
 // How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
 
+import { eachOf } from '@halley/clock'
 import type { AnswerTo, Question } from '@halley/cores'
 import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
@@ -24,14 +25,9 @@ const GROUPS_AT_ONCE = 64
 /** Calls `ask` for the groups 0 to `groups - 1`, and resolves to their answers. After a failure no further group is asked. */
 export async function askEachGroup<T>(groups: number, ask: (group: number) => Promise<T>): Promise<T[]> {
   const answers: T[] = []
-  let next = 0
-  const work = async (): Promise<void> => {
-    for (let group = next++; group < groups; group = next++) answers[group] = await ask(group)
-  }
-  try {
-    await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, work))
-  } finally {
-    next = groups // After a failure, this stops the other workers.
-  }
+  const numbers = Array.from({ length: groups }, (_, group) => group)
+  await eachOf(numbers, { atOnce: GROUPS_AT_ONCE, onFailure: 'abandon' }, async (group) => {
+    answers[group] = await ask(group)
+  })
   return answers
 }

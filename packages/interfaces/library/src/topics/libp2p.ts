@@ -1,4 +1,5 @@
 // Connects topics to libp2p: its keys and peer ids, and the service behind the option `contentRouting`.
+import { untilAborted } from '@halley/clock'
 import type { Identity, NodeLibp2p } from '@halley/network'
 import { privateKeyFromProtobuf, publicKeyFromRaw } from '@libp2p/crypto/keys'
 import {
@@ -7,7 +8,6 @@ import {
   UnsupportedOperationError
 } from '@libp2p/interface'
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
-import { untilAborted } from './queue.ts'
 import type { NodeTopics, TopicParts } from './topics.ts'
 
 export function signingAs({ privateKey }: Identity): Pick<TopicParts, 'key' | 'idOf'> {

@@ -7,7 +7,7 @@
 //
 // A job keeps its slot during a pause, so a network that refuses work slows the whole queue down.
 import { HalleyError } from '@halley/local-client'
-import { retryOf } from '@halley/model/retries'
+import { backoffMs, retryOf } from '@halley/model/retries'
 import { Untimely } from './tree.ts'
 
 const SLOTS = 32
@@ -106,7 +106,7 @@ export class Queue {
         if (!(OVERLOAD.has(error.code) ? retries < OVERLOAD_RETRIES : mayRetry)) throw error
       }
       if (retries === 0) void this.#sleep(PATIENCE_MS).then(() => (isPatient = false))
-      await this.#sleep(Math.min(FIRST_PAUSE_MS * 2 ** retries, LONGEST_PAUSE_MS))
+      await this.#sleep(backoffMs(retries, FIRST_PAUSE_MS, LONGEST_PAUSE_MS))
     }
     throw stopped()
   }
@@ -120,15 +120,4 @@ function isTransient(error: unknown): error is HalleyError {
 
 function stopped(): HalleyError {
   return new HalleyError('STOPPING', 'this node has stopped before the topic answered')
-}
-
-/** Rejects with the signal's reason as soon as it aborts. The work itself continues. */
-export function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason)
-    if (signal.aborted) abort()
-    signal.addEventListener('abort', abort)
-    void work.then(resolve, reject).then(() => signal.removeEventListener('abort', abort))
-  })
 }

@@ -1,5 +1,6 @@
 // `node.topics`: announces a node under topics, renews its announcements, and finds other peers. It needs only puts and gets, so it also runs
 // on visitors and in the test network.
+import { untilAborted } from '@halley/clock'
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import { type Coordinate, distance, roundCoordinate } from '@halley/model'
 import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
@@ -7,7 +8,7 @@ import type { PrivateKey } from '@halley/network'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { Announcement } from './announcement.ts'
 import { type Contact, decodeContact, OVERDUE_MS, peerOf } from './entries.ts'
-import { Queue, untilAborted } from './queue.ts'
+import { Queue } from './queue.ts'
 import { pathOf, rootOf, Tree, type TreeParts } from './tree.ts'
 
 /** [Peer discovery](../start/dht.md#announce-and-find-peers). A topic is any text, or bytes. */

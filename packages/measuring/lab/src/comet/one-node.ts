@@ -1,9 +1,8 @@
 // Measures what handlers cost a single real node, as the Comet paper does: local operations on a store in memory, without a network.
 import { Session } from 'node:inspector/promises'
 import { setImmediate } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+import { eachOf, steadyMs } from '@halley/clock'
 import { createNode, type HalleyNode, type PutOptions } from 'halley'
-import { eachOf } from '../objects/each.ts'
 import { quantile } from '../results/statistics.ts'
 
 /** The paper's concurrent operations. */
@@ -143,7 +142,9 @@ async function fill(
   const [before, each] = [await liveBytes(), objects / MEMORY_STEPS]
   const steps = [{ objects: 0, bytes: 0 }]
   for (let step = 1; step <= MEMORY_STEPS; step++) {
-    await eachOf(Array(each).keys(), IN_FLIGHT, signal, (at) => node.put(`object ${step} ${at}`, object))
+    await eachOf(Array(each).keys(), { atOnce: IN_FLIGHT, signal }, (at) =>
+      node.put(`object ${step} ${at}`, object)
+    )
     steps.push({ objects: step * each, bytes: (await liveBytes()) - before })
   }
   return { emptyBytes: before, steps }

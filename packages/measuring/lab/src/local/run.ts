@@ -7,12 +7,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+import { eachOf, steadyMs } from '@halley/clock'
 import { nearestTo } from '@halley/membership'
 import { DEFAULT_QUORUM, decodeContext, encodeContext } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { AT_ONCE, Collector, collectionsOf, type Reading } from '../objects/collector.ts'
-import { eachOf } from '../objects/each.ts'
 import { countByBucket, type LookupRow, type Recorder, type Runner } from '../rows.ts'
 import { Script, type ScriptStep } from '../script.ts'
 import { Users } from '../users.ts'
@@ -121,11 +120,15 @@ class Run {
     await this.#join(founder)
     const foundedAt = steadyMs()
     const { count } = this.#processes
-    await eachOf(others, count, this.#signal, (node) => this.#join(node))
+    await eachOf(others, { atOnce: count, signal: this.#signal }, (node) => this.#join(node))
     const warning = slowStartWarning(this.#settings, steadyMs() - foundedAt)
     if (warning !== undefined) this.#recorder.warn?.(warning)
-    await eachOf(others, count, this.#signal, (node) => this.#processes.of('refreshTable', node))
-    await eachOf(Array(this.#script.objects).keys(), AT_ONCE, this.#signal, (object) => this.#store(object))
+    await eachOf(others, { atOnce: count, signal: this.#signal }, (node) =>
+      this.#processes.of('refreshTable', node)
+    )
+    await eachOf(Array(this.#script.objects).keys(), { atOnce: AT_ONCE, signal: this.#signal }, (object) =>
+      this.#store(object)
+    )
     await this.#processes.all('addLatency')
     this.#beganAt = steadyMs()
   }

@@ -4,10 +4,10 @@
 // A collection gets every object. If the answer is a list, each item is a row, and counts as often as it occurs in any one answer. So later
 // collections, retries and concurrent versions repeat no row, and the object needs no cursor. Any other answer is one row of that collection.
 import { setTimeout } from 'node:timers/promises'
+import { eachOf } from '@halley/clock'
 import { CountMap, getOrInsert, isPlainObject, toJson, type Value } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
-import { eachOf } from './each.ts'
 
 export interface Collection {
   /** Milliseconds since the start of the run. */
@@ -118,7 +118,7 @@ export class Collector {
 
   /** One collection from real nodes, in real time. */
   collect(collection: Collection, read: (object: number) => Promise<Reading>, signal: AbortSignal) {
-    return eachOf(Array(this.#objects).keys(), AT_ONCE, signal, async (object) => {
+    return eachOf(Array(this.#objects).keys(), { atOnce: AT_ONCE, signal }, async (object) => {
       let reading = await read(object)
       for (let tries = 1; 'error' in reading && tries < READING.tries; tries++) {
         await setTimeout(READING.pauseMs, undefined, { signal })

@@ -5,14 +5,13 @@
 // cannot write or has lost its nodes, leaves its objects at work, and the same command continues it.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { steadyMs, wallMs } from '@halley/clock'
+import { eachOf, steadyMs, wallMs } from '@halley/clock'
 import { defined, type Quorum, showDuration, type Value } from '@halley/model'
 import type { Logged } from 'halley'
 import type { Settings } from '../experiment/settings.ts'
 import type { Recorder, Runner } from '../rows.ts'
 import { payloadOf } from '../users.ts'
 import { AT_ONCE, type Collection, Collector, collectionsOf, type Reading } from './collector.ts'
-import { eachOf } from './each.ts'
 import type { Journal } from './journal.ts'
 import { readProgram } from './program.ts'
 
@@ -128,7 +127,7 @@ class Run {
     const object = { code, ttl: Math.ceil(this.#lasts) + SPARE_MS, ...defined(quorum) }
     const stored: string[] = []
     try {
-      await eachOf(this.#keys, AT_ONCE, this.#signal, async (key) => {
+      await eachOf(this.#keys, { atOnce: AT_ONCE, signal: this.#signal }, async (key) => {
         await this.#network.put(key, object)
         stored.push(key)
       })
@@ -199,7 +198,7 @@ class Run {
     const logs = this.#keys.flatMap((key) => this.#network.nodes.map((node) => ({ node, key })))
     const silent = new Set<string>()
     let isLost = false
-    await eachOf(logs, AT_ONCE, signal, async ({ node, key }) => {
+    await eachOf(logs, { atOnce: AT_ONCE, signal }, async ({ node, key }) => {
       const after = this.#seqs.get(`${node} ${key}`) ?? 0
       const logged = silent.has(node) ? undefined : await this.#network.logs(node, key, after)
       if (logged === undefined) return void silent.add(node)
@@ -214,7 +213,7 @@ class Run {
 
   async #delete(keys: readonly string[]): Promise<void> {
     let left = 0
-    await eachOf(keys, AT_ONCE, undefined, async (key) => (await this.#network.delete(key)) || left++)
+    await eachOf(keys, { atOnce: AT_ONCE }, async (key) => (await this.#network.delete(key)) || left++)
     if (left > 0)
       this.#recorder.warn?.(
         `${left} of the objects ${this.#prefix}* could not be deleted. They expire an hour after the planned end.`

@@ -1,6 +1,7 @@
 // A simulated client's call with an idempotency key, retried as packages/interfaces/client does it (docs/build/client.md, "Retries"): after a lost answer or
 // a transient failure, the client sends the request to the next node, with the same id and the time since the first attempt.
 import type { ClientRequest, ClientResponse, Failure, Millis, NodeId } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { ClientStep } from '../plan/plan.ts'
 import type { Caller, World } from '../world/world.ts'
 
@@ -32,7 +33,7 @@ export function callWithRetries(world: World, { client, id, step, request, signe
     const sentAt = agenda.now
     const next = (response?: ClientResponse): void => {
       if (retry >= retries) return done(response)
-      const pauseMs = retry === 0 ? 0 : BACKOFF_MS * 2 ** (retry - 1)
+      const pauseMs = retry === 0 ? 0 : backoffMs(retry - 1, BACKOFF_MS)
       agenda.after(pauseMs, () => send(nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId, retry + 1))
     }
     const broken = (): void => {

@@ -1,6 +1,8 @@
 // A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/workflows/methods.js). The
 // library, the test network and the client share this file, so it runs in browsers, too.
 // The journal records the run's inputs, each as an entry. Cleanup is code that continues after a cancellation.
+import { retry } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: stands for any async function
@@ -197,15 +199,17 @@ export function runOf<W extends Workflow = AnyWorkflow>(
   const { sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = parts
 
   /** Retries a call with backoff while the run is unknown, for at most `patienceMs`. */
-  async function known<T>(call: () => Promise<T>, patienceMs = PATIENCE.command): Promise<T> {
-    for (let waited = 0, pause = 10; ; waited += pause, pause = Math.min(2 * pause, 500)) {
-      try {
-        return await call()
-      } catch (error) {
-        if ((error as { code?: unknown }).code !== 'RUN_UNKNOWN' || waited >= patienceMs) throw error
+  function known<T>(call: () => Promise<T>, patienceMs = PATIENCE.command): Promise<T> {
+    let waitedMs = 0
+    return retry(call, {
+      sleep,
+      pauseAfter: (error, retries) => {
+        if ((error as { code?: unknown }).code !== 'RUN_UNKNOWN' || waitedMs >= patienceMs) return 'give up'
+        const pauseMs = backoffMs(retries, 10, 500)
+        waitedMs += pauseMs
+        return pauseMs
       }
-      await sleep(pause)
-    }
+    })
   }
 
   async function* watch(): AsyncGenerator<Watched<RunStatus>, void, void> {

@@ -19,6 +19,7 @@ import {
   toJson,
   type Value
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { Ownership } from './api.ts'
 import { CatalogLease } from './catalog-lease.ts'
 import { proofOf } from './owners.ts'
@@ -146,7 +147,7 @@ export class Catalog {
     this.#isRefreshWanted = true
     if (this.#isRefreshing) return
     this.#isRefreshing = true
-    for (let pauseMs = RETRY_MS.first; this.#isRefreshWanted && !stopping.aborted; ) {
+    for (let retries = 0; this.#isRefreshWanted && !stopping.aborted; ) {
       this.#isRefreshWanted = false
       try {
         await this.read()
@@ -157,8 +158,7 @@ export class Catalog {
           warn(`the catalog of classes cannot be read: ${error.message}`)
         this.#hasFailed = true
         this.#isRefreshWanted = true
-        await sleep(pauseMs)
-        pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)
+        await sleep(backoffMs(retries++, RETRY_MS.first, RETRY_MS.longest))
       }
     }
     this.#isRefreshing = false

@@ -22,6 +22,7 @@ import {
 } from '@halley/class-model'
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, getOrInsert, isPlainObject, meaningOf, parseClassName } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/order'
 import type { VersionView } from './api.ts'
 import { type Catalog, usable } from './catalog.ts'
@@ -254,7 +255,8 @@ export class Indexes {
   async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
     const { steady, sleep, announce } = this.#parts
     const since = steady()
-    for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
+    for (let retries = 0; ; retries++) {
+      const pauseMs = backoffMs(retries, RETRY_MS.first, RETRY_MS.longest)
       const skipsBuild = asked.version !== undefined && pauseMs === RETRY_MS.longest
       const found = await this.#readOnce(asked, questionFor, skipsBuild)
       if (!(found instanceof HalleyError)) return found
@@ -399,7 +401,7 @@ export class Indexes {
     for (const [index, [variant, earlier]] of this.#current(name)) {
       if (variant === undefined || earlier === undefined) continue
       const question = { op: 'status', id: variant.id, types: declaredTypes(variant.definition) } as const
-      for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
+      for (let retries = 0; ; retries++) {
         const answer = await this.#parts.askIndex?.(question)
         if (answer && !('code' in answer) && answer.ready + (answer.refused?.length ?? 0) === answer.all)
           break
@@ -407,7 +409,7 @@ export class Indexes {
           return [
             `the earlier query functions answer until the index ${index} is built; "halley class status ${name} --wait" waits for that`
           ]
-        await sleep(pauseMs)
+        await sleep(backoffMs(retries, RETRY_MS.first, RETRY_MS.longest))
       }
     }
     return []

@@ -10,6 +10,7 @@
 // A class's record in the catalog is `upgrading` or `removing` during a sweep, and `current` or `removed` after it. Its rollout is that state, with the
 // latest version and the share of instances that get it. A copy is outdated if the version in its stub is below its target under that rollout.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { Catalog, Records } from './catalog.ts'
 import { type ClassParts, type ScannedPage, scan } from './parts.ts'
 import {
@@ -136,12 +137,13 @@ export class Stragglers {
   async #persist(name: string, delayMs: number, work: () => Promise<void>): Promise<void> {
     const { sleep, stopping, warn } = this.#parts
     if (delayMs > 0) await sleep(delayMs)
-    for (let pauseMs = PAUSE_MS.first; !stopping.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
+    for (let retries = 0; !stopping.aborted; retries++) {
       try {
         return await work()
       } catch (error) {
         if (stopping.aborted) return
         if (!(error instanceof CodedError)) throw error
+        const pauseMs = backoffMs(retries, PAUSE_MS.first, PAUSE_MS.longest)
         warn(
           `the check for outdated instances of ${name} continues in ${pauseMs / 1_000} s: ${error.message}`
         )

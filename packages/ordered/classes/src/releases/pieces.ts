@@ -1,5 +1,6 @@
 // Stores the pieces of pages (ordered/class-model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
 
+import { eachOf } from '@halley/clock'
 import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { RESERVED_PREFIX, sha256 } from '@halley/model'
 import { type ClassParts, scan } from '../classes/parts.ts'
@@ -28,7 +29,7 @@ export async function readPiece({ clients }: ClassParts, name: string): Promise<
 
 export async function absentPieces({ clients }: ClassParts, names: Iterable<string>): Promise<string[]> {
   const absent: string[] = []
-  await inParallel(names, async (name) => {
+  await eachOf(names, { atOnce: WIDTH, onFailure: 'abandon' }, async (name) => {
     const { versions } = await clients.ordered.inspect(PREFIX + name)
     if (versions.length === 0) absent.push(name)
   })
@@ -39,19 +40,10 @@ export async function absentPieces({ clients }: ClassParts, names: Iterable<stri
 export async function sweepPieces({ scanOrdered, clients, wall }: ClassParts, used: ReadonlySet<string>) {
   for await (const { objects } of scan(scanOrdered, FOLDER)) {
     const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
-    await inParallel(unused, async ({ key }) => {
+    await eachOf(unused, { atOnce: WIDTH, onFailure: 'continue' }, async ({ key }) => {
       const { versions, context } = await clients.ordered.inspect(key)
       if (versions.some(({ writtenAt }) => wall() - writtenAt > UPLOAD_MS))
         await unlessUnmet(clients.ordered.delete(key, { ifMatch: context }))
     })
   }
-}
-
-async function inParallel<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
-  const queue = [...items].values()
-  await Promise.all(
-    Array.from({ length: WIDTH }, async () => {
-      for (const item of queue) await work(item)
-    })
-  )
 }

@@ -3,6 +3,7 @@ import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/roo
 import { HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'
 import { recoveryPauseMs } from '@halley/model/recovery'
+import { backoffMs } from '@halley/model/retries'
 import type { Classes } from '../classes/api.ts'
 import { objectOf } from '../classes/object.ts'
 import type { NodeRoomOptions, RoomCommands } from './api.ts'
@@ -42,7 +43,7 @@ export function roomOf<T>(
       // The program has no other JWT to join with.
       if (reason === 'expired' && error !== undefined) return false
       await sleep(
-        reason === 'refused' ? recoveryPauseMs(error ?? {}, failures) : Math.min(100 * 2 ** failures, 2_000)
+        reason === 'refused' ? recoveryPauseMs(error ?? {}, failures) : backoffMs(failures, 100, 2_000)
       )
       return !stopping.aborted
     }

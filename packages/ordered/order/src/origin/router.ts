@@ -20,6 +20,7 @@ import {
   TransitMap,
   withUnknownOutcome
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
@@ -321,7 +322,7 @@ export class Router {
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
         this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
-      else if (!isWatch && route.heardAt > sentAt && now - sentAt >= RESEND_MS * 2 ** (ids.length - 1))
+      else if (!isWatch && route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS))
         this.#send(pending)
       if (route.pending.has(pending.number) && !isWatch) oldest = Math.min(oldest, pending.sentAt)
     }

@@ -70,7 +70,7 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isTransientFailure, type OutboxParts } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { attemptsAt, BACKOFF, backoffMs, isTransient, judge, REQUEST_PAUSE_MS } from './retries.ts'
+import { attemptsAt, BACKOFF, isTransient, jitteredBackoffMs, judge, REQUEST_PAUSE_MS } from './retries.ts'
 import type { WebhookResult } from './transport.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
@@ -677,7 +677,7 @@ export class Outbox {
     const attempts = entry.envelope.attempts + 1
     this.#parts.counts.add('sendRetries')
     this.#parts.store.append(this.pending.update(entry, { attempts, error }))
-    return backoffMs(backoff, attempts, entry.serial)
+    return jitteredBackoffMs(backoff, attempts, entry.serial)
   }
 
   #giveUp(entry: Entry, error: SendError): Change[] {

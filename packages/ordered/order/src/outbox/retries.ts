@@ -1,5 +1,6 @@
 // The outbox's retry policy: the backoff between attempts, and which responses to a webhook count as success, or as worth a retry.
 import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import { type Answer, sendError } from './format.ts'
 import type { WebhookResult } from './transport.ts'
 
@@ -29,10 +30,10 @@ const RETRY_AFTER_MS = 3_600_000
  * The pause after this many failed attempts. It doubles each time. Up to a fifth is added, so that sends which failed together spread out.
  * @param name decides the added part, because cores have no randomness
  */
-export function backoffMs(kind: keyof typeof BACKOFF, attempts: number, name: string): Millis {
+export function jitteredBackoffMs(kind: keyof typeof BACKOFF, attempts: number, name: string): Millis {
   const { firstMs, longestMs } = BACKOFF[kind]
   const jitter = Number.parseInt(sha256(`${name} ${attempts}`).slice(0, 4), 16) / 0x10000 / 5
-  return Math.min(firstMs * 2 ** (attempts - 1), longestMs) * (1 + jitter)
+  return backoffMs(attempts - 1, firstMs, longestMs) * (1 + jitter)
 }
 
 /**

@@ -2,8 +2,8 @@
 // node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
 
 import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
-import { causeOf, effectOf, retryOf } from '@halley/model/retries'
+import { retry, steadyMs } from '@halley/clock'
+import { backoffMs, causeOf, effectOf, retryOf } from '@halley/model/retries'
 import { CliError, reworded } from '../errors.ts'
 import { printableLine } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
@@ -76,20 +76,20 @@ export class Retries {
   /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
   async run<T>(attempt: () => Promise<T>, isSafe: (error: CliError) => boolean = () => true): Promise<T> {
     let deadline: number | undefined
-    for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
-      try {
-        const result = await attempt()
-        this.#hasAnswered = true
-        return result
-      } catch (error) {
+    const result = await retry(attempt, {
+      sleep: setTimeout,
+      pauseAfter: (error, retries) => {
         this.#hasAnswered ||= !isMisaddressed(error)
-        if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) throw error
+        if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) return 'give up'
         deadline ??= steadyMs() + this.#retryPeriodMs
-        if (steadyMs() >= deadline) throw error
-        if (pause === LONGEST_PAUSE_MS) this.#warn(error)
-        await setTimeout(pause)
+        if (steadyMs() >= deadline) return 'give up'
+        const pauseMs = backoffMs(retries, FIRST_PAUSE_MS, LONGEST_PAUSE_MS)
+        if (pauseMs === LONGEST_PAUSE_MS) this.#warn(error)
+        return pauseMs
       }
-    }
+    })
+    this.#hasAnswered = true
+    return result
   }
 
   /** Says why the command is slow: once, however many requests are in flight. */

@@ -14,6 +14,7 @@ import {
   type Terminal,
   unless
 } from '@halley/cli-kit'
+import { eachOf } from '@halley/clock'
 import type { ClassView, Release } from 'halley'
 import type { Page } from './page.ts'
 
@@ -40,19 +41,12 @@ export async function upload(target: Target, { files, pieces }: Page, terminal: 
   const post = (step: string, body: object) =>
     ask(target, { method: 'POST', path: `${RELEASES_PATH}/${step}`, body, isOneOfMany: true })
   const missing = (await post('missing', { page: files })).body.missing as string[]
-  const { length } = missing
-  const work = async (): Promise<void> => {
-    for (let hash = missing.pop(); hash !== undefined; hash = missing.pop()) {
-      terminal.status?.(
-        `uploading the page: ${grouped(length - missing.length)} of ${plural(length, 'piece')}`
-      )
-      await post('pieces', { piece: pieces.get(hash)?.toString('base64') })
-    }
-  }
   try {
-    await Promise.all(Array.from({ length: WIDTH }, work))
+    await eachOf(missing.entries(), { atOnce: WIDTH, onFailure: 'abandon' }, ([at, hash]) => {
+      terminal.status?.(`uploading the page: ${grouped(at + 1)} of ${plural(missing.length, 'piece')}`)
+      return post('pieces', { piece: pieces.get(hash)?.toString('base64') })
+    })
   } catch (error) {
-    missing.length = 0 // stops the other uploads
     if (!(error instanceof CliError)) throw error
     throw reworded(error, `the page could not be uploaded, so nothing was deployed: ${error.message}`)
   } finally {
