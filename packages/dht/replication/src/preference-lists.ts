@@ -113,6 +113,12 @@ interface Lookup extends OverlayVersion {
 /**
  * The cache. A lookup in the overlay takes tens of milliseconds, while the nodes near a key change slowly. So a list that is
  * old, or found before the overlay changed, is still used at once, and a new one is looked up for the next request.
+ *
+ *   current    The list is used.
+ *   stale      The list is used, and a lookup begins in the background.
+ *   unusable   No list is cached, or it probably lacks new nodes. The caller waits for a lookup.
+ *
+ * Invariants: a key has at most one lookup in flight, which all its callers share. A list counts as stale if the overlay changed during its lookup.
  */
 export class PreferenceLists {
   readonly #options: PreferencesOptions
@@ -143,9 +149,12 @@ export class PreferenceLists {
     //   - The list has fewer than REPLICAS nodes. It then names the whole network, so the new node belongs on it, and a lookup is cheap.
     // A departure never makes the caller wait: nodes that are down are skipped anyway, and the lookup might wait for the node that left.
     const lacksArrivals = cached.arrivals < this.#arrivals && (isOld || cached.list.length < REPLICAS)
-    if (lacksArrivals || (fresh && isOld)) return this.#locate(key, [found])
+    const isUnusable = lacksArrivals || (fresh && isOld)
+    if (isUnusable) return this.#locate(key, [found])
+
     found(cached.list)
-    if (isOld || cached.changes < this.#changes) this.#locate(key, [])
+    const isStale = isOld || cached.changes < this.#changes
+    if (isStale) this.#locate(key, [])
   }
 
   /** The list that the last lookup has found, if it is still cached. Begins no lookup. */

@@ -6,6 +6,12 @@
 //      ├──► no node is left to ask ──► failed
 //      └──► the object seems not to exist, and only the coordinator can confirm that ──► declined
 //
+// Invariants:
+// 1. A read succeeds only with R answers that count. Its result is the merge of all answers.
+// 2. A read fails only when no node that was asked can still answer.
+//
+// The usual read asks R homes, gets equal answers, and is settled. The cases below are the reasons to ask more nodes.
+//
 // Wide and narrow reads. A wide read asks the N homes, as Dynamo does. A narrow read asks R of them, because most reads find R equal
 // answers and the other reads would be wasted. The remaining homes are spares: they are asked when one of the first is late or silent, and
 // when the answers differ or know nothing.
@@ -32,6 +38,7 @@ import {
   EMPTY_RECORD,
   hasSeveralIncarnations,
   isContested,
+  isEmptyRecord,
   type Millis,
   mergeToFit,
   type NodeId,
@@ -45,7 +52,15 @@ import {
 } from '@halley/model'
 import { Fallbacks, isAmongFirst, type PreferenceList, type Standings } from '../preference-lists.ts'
 
-export type ReadPhase = 'reading' | 'settling' | 'settled' | 'failed' | 'declined'
+export type ReadPhase =
+  /** The request waits for more answers. */
+  | 'reading'
+  /** The request has its result. The remaining answers serve only for read repair. */
+  | 'settling'
+  | 'settled'
+  | 'failed'
+  /** This node leaves the request to the coordinator. */
+  | 'declined'
 
 export interface ReadPlan {
   readonly self: NodeId
@@ -75,6 +90,11 @@ export interface ReadPlan {
   readonly wasCompared?: ((record: ObjectRecord) => boolean) | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
   readonly narrow?: (homes: readonly NodeId[]) => readonly NodeId[]
+}
+
+/** Each write has reached W of N nodes, so any N - W + 1 of them include one that has it. */
+function nodesToMeetEveryWrite({ n, w }: Quorum): number {
+  return n - w + 1
 }
 
 export class QuorumRead {
@@ -130,7 +150,10 @@ export class QuorumRead {
     this.#merged = this.#agree ? (first ?? record) : undefined
     // In a strict quorum no write is acknowledged by fallbacks.
     if (isFull && !this.#plan.strict && !this.#full.includes(node)) this.#full.push(node)
-    const more = [...this.#followOwnQuorum(), ...this.#widenIfUnknown(), ...this.#askSparesIfStale()]
+
+    const more = this.#followOwnQuorum()
+    more.push(...this.#widenIfUnknown())
+    more.push(...this.#askSparesIfStale())
     more.push(...this.#askFormerHomes())
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
     this.#updatePhase(more)
@@ -204,6 +227,7 @@ export class QuorumRead {
     return voting !== undefined && isContested(this.record, voting.n)
   }
 
+  /** See "Rivals" at the top. */
   get #awaitsComparison(): boolean {
     const { quorum, wasCompared } = this.#plan
     return this.#quorum.r < quorum.r && this.#counted < quorum.r && wasCompared?.(this.record) === false
@@ -228,12 +252,9 @@ export class QuorumRead {
   /** Whether no node knew the object, but too few homes answered to conclude that it does not exist. */
   get isUnsure(): boolean {
     const { maybeNew, replaces = false } = this.#plan
-    return (
-      (!maybeNew || (replaces && this.isWithheld)) &&
-      this.#answers.size > 0 &&
-      this.#isUnknown &&
-      this.#confirmations < this.#quorum.r
-    )
+    const needsConfirmation = !maybeNew || (replaces && this.isWithheld)
+    if (!needsConfirmation || this.#answers.size === 0) return false
+    return this.#isUnknown && this.#confirmations < this.#quorum.r
   }
 
   /** What keeps the read from confirming the absence, apart from a doubt, and what ends that. */
@@ -268,6 +289,7 @@ export class QuorumRead {
     return [...this.#answers].filter(([, answer]) => !sameRecord(answer, record)).map(([node]) => node)
   }
 
+  /** The answers that count towards R. */
   get #counted(): number {
     if (this.#plan.strict) return this.#homesAnswered
     return this.#answers.size - (this.#asksWholeList ? 0 : this.#full.length)
@@ -285,6 +307,7 @@ export class QuorumRead {
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
   }
 
+  /** See "New homes" at the top. */
   get #formerHomes(): NodeId[] | undefined {
     return this.#homesWithout((node) => this.#plan.standings.isLatecomer(node) && !this.early.has(node))
   }
@@ -292,8 +315,8 @@ export class QuorumRead {
   /** Whether N of the nodes within reach are old, are early, or may yet say so. Only in its first round does the read wait for latecomers to say that. */
   get #reachesFormerHomes(): boolean {
     const { list, standings } = this.#plan
-    const { n, w } = this.#quorum
-    const firstRound = n + (n - w + 1)
+    const { n } = this.#quorum
+    const firstRound = n + nodesToMeetEveryWrite(this.#quorum)
     const mayBeEarly = (node: NodeId, rank: number): boolean => {
       if (this.#answers.has(node)) return this.early.has(node)
       const isPending = this.#asked.has(node) && !this.#failed.has(node)
@@ -313,7 +336,7 @@ export class QuorumRead {
 
   /** Whether no answer knows anything of the key, not even a deletion. */
   get #isUnknown(): boolean {
-    for (const { context } of this.#answers.values()) for (const _ in context) return false
+    for (const record of this.#answers.values()) if (!isEmptyRecord(record)) return false
     return true
   }
 
@@ -344,12 +367,11 @@ export class QuorumRead {
   }
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
-  // former homes are next in the list. Each write reached W of those N, so any N - W + 1 of them include one that has it. The read asks
-  // that many more nodes, and waits for all of them.
+  // former homes are next in the list. The read asks enough of them to meet every write, and waits for all of them.
   //
   // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
-    const { n, r, w } = this.#quorum
+    const { n, r } = this.#quorum
     const { self, list, leaving } = this.#plan
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
@@ -360,8 +382,9 @@ export class QuorumRead {
       return []
     }
     this.isWidened = true
-    this.#reach = n + (n - w + 1)
-    const more = [...this.#askSpares(), ...this.#askMore(n - w + 1)]
+    const further = nodesToMeetEveryWrite(this.#quorum)
+    this.#reach = n + further
+    const more = [...this.#askSpares(), ...this.#askMore(further)]
     return [...more, ...this.#askUnlisted(leaving)]
   }
 
@@ -369,7 +392,8 @@ export class QuorumRead {
   // tells whether a node is early, so the read doubles its reach in each round.
   #askFormerHomes(): NodeId[] {
     const { list, standings, maybeNew, replaces, isDown } = this.#plan
-    if (!this.isWidened || (maybeNew && !replaces) || this.phase !== 'reading' || !this.#isUnknown) return []
+    const mustFindObject = !maybeNew || replaces
+    if (!this.isWidened || !mustFindObject || this.phase !== 'reading' || !this.#isUnknown) return []
     const toAsk: NodeId[] = []
     while (this.#displaced === undefined && !this.#reachesFormerHomes) {
       const before = this.#reach
@@ -469,13 +493,13 @@ export class QuorumRead {
   #updatePhase(asking: readonly NodeId[]): void {
     const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {
-      const everyone =
+      const waitsForAll =
         this.#plan.everyone ||
         this.#isContested ||
         this.#awaitsComparison ||
         this.#asksWholeList ||
         (this.isWidened && this.#isUnknown)
-      const enough = this.#counted >= this.#quorum.r && (!everyone || isNonePending)
+      const enough = this.#counted >= this.#quorum.r && (!waitsForAll || isNonePending)
       if (enough && !this.isUnsure) this.phase = 'settling'
       else if (isNonePending) this.phase = 'failed'
     }

@@ -9,6 +9,10 @@
 // coordinator's own has to be durable as well, because the object's next event reads it.
 //
 // If all homes run on one machine, the write also waits until a node elsewhere (the outsider) has stored a copy or failed to. That copy is not among the W.
+//
+// Invariants:
+// 1. The phase only moves forward, and stays `replicating` until the coordinator's own store is over.
+// 2. A fallback stands in for at most one home, so the W copies are on W different nodes.
 import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
 import { WITNESSES } from '../repair/survey.ts'
@@ -39,18 +43,19 @@ export class QuorumWrite {
   /** If the coordinator is not a home itself: the home, which is down, that its own copy stands in for. */
   readonly ownHint: NodeId | undefined
   /** Whether the coordinator's own store is over: it has succeeded, or the write does without it (`unstoredHere`). */
-  #isStoredHere = false
+  #isOwnStoreOver = false
   readonly #plan: WritePlan
   readonly #fallbacks: Fallbacks
   /** Homes that the coordinator's own copy does not cover. */
   readonly #homes: readonly NodeId[]
   /** Whether the coordinator's own copy is one of the N: it is a home, or stands in for one. Readers ask no other node. */
   readonly #ownCounts: boolean
+  /** The recipients that have yet to answer, and the nodes whose copies are durable. */
   readonly #pending = new Map<NodeId, Recipient>()
   readonly #stored = new Set<NodeId>()
   readonly #unserved = new Set<NodeId>()
   /** The outsider, while its copy is on the way. */
-  #awaited: NodeId | undefined
+  #pendingOutsider: NodeId | undefined
 
   constructor(plan: WritePlan) {
     this.#plan = plan
@@ -83,8 +88,9 @@ export class QuorumWrite {
   /** Durable copies needed and made. */
   get count(): { need: number; got: number } {
     const { list, quorum, strict } = this.#plan
-    const homes = strict ? list.slice(0, quorum.n).filter((home) => this.#stored.has(home)) : []
-    return { need: quorum.w, got: strict ? homes.length : this.#stored.size }
+    if (!strict) return { need: quorum.w, got: this.#stored.size }
+    const homes = list.slice(0, quorum.n).filter((home) => this.#stored.has(home))
+    return { need: quorum.w, got: homes.length }
   }
 
   /** Returns who gets a copy. */
@@ -96,13 +102,13 @@ export class QuorumWrite {
     const { self, outsider, isDown } = this.#plan
     if (outsider === undefined || outsider === self || this.#pending.has(outsider) || isDown(outsider))
       return recipients
-    this.#awaited = outsider
+    this.#pendingOutsider = outsider
     return [...recipients, { node: outsider }]
   }
 
   /** The coordinator's own copy is durable. */
   storedHere(): void {
-    this.#isStoredHere = true
+    this.#isOwnStoreOver = true
     if (this.#ownCounts) this.#stored.add(this.#plan.self)
     this.#updatePhase()
   }
@@ -110,7 +116,7 @@ export class QuorumWrite {
   /** This node has refused its own copy of a write that can do without it. Returns which node gets one instead. */
   unstoredHere(): Recipient[] {
     const { self } = this.#plan
-    this.#isStoredHere = true
+    this.#isOwnStoreOver = true
     this.#pending.set(self, { node: self, ...(this.ownHint === undefined ? {} : { hint: this.ownHint }) })
     return this.unstored(self)
   }
@@ -133,7 +139,7 @@ export class QuorumWrite {
 
   /** The node's copy is durable. */
   stored(node: NodeId): void {
-    if (node === this.#awaited) this.#awaited = undefined
+    if (node === this.#pendingOutsider) this.#pendingOutsider = undefined
     else {
       this.#pending.delete(node)
       this.#stored.add(node)
@@ -143,8 +149,8 @@ export class QuorumWrite {
 
   /** The node did not store its copy. Returns which node gets one instead. */
   unstored(node: NodeId): Recipient[] {
-    if (node === this.#awaited) {
-      this.#awaited = undefined
+    if (node === this.#pendingOutsider) {
+      this.#pendingOutsider = undefined
       this.#updatePhase()
       return []
     }
@@ -157,6 +163,7 @@ export class QuorumWrite {
     return recipients
   }
 
+  /** Chooses the next fallback for the home. If none is left, the home is unserved. */
   #standIn(home: NodeId): Recipient[] {
     const node = this.#fallbacks.next()
     if (node !== undefined) return [{ node, hint: home }]
@@ -165,7 +172,7 @@ export class QuorumWrite {
   }
 
   #updatePhase(): void {
-    if (!this.#isStoredHere || this.#awaited !== undefined) return
+    if (!this.#isOwnStoreOver || this.#pendingOutsider !== undefined) return
     const { need, got } = this.count
     if (this.phase === 'replicating' && got >= need) this.phase = 'acknowledged'
     if (this.#pending.size > 0) return

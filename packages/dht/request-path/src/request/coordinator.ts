@@ -10,6 +10,11 @@
 //
 // To "decline" is to fail a request without having done anything, with a mark that makes the origin ask the next node (declining.ts). The mark is
 // TROUBLE, or `limits`, the digest of this node's limits; the next node gets it as `caller.declined`. A request with `alone` uses only this node's copy.
+//
+// Invariants:
+// 1. A turn is answered at most once. Only the duplicate of a peer's message gets no answer.
+// 2. A turn that has called another node, or may have stored its write at one, never declines. The next coordinator would repeat that effect.
+// 3. A turn's lock and its place in the admission limit are released before it is answered.
 import {
   type Caller,
   type ClientRequest,
@@ -68,8 +73,19 @@ interface OpenTurn {
   readonly requester: Requester
   readonly request: ClientRequest
   readonly receivedAt: Millis
-  /** The side effect that the turn has begun. A network call cannot be taken back. `recalled`: it is a retry, answered with an earlier attempt's response. */
-  effect: 'none' | 'write' | 'call' | 'recalled'
+  effect:
+    | 'none'
+    /** It has begun a write. */
+    | 'write'
+    /** Its handler has called another node. That cannot be taken back, so this state is final. */
+    | 'call'
+    /** It is a retry, and is answered with the response to an earlier attempt. */
+    | 'recalled'
+}
+
+interface CheckedGet {
+  readonly request: ClientRequest
+  readonly caller: Caller
 }
 
 const SAME_LIMITS: Failure = {
@@ -85,12 +101,13 @@ const LOOKUP_FAILED: Failure = {
 export class Coordinator {
   readonly counts = new Counts({ busyPeers: ADMISSION_COUNTS.busyPeers })
   readonly permissions: Permissions
+  /** Recognizes retries, and remembers the answers for them. */
   readonly repeats: Repeats
   readonly locks: Locks
   readonly #init: CoordinatorInit
   readonly #turns = new TransitMap<number, OpenTurn>()
   /** Checked gets that try this node's own copy first. */
-  readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
+  readonly #checked = new TransitMap<number, CheckedGet>()
   readonly #admission: Admission
   readonly #recentWrites = new LruMap<string, true>(WRITES_REMEMBERED)
 
@@ -137,14 +154,20 @@ export class Coordinator {
     const { proofs, declines, nextTurn, took, now } = this.#init
     // Only a checked get has `via`. It first runs on this node's copy, where it may change nothing.
     const mayWrite = !isGetOrCall(request) || via === undefined
-    if (mayWrite && this.#isDuplicate(from, id)) return
+    if (mayWrite) {
+      const arrival = this.#recordArrival(from, id)
+      if (arrival === 'duplicate') return
+    }
+
     const caller = proofs.prove(request, message.caller)
     if ('code' in caller) return this.#refuse(from, message, caller)
     const turn = nextTurn()
     const quorum = message.caller.quorum && this.#bounded(message.caller.quorum)
-    const failure =
-      callerMismatch(caller, from) ?? declines() ?? quorumFailure(quorum) ?? this.#admit(turn, from)
+    const failure = callerMismatch(caller, from) ?? declines() ?? quorumFailure(quorum)
     if (failure !== undefined) return this.#refuse(from, message, failure)
+    const busy = this.#admit(turn, from)
+    if (busy !== undefined) return this.#refuse(from, message, busy)
+
     const requester = { peer: from, rpc: id, knows, quorum }
     this.#turns.set(turn, { requester, request, receivedAt: now(), effect: 'none' })
     this.#checkCallingObject(turn, caller, () => {
@@ -186,11 +209,11 @@ export class Coordinator {
   }
 
   // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
-  #isDuplicate(from: NodeId, id: MessageId): boolean {
+  #recordArrival(from: NodeId, id: MessageId): 'first' | 'duplicate' {
     const name = `${from} ${id}`
     const isDuplicate = this.#recentWrites.get(name) === true
     this.#recentWrites.set(name, true)
-    return isDuplicate
+    return isDuplicate ? 'duplicate' : 'first'
   }
 
   #admit(turn: number, from: NodeId): Failure | undefined {
@@ -220,6 +243,7 @@ export class Coordinator {
   #run(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
     const { objects, limits, now } = this.#init
     if (caller.declined === limits) return this.respond(turn, { ok: false, failure: SAME_LIMITS })
+    // If this node gets no lock, `decider` names the node that should coordinate instead.
     const arrive = (decider?: NodeId): void => {
       if (decider !== undefined) return this.respond(turn, { ok: false, failure: redirectTo(decider) })
       this.permissions.running(turn)
@@ -264,7 +288,11 @@ export class Coordinator {
 
   /** The turn needs permission to write, or to call other nodes. */
   permit(turn: number): void {
-    if (this.locks.renew(turn) && this.repeats.mayAct(turn)) this.permissions.needed(turn)
+    const holdsLock = this.locks.renew(turn)
+    if (!holdsLock) return this.#init.objects.permitted(turn, false)
+    // A retry must not act if an earlier attempt may have taken effect.
+    const mayAct = this.repeats.mayAct(turn)
+    if (mayAct) this.permissions.needed(turn)
     else this.#init.objects.permitted(turn, false)
   }
 
@@ -297,34 +325,42 @@ export class Coordinator {
     const checked = this.#checked.get(turn)
     this.#checked.delete(turn)
     const now = this.#init.now()
-    // From here on the get may write, so it needs the check for duplicates that `fromPeer` has skipped. A duplicate ends without a response.
-    if (checked !== undefined && !outcome.ok && 'peer' in requester) {
-      if (!this.#isDuplicate(requester.peer, requester.rpc))
-        return this.#beginForPeer(turn, checked.request, checked.caller)
-      this.#turns.delete(turn)
-      return this.#admission.ended(turn, now, true)
-    }
+    if (checked !== undefined && !outcome.ok && 'peer' in requester)
+      return this.#restartAsForwarded(turn, checked, requester.peer, requester.rpc)
+
     const isFromOwnCopy = checked !== undefined && outcome.ok && outcome.op === 'get'
-    // Defined if this node can vouch that it has run no earlier attempt of a retry. Later nodes then disregard its writes so far (receipts.ts).
-    const cleared = open.effect === 'none' ? this.repeats.clearance(turn) : undefined
-    let response: ClientResponse = isFromOwnCopy
+    const response: ClientResponse = isFromOwnCopy
       ? { ...outcome, alone: true }
-      : this.repeats.ended(turn, outcome, now)
-    // If the turn has done nothing, its failure may become a decline.
-    if (!outcome.ok && !response.ok && hasDoneNothing(open, outcome.failure)) {
-      // A store that the disk has refused may still be there after a crash.
-      const mayAppear = open.effect === 'write' && outcome.failure.code === 'STORAGE_FAILED'
-      const told = mayAppear ? withUnknownOutcome(response.failure) : response.failure
-      // The next node may remember the answer to a retry that is in doubt here.
-      const cause = told === OUTCOME_UNKNOWN ? told : outcome.failure
-      response = { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
-    }
+      : this.#recordOutcome(turn, open, outcome)
     this.#turns.delete(turn)
     this.permissions.ended(turn)
     this.#admission.ended(turn, now, isBusy(response))
     this.locks.release(turn)
     if ('client' in requester) this.#init.answer(requester.client, response)
     else this.#reply(requester.peer, requester.rpc, response)
+  }
+
+  /** From here on the get may write, so it needs the check for duplicates that `fromPeer` has skipped. */
+  #restartAsForwarded(turn: number, { request, caller }: CheckedGet, from: NodeId, id: MessageId): void {
+    const arrival = this.#recordArrival(from, id)
+    if (arrival === 'first') return this.#beginForPeer(turn, request, caller)
+    this.#turns.delete(turn)
+    this.#admission.ended(turn, this.#init.now(), true)
+  }
+
+  /** Remembers the outcome for retries, and returns the response. If the turn has done nothing, its failure may become a decline. */
+  #recordOutcome(turn: number, open: OpenTurn, outcome: ClientResponse): ClientResponse {
+    // Defined if this node can vouch that it has run no earlier attempt of a retry. Later nodes then disregard its writes so far (receipts.ts).
+    const cleared = open.effect === 'none' ? this.repeats.clearance(turn) : undefined
+    const response = this.repeats.ended(turn, outcome, this.#init.now())
+    if (outcome.ok || response.ok || !hasDoneNothing(open, outcome.failure)) return response
+
+    // A store that the disk has refused may still be there after a crash.
+    const mayAppear = open.effect === 'write' && outcome.failure.code === 'STORAGE_FAILED'
+    const told = mayAppear ? withUnknownOutcome(response.failure) : response.failure
+    // The next node may remember the answer to a retry that is in doubt here.
+    const cause = told === OUTCOME_UNKNOWN ? told : outcome.failure
+    return { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
   }
 
   // The refusal of a checked get is not marked as a decline, which would give the permission back. If the message arrived twice, the other turn may be using

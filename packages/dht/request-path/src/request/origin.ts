@@ -9,21 +9,16 @@
 //
 // A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
 // If the ping is late too, the other homes that may be slow get one, so that all slow homes are skipped together.
-// In the state `permitted`, the origin waits for its coordinator, and asks no other unless that one declines (permission.ts,
-// declining.ts).
-//
 // While the origin is joining the network, a request that finds too few replicas returns to `locating`, and waits there for more nodes.
 //
-// A coordinator that the origin has given up on may still make a write that needs no permission. A refusal by the next one then becomes a TIMEOUT, because a
-// refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
+// route.ts defines the states, and failover.ts decides what follows the failure of a coordinator.
 //
-//   way      a kind of route: `direct` and `local` are served here; `checked`, `with-copy` and `forwarded` go to another coordinator
-//   decline  a coordinator has failed for a reason of its own, and has done nothing, so the next one may serve the request
-//   mark     what makes a failure a decline: the digest of the node's limits if it has reached one (ours is `limits`), and otherwise TROUBLE
-//   doubt    a node has not run a retry, because an earlier attempt may have taken effect without its knowledge
+// Invariants:
+// 1. A request is answered exactly once.
+// 2. Only the node that was asked last can answer the request, or get permission to write (permission.ts).
+// 3. At most one coordinator has that permission, and no other is asked while it does.
 import {
   type Caller,
-  type Cancel,
   type CausalHistory,
   type ClientRequest,
   type ClientResponse,
@@ -32,12 +27,10 @@ import {
   type Failure,
   type GetRequest,
   type GetResponse,
-  HEDGE_DECLINED,
   LEVELS,
   type Millis,
   type NodeId,
   namesOwner,
-  OUTCOME_UNKNOWN,
   OWNERS_UNSUPPORTED,
   type Quorum,
   TransitMap,
@@ -47,11 +40,10 @@ import { effectOf } from '@halley/model/retries'
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
-import { isLimit, isNodesOwn, OUT_OF_SERVICE, TROUBLE, unmarked } from './declining.ts'
-import { declinedHint } from './key-hints.ts'
-import { mayWriteUnasked } from './permission.ts'
-import { type OriginView, type Progress, plan } from './plan.ts'
+import { type Decision, Failover } from './failover.ts'
+import { type OriginView, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
+import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
 
 export interface OriginInit
   extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
@@ -69,43 +61,7 @@ export interface OriginInit
   readonly answer: (id: number, response: ClientResponse) => void
 }
 
-/** A request in flight. */
-interface Route extends Progress {
-  readonly id: number
-  readonly startedAt: Millis
-  /** When it fails with TIMEOUT. */
-  readonly until: Millis
-  state: 'locating' | 'direct' | 'asking' | 'permitted' | 'answered'
-  /** The only node whose answer counts now. */
-  asked: NodeId | undefined
-  /** Present while a checked get waits for its two answers (checked-read.ts). */
-  check: Check | undefined
-  list: PreferenceList
-  wasRelocated: boolean
-  /** Whether this node was joining when it looked up `list`. */
-  wasJoining: boolean
-  triedDirect: boolean
-  readonly tried: Set<NodeId>
-  wasRedirected: boolean
-  /** What the client is told if no further node serves it. */
-  refusal: Failure | undefined
-  /** The coordinators that have refused it. */
-  refusers: readonly NodeId[]
-  /** How many of them declined for a limit or for trouble (declining.ts), and the mark that the next coordinator is sent. */
-  declines: number
-  mark: string | undefined
-  /** Those that have declined this retry, and have run none of its earlier attempts. Later coordinators need not doubt because of them (receipts.ts). */
-  cleared: NonNullable<Caller['cleared']>
-  /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
-  mayHaveRun: boolean
-  /** A node that declined has said that the request may take effect all the same. */
-  isOutcomeUnknown: boolean
-  /** How often permission was granted, and not given back. It is counted apart from `state`, for assertions. */
-  grants: number
-  readonly cancelTimeout: Cancel
-  cancelPing: Cancel
-}
-
+/** What is to happen to a request at a deadline. */
 type Due =
   | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home' }
   | { readonly id: number; readonly what: 'join'; readonly failure: Failure }
@@ -117,53 +73,16 @@ const PING_AFTER_MS = 250
 /** How often a request that waits for this node's join checks its preference list. */
 const JOIN_POLL_MS = 250
 
-/** Failures of the direct way that might not recur at the coordinator. Nothing was written. */
-const DIRECT_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
-
-/** Failures that do not promise the client that nothing was written. */
-const INCONCLUSIVE: ReadonlySet<string> = new Set([
-  ...OUT_OF_SERVICE,
-  'TIMEOUT',
-  'NO_REPLICA',
-  'READ_QUORUM_UNMET',
-  'WRITE_QUORUM_UNMET',
-  'CONTEXT_AHEAD'
-])
-
 const ABANDONED: Failure = {
   code: 'TIMEOUT',
   message: 'the client has stopped waiting; a write may or may not have been made'
 }
 
-/** Whether a coordinator that the origin has given up on may still make the write. */
-function isInDoubt({ mayHaveRun, request }: Route): boolean {
-  return mayHaveRun && mayWriteUnasked(request)
-}
-
-/**
- * Whether a failure without a mark can count as a decline: it is the node's own, and has had no effect. Nodes of release 0.4.0 mark no failures. Only a first
- * attempt counts, because such a node may answer a retry from memory, with the failure of a handler that has called other nodes.
- */
-function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
-  const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)
-  const isFirst = attempt === undefined || attempt.elapsedMs === 0
-  return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
-}
-
-/** Whether the failure says that its node did not run a retry, because an earlier attempt may have taken effect (receipts.ts). */
-function isDoubt(failure: Failure): boolean {
-  return failure.message === OUTCOME_UNKNOWN.message && isNodesOwn(failure)
-}
-
-/** Whether a later node's failure tells the client more than the refusal of an earlier one. */
-function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
-  if (failure.code === HEDGE_DECLINED) return false
-  if (earlier === undefined || isLimit(failure)) return true
-  // A busy node may know more about a retry once it has room. No other trouble changes the doubt.
-  if (isDoubt(earlier)) return failure.code === 'BUSY'
-  // If the homes are busy, the next node is no home, so they withhold their copies from it.
-  const isOfStranger = earlier.code === 'BUSY' && failure.details?.withheld !== undefined
-  return !isLimit(earlier) && !isOfStranger && !(earlier.code === 'BUSY' && isDoubt(failure))
+/** Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that this one does not. */
+function showsOutdatedList({ code, details }: Failure, list: PreferenceList): boolean {
+  if (code === 'READ_QUORUM_UNMET') return details?.withheld !== undefined
+  const decider = details?.decides
+  return code === 'NO_REPLICA' && typeof decider === 'string' && !list.includes(decider)
 }
 
 function isSameList(list: PreferenceList, before: PreferenceList): boolean {
@@ -188,6 +107,7 @@ export class Origin {
   readonly #init: OriginInit
   readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
+  readonly #failover: Failover
   readonly #checks: CheckedReads
   /** What plan.ts knows of this node. `checkable` counts the gets that could be `checked`; one in 16 is forwarded instead, for read repair. */
   readonly #view: OriginView & { checkable: number }
@@ -199,6 +119,7 @@ export class Origin {
   constructor(init: OriginInit) {
     const { self, options, hints, replication } = init
     this.#init = init
+    this.#failover = new Failover(init)
     this.#checks = new CheckedReads(init)
     this.#view = {
       self,
@@ -226,32 +147,9 @@ export class Origin {
   start(id: number, request: ClientRequest, caller: Caller): void {
     const { now, options, replication } = this.#init
     const until = now() + options.requestTimeoutMs
-    const route: Route = {
-      id,
-      request,
-      caller,
-      startedAt: now(),
-      until,
-      state: 'locating',
-      asked: undefined,
-      check: undefined,
-      list: [],
-      wasRelocated: false,
-      wasJoining: this.#init.isJoining?.() === true,
-      triedDirect: false,
-      tried: new Set(),
-      wasRedirected: false,
-      refusal: undefined,
-      refusers: [],
-      declines: 0,
-      mark: undefined,
-      cleared: [],
-      mayHaveRun: false,
-      isOutcomeUnknown: false,
-      grants: 0,
-      cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
-      cancelPing: () => {}
-    }
+    const cancelTimeout = this.#deadlines.set(until, 'request times out', { id, what: 'timeout' })
+    const wasJoining = this.#init.isJoining?.() === true
+    const route = newRoute({ id, request, caller, startedAt: now(), until, wasJoining, cancelTimeout })
     this.#routes.set(id, route)
     if (request.op === 'get' && request.ownCopy) return this.#readOwnCopy(route, request)
     replication.nodesOf(request.key, now(), (list) => {
@@ -270,21 +168,25 @@ export class Origin {
 
   // ── direct, asking ──
 
-  /** @param after why the previous coordinator did not serve the request: `{}` if it was silent. Absent for the first coordinator */
-  #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
+  /**
+   * Sends the request on the next way that plan.ts chooses.
+   * @param after why the previous coordinator did not serve it. Absent for the first coordinator
+   * @param redirect the coordinator that the previous one has named
+   */
+  #tryNext(route: Route, after?: 'silence' | 'refusal', redirect?: NodeId): void {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
     if (after !== undefined) route.list = replication.shared.preferences.latest(request.key) ?? route.list
-    const delivery = plan(route, this.#view, after?.redirect)
+    const delivery = plan(route, this.#view, redirect)
     // After a decline, nodes that are down are not tried. The client gets the refusal instead.
     const isHopeless =
       route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
-    if (delivery === undefined || isHopeless)
-      return this.#refused(route, route.refusal ?? this.#unreachable(route))
+    if (delivery === undefined || isHopeless) return this.#fail(route, this.#failover.exhausted(route))
+
     if (route.grants > 0) this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
-    if (after !== undefined) replication.counts.add(after.failure ? 'movedOnRefusal' : 'movedOnSilence')
+    if (after !== undefined) replication.counts.add(after === 'refusal' ? 'movedOnRefusal' : 'movedOnSilence')
     route.check = undefined
     route.asked = 'to' in delivery ? delivery.to : self
     if (delivery.via === 'direct') {
@@ -295,6 +197,7 @@ export class Origin {
       route.state = 'asking'
       route.tried.add(route.asked)
     }
+
     switch (delivery.via) {
       case 'direct':
       case 'local':
@@ -323,11 +226,10 @@ export class Origin {
     if (needed !== undefined) {
       const level = this.#init.levelOf(to)
       if (level === undefined) return this.#meet(route, to)
-      if (level < needed.level) {
-        route.refusers = [...route.refusers, to]
-        return this.#declined(route, to, needed.failure, TROUBLE)
-      }
+      if (level < needed.level)
+        return this.#follow(route, this.#failover.unsupported(route, to, needed.failure))
     }
+
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
       to,
@@ -351,22 +253,22 @@ export class Origin {
         confirm: () => (this.permits(id, to) ? until : undefined)
       }
     )
-    route.cancelPing()
+    route.cancelWait()
     const due = { id, what: 'ping' } as const
-    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
+    route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
   }
 
   // A peer closes the connection if it cannot read a request. So a ping connects first, and the handshake tells the peer's level.
   #meet(route: Route, to: NodeId): void {
     const { replication, options, levelOf, now } = this.#init
-    route.cancelPing()
+    route.cancelWait()
     replication.shared.rpcs.query(to, now() + options.replicaTimeoutMs, { type: 'ping' }, (pong) => {
       if (route.asked !== to) return
-      if (pong === undefined) return this.#tryNext(route, {})
+      if (pong === undefined) return this.#tryNext(route, 'silence')
       if (levelOf(to) !== undefined) return this.#forward(route, to)
       // The pong has overtaken the handshake.
       const due = { id: route.id, what: 'forward', to } as const
-      route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a handshake is late', due)
+      route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a handshake is late', due)
     })
   }
 
@@ -389,6 +291,8 @@ export class Origin {
     return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
   }
 
+  // ── asking, when the coordinator is late ──
+
   #pingCoordinator(route: Route): void {
     const { replication, now, self } = this.#init
     const { id, asked } = route
@@ -396,7 +300,7 @@ export class Origin {
     if (!this.#pinged.has(asked)) replication.counts.add('coordinatorsChecked')
     this.#ping(route, asked)
     const due = { id, what: 'ping homes' } as const
-    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
+    route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
   }
 
   // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
@@ -447,6 +351,14 @@ export class Origin {
     this.answered(route.id, by, response)
   }
 
+  #giveUpSecondHome(route: Route): void {
+    const { check } = route
+    if (check === undefined) return
+    const hasGivenUp = this.#checks.giveUp(check)
+    if (hasGivenUp) this.#compare(route, check)
+  }
+
+  /** Once both answers are in, accepts the coordinator's if the second home knows nothing newer. Otherwise the get is sent again, unchecked. */
   #compare(route: Route, check: Check): void {
     const { id, asked } = route
     const isValid = isCurrent(check)
@@ -469,7 +381,8 @@ export class Origin {
       this.#timeOut(route)
       return false
     }
-    if (++route.grants > 1) this.#init.broken('permission to write was granted twice')
+    route.grants++
+    if (route.grants > 1) this.#init.broken('permission to write was granted twice')
     route.state = 'permitted'
     return true
   }
@@ -481,73 +394,18 @@ export class Origin {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
     if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
-    const { failure, mark, cleared } = unmarked(response.failure)
-    if (route.state === 'permitted') {
-      if (mark === undefined) return this.#refused(route, failure)
-      route.grants--
-      route.state = 'asking'
-    }
-    if (failure.code === 'STORAGE_FAILED' && mark === undefined) route.mayHaveRun = true
-    if (failure.code === 'STORAGE_FAILED' && failure.details?.outcome !== undefined)
-      route.isOutcomeUnknown = true
-    if (route.state === 'direct' && (mark !== undefined || DIRECT_FAILURES.has(failure.code))) {
-      if (failure.code === HEDGE_DECLINED)
-        this.#init.hints.set(route.request.key, declinedHint(route.request))
-      else route.refusal = failure
-      if (mark !== TROUBLE) route.mark = mark
-      this.#init.replication.counts.add('directDeclined')
-      return this.#tryNext(route)
-    }
-    const decider = failure.code === 'NO_REPLICA' ? failure.details?.decides : undefined
-    if (typeof decider === 'string') return this.#redirected(route, decider, failure)
-    route.refusers = [...route.refusers, by]
-    if (OUT_OF_SERVICE.has(failure.code)) {
-      if (route.declines === 0) route.refusal = failure
-      return this.#tryNext(route, { failure })
-    }
-    // A first attempt that its retry has overtaken must not go on to a node that might miss the retry's receipt.
-    if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return this.#refused(route, failure)
-    if (cleared !== undefined) route.cleared = [...route.cleared, [by, cleared]]
-    // This node may have run an attempt after the one whose refusal a later node remembers.
-    else if (isDoubt(failure)) route.isOutcomeUnknown = true
-    if (mark !== undefined || isDoubt(failure) || isHarmless(route, failure))
-      this.#declined(route, by, failure, mark ?? TROUBLE)
-    else this.#refused(route, failure)
+    this.#follow(route, this.#failover.failed(route, by, response.failure))
   }
 
-  // A coordinator that gets no lock for a request with conditions names the node that decides. The request goes there even if this node
-  // considers it down, but only once: the other node may be wrong.
-  #redirected(route: Route, decider: NodeId, failure: Failure): void {
-    route.refusal ??= failure
-    if (route.refusers.includes(decider)) return this.#declined(route, decider, route.refusal, TROUBLE)
-    if (route.wasRedirected || !route.list.includes(decider)) return this.#refused(route, failure)
-    route.wasRedirected = true
-    this.#tryNext(route, { failure, redirect: decider })
-  }
-
-  /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
-  #declined(route: Route, by: NodeId, failure: Failure, mark: string): void {
-    const { self, limits, options } = this.#init
-    const mayHaveTakenEffect = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
-    if (tellsMore(failure, route.refusal)) route.refusal = failure
-    if (mayHaveTakenEffect) route.refusal &&= withUnknownOutcome(route.refusal)
-    if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
-    const { refusal = this.#unreachable(route) } = route
-    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) || mayHaveTakenEffect ? 2 : 1)
-    // Another node with the same limits as this one has refused. The nodes are then taken to be alike, so the rest would refuse too.
-    const peerHasOwnLimits = mark === limits && by !== self
-    if (++route.declines >= most || peerHasOwnLimits) this.#refused(route, refusal)
-    else this.#tryNext(route, { failure })
-  }
-
-  /** Fails the request with a refusal. If an earlier coordinator may still write, the failure must not promise that nothing was written. */
-  #refused(route: Route, failure: Failure): void {
-    const isOpen = isInDoubt(route)
-    if (!isOpen) return this.#fail(route, failure)
-    if (INCONCLUSIVE.has(failure.code))
-      return this.#fail(route, effectOf(failure) === 'unknown' ? failure : withUnknownOutcome(failure))
-    const message = `one coordinator failed, and may or may not have made the write; the next one refused it with ${failure.code}`
-    this.#fail(route, { code: 'TIMEOUT', message })
+  #follow(route: Route, decision: Decision): void {
+    switch (decision.do) {
+      case 'ask first':
+        return this.#tryNext(route)
+      case 'ask next':
+        return this.#tryNext(route, 'refusal', decision.redirect)
+      case 'fail':
+        return this.#fail(route, decision.failure)
+    }
   }
 
   /** The coordinator was lost, or its time is up. */
@@ -555,7 +413,7 @@ export class Origin {
     if (route.asked !== by) return
     if (route.state !== 'permitted') {
       route.mayHaveRun = true
-      return this.#tryNext(route, {})
+      return this.#tryNext(route, 'silence')
     }
     if (this.#init.now() >= route.until) return this.#timeOut(route)
     const message = 'the coordinator was lost while it wrote; the write may or may not have been made'
@@ -569,88 +427,22 @@ export class Origin {
   }
 
   #timeOut(route: Route): void {
-    if (route.declines > 0 && route.refusal !== undefined && route.state !== 'permitted') {
-      route.mayHaveRun = true
-      return this.#refused(route, route.refusal)
-    }
-    const allowed = this.#init.options.requestTimeoutMs
-    const tried = route.tried.size
-    this.#init.replication.counts.add('requestsTimedOut')
-    const asked = tried === 0 ? '' : ` (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried)`
-    const doubt =
-      route.request.op === 'get'
-        ? 'if the object has an onGet, it may have run'
-        : 'a write may or may not have been made'
-    const message = `no answer within ${allowed} ms${asked}; ${doubt}`
-    this.#fail(route, { code: 'TIMEOUT', message, details: { allowed, tried } })
+    this.#fail(route, this.#failover.timedOut(route))
   }
 
-  #unreachable({ list }: Route): Failure {
-    this.#init.replication.counts.add('replicasAbsent')
-    return {
-      code: 'NO_REPLICA',
-      message: `none of the ${list.length} nodes responsible for the key could be reached`
-    }
-  }
-
-  /**
-   * Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that this one does not. The key is then
-   * looked up again, once. A joining node knows too few nodes anyway, and waits for more. Returns whether either has begun.
-   */
-  #relocates(route: Route, failure: Failure): boolean {
-    const { withheld, decides } = failure.details ?? {}
-    const isOutdated =
-      (failure.code === 'READ_QUORUM_UNMET' && withheld !== undefined) ||
-      (failure.code === 'NO_REPLICA' && typeof decides === 'string' && !route.list.includes(decides))
-    const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && this.#init.now() < route.until
-    const looksAgain = isOutdated && !route.wasRelocated
+  /** Fails the request, unless it has had no effect and a better preference list may still save it. */
+  #fail(route: Route, failure: Failure): void {
+    const { now, isJoining } = this.#init
+    const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && now() < route.until
+    const shouldLookUp = !route.wasRelocated && showsOutdatedList(failure, route.list)
     const lacksReplicas = failure.code === 'READ_QUORUM_UNMET' || failure.code === 'NO_REPLICA'
-    const waits = lacksReplicas && (route.wasJoining || this.#init.isJoining?.() === true)
-    if (!mayRepeat || !(looksAgain || waits)) return false
+    const shouldAwaitJoin = lacksReplicas && (route.wasJoining || isJoining?.() === true)
+    if (!mayRepeat || !(shouldLookUp || shouldAwaitJoin)) return this.#giveUp(route, failure)
+
     route.state = 'locating'
     route.asked = undefined
-    if (!looksAgain) {
-      this.#awaitJoin(route, failure)
-      return true
-    }
-    route.wasRelocated = true
-    this.#init.replication.shared.preferences.findAnew(route.request.key, (list) => {
-      if (route.state !== 'locating') return
-      if (isSameList(list, route.list)) this.#fail(route, failure)
-      else this.#restart(route, list)
-    })
-    return true
-  }
-
-  /** Tries again when the key's list has changed, or the join is over. If neither happens in time, the client gets the failure. */
-  #awaitJoin(route: Route, failure: Failure): void {
-    const { replication, isJoining, now } = this.#init
-    const { id, request, until } = route
-    replication.nodesOf(request.key, now(), (list) => {
-      if (route.state !== 'locating') return
-      route.wasJoining = isJoining?.() === true
-      if (!route.wasJoining || !isSameList(list, route.list)) return this.#restart(route, list)
-      if (now() + JOIN_POLL_MS >= until) return this.#giveUp(route, failure)
-      route.cancelPing()
-      const due = { id, what: 'join', failure } as const
-      route.cancelPing = this.#deadlines.set(now() + JOIN_POLL_MS, 'this node may have joined', due)
-    })
-  }
-
-  // What the nodes of an outdated list have said does not count against those of the new one.
-  #restart(route: Route, list: PreferenceList): void {
-    route.list = list
-    route.tried.clear()
-    route.refusal = undefined
-    route.refusers = []
-    route.declines = 0
-    route.cleared = []
-    route.wasRedirected = false
-    this.#tryNext(route)
-  }
-
-  #fail(route: Route, failure: Failure): void {
-    if (!this.#relocates(route, failure)) this.#giveUp(route, failure)
+    if (shouldLookUp) this.#lookUpAgain(route, failure)
+    else this.#awaitJoin(route, failure)
   }
 
   #giveUp(route: Route, failure: Failure): void {
@@ -662,9 +454,40 @@ export class Origin {
     route.state = 'answered'
     route.asked = undefined
     route.cancelTimeout()
-    route.cancelPing()
+    route.cancelWait()
     this.#routes.delete(route.id)
     this.#init.answer(route.id, response)
+  }
+
+  // ── locating again ──
+
+  #lookUpAgain(route: Route, failure: Failure): void {
+    route.wasRelocated = true
+    this.#init.replication.shared.preferences.findAnew(route.request.key, (list) => {
+      if (route.state !== 'locating') return
+      if (isSameList(list, route.list)) this.#fail(route, failure)
+      else this.#restart(route, list)
+    })
+  }
+
+  /** Tries again when the key's list has changed, or the join is over. If neither happens in time, the client gets the failure. */
+  #awaitJoin(route: Route, failure: Failure): void {
+    const { replication, isJoining, now } = this.#init
+    const { id, request, until } = route
+    replication.nodesOf(request.key, now(), (list) => {
+      if (route.state !== 'locating') return
+      route.wasJoining = isJoining?.() === true
+      if (!route.wasJoining || !isSameList(list, route.list)) return this.#restart(route, list)
+      if (now() + JOIN_POLL_MS >= until) return this.#giveUp(route, failure)
+      route.cancelWait()
+      const due = { id, what: 'join', failure } as const
+      route.cancelWait = this.#deadlines.set(now() + JOIN_POLL_MS, 'this node may have joined', due)
+    })
+  }
+
+  #restart(route: Route, list: PreferenceList): void {
+    replaceList(route, list)
+    this.#tryNext(route)
   }
 
   // ── time ──
@@ -682,16 +505,25 @@ export class Origin {
     // First, so that a request whose coordinator has timed out moves on instead of pinging it.
     this.#init.replication.expire(now)
     for (const due of this.#deadlines.due(now)) {
-      const { id, what } = due
-      const route = this.#routes.get(id)
-      if (route === undefined) continue
-      if (what === 'timeout') this.#timeOut(route)
-      else if (due.what === 'join') this.#awaitJoin(route, due.failure)
-      else if (due.what === 'forward') this.#forward(route, due.to)
-      else if (what === 'ping') this.#pingCoordinator(route)
-      else if (what === 'ping homes') this.#pingHomes(route)
-      else if (route.check !== undefined && this.#checks.giveUp(route.check))
-        this.#compare(route, route.check)
+      const route = this.#routes.get(due.id)
+      if (route !== undefined) this.#onDeadline(route, due)
+    }
+  }
+
+  #onDeadline(route: Route, due: Due): void {
+    switch (due.what) {
+      case 'timeout':
+        return this.#timeOut(route)
+      case 'join':
+        return this.#awaitJoin(route, due.failure)
+      case 'forward':
+        return this.#forward(route, due.to)
+      case 'ping':
+        return this.#pingCoordinator(route)
+      case 'ping homes':
+        return this.#pingHomes(route)
+      case 'second home':
+        return this.#giveUpSecondHome(route)
     }
   }
 }

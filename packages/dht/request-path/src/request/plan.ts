@@ -30,7 +30,7 @@
 // Three more ways bypass `plan`:
 //
 //   ordered      The key is in the ordered key space      The leader of the key's Raft        2      The origin finds the new leader
-//                (../ordered.ts).                         group runs the handlers.                   and asks again.
+//                (packages/ordered).                      group runs the handlers.                   and asks again.
 //
 //   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's
 //                nodes that it names (../calls.ts).       copy.                                      failure.
@@ -43,11 +43,13 @@
 // strangers only homes may read copies, so an origin that is not a home takes neither. Nor does it if it would have to dial a home: a
 // connection costs far more than they save. A visiting node of the overlay looks up only the homes, which is not enough for `direct`.
 //
+// Invariant: `plan` changes nothing, and never chooses the same coordinator twice unless another one redirects to it.
+//
 // The other files of this folder, in the order in which a request passes them:
 //
-//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (plan.ts, checked-read.ts)
+//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (route.ts, plan.ts, checked-read.ts)
 //   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
-//   at the origin again  declining.ts, if it has failed; replies.ts, if the client waits for a later reply
+//   at the origin again  failover.ts and declining.ts, if it has failed; replies.ts, if the client waits for a later reply
 import {
   type Caller,
   type ClientRequest,
@@ -106,22 +108,26 @@ const UNCHECKED_EVERY = 16
  */
 export function plan(progress: Progress, view: OriginView, redirect?: NodeId): Delivery | undefined {
   if (mayGoDirect(progress, view)) return { via: 'direct' }
+
   const { request, list, tried } = progress
   const { self, quorum, isDown } = view
+  // Nodes that seem to be down are tried last.
   const to =
     redirect ??
     list.find((node) => !tried.has(node) && !isDown(node)) ??
     list.find((node) => !tried.has(node))
   if (to === undefined) return undefined
   if (to === self) return { via: 'local' }
+
   const homes = list.slice(0, quorum.n)
   if (homes.includes(self)) {
     const isWrite = request.op === 'put' || request.op === 'delete'
-    const savesRead = (isWrite || getsAnswer(request)) && quorum.r > 1
+    const savesRead = (isWrite || isOrdinaryGet(request)) && quorum.r > 1
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (!mayReadCopies(homes, view) || !homes.includes(to) || !mayBeChecked(progress, view))
-    return { via: 'forwarded', to }
+
+  const isCheckable = mayReadCopies(homes, view) && homes.includes(to) && mayBeChecked(progress, view)
+  if (!isCheckable) return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
@@ -142,17 +148,18 @@ function mayGoDirect(progress: Progress, view: OriginView): boolean {
   const homes = list.slice(0, quorum.n)
   if (!homes.includes(self) && (knowsOnlyHomes || !mayReadCopies(homes, view))) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
-  if (!getsAnswer(request) && !isPlainPut) return false
-  return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))
+  if (!isOrdinaryGet(request) && !isPlainPut) return false
+  const coordinator = list.find((node) => !isDown(node))
+  return coordinator !== self && !hints.has(request.key, declinedHint(request))
 }
 
 function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, hints }: OriginView): boolean {
   if (r !== 2 || r + w <= n || needsCoordinator(request, caller)) return false
-  return getsAnswer(request) && !('watching' in request) && !hints.has(request.key, 'check declined')
+  return isOrdinaryGet(request) && !('watching' in request) && !hints.has(request.key, 'check declined')
 }
 
 /** Whether the request is a get of the object's answer from a quorum, and not of its source or of a single copy. */
-function getsAnswer(request: ClientRequest): boolean {
+function isOrdinaryGet(request: ClientRequest): boolean {
   return isGetOrCall(request) && request.alone !== true && !('source' in request)
 }
 

@@ -123,7 +123,7 @@ const REQUESTS: readonly Mutation[] = [
     way: 'direct',
     what: 'tells its client that the direct way was declined',
     caughtBy: 1,
-    file: 'dht/request-path/src/request/origin.ts',
+    file: 'dht/request-path/src/request/failover.ts',
     find: 'DIRECT_FAILURES.has(failure.code)',
     replace: 'DIRECT_FAILURES.has(failure.code) && failure.code !== HEDGE_DECLINED'
   },
@@ -211,9 +211,9 @@ const REQUESTS: readonly Mutation[] = [
   {
     what: 'passes a refusal on although an earlier coordinator may write',
     caughtBy: 53,
-    file: 'dht/request-path/src/request/origin.ts',
-    find: 'if (!isOpen) return this.#fail(route, failure)',
-    replace: 'if (true) return this.#fail(route, failure)'
+    file: 'dht/request-path/src/request/failover.ts',
+    find: 'if (!isInDoubt(route)) return failure',
+    replace: 'return failure'
   }
 ]
 
