@@ -1122,7 +1122,7 @@ const ORDERED: readonly Mutation[] = [
 const OUTBOX: readonly Mutation[] = [
   {
     what: 'sends before the event is committed',
-    caughtBy: 10,
+    caughtBy: 5,
     file: 'ordered/order/src/objects/event-logger.ts',
     find: 'run.afterwards(added.committed)',
     replace: 'added.committed()'
