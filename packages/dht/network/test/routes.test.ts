@@ -9,6 +9,7 @@ import { freePort } from '../../../../test/support/program.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { ping } from '../src/libp2p/heartbeats.ts'
 import { NETWORK_OPTIONS } from '../src/options.ts'
+import { directly } from '../src/reach/relayed-transport.ts'
 import { onRoom } from '../src/reach/stream-connection.ts'
 import { type End, ROUTES } from './routes.ts'
 import { stopAll } from './world.ts'
@@ -112,6 +113,9 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
         const { id } = await far.host.dial(addresses, { onProgress: ({ type }) => void steps.push(type) })
         assert.ok(before.includes(id) && !steps.includes('dial-queue:add-to-dial-queue'))
       }
+      const direct = far.host.dial(closed, directly(AbortSignal.timeout(60_000)))
+      if (connection.direct) await direct
+      else await assert.rejects(direct, /ECONNREFUSED/)
       await assert.rejects(far.host.dial([closed], { force: true }))
       await assert.rejects(far.host.dial([closed, multiaddr(`/p2p/${far.host.peerId}`)]), /same peer id/)
     })
