@@ -10,8 +10,13 @@
 // Invariants: the vector covers the dot of every sibling, and the siblings are sorted by their dots.
 //
 // `merge` joins the knowledge of two records. For the clients' writes it is associative, commutative and idempotent, so replicas may receive them in
-// any order and any number of times. A version that a node has derived by itself yields to those writes (lineage.ts). When it goes may depend on
-// the order of the merges, but a version that has gone at one replica goes at all, so they still converge.
+// any order and any number of times. For example, with the vector in braces and the siblings in brackets:
+//
+//   {a:1} [a1]  +  {a:2} [a2]       =  {a:2} [a2]              The second record knows a1 as superseded.
+//   {a:2} [a2]  +  {a:1, b:1} [b1]  =  {a:2, b:1} [a2, b1]     Neither knows the other's version, so both stay.
+//
+// A "derived" version is one that no client has asked for, such as that of a tick. It must not undo a client's concurrent write, so lineage.ts has
+// further rules that remove it. Which merge removes it may depend on their order. But once one replica has removed it, all do, so they converge.
 
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'

@@ -10,30 +10,40 @@
 // 1. A read succeeds only with R answers that count. Its result is the merge of all answers.
 // 2. A read fails only when no node that was asked can still answer.
 //
-// The usual read asks R homes, gets equal answers, and is settled. The cases below are the reasons to ask more nodes.
+// The usual read asks R homes, gets equal answers, and is settled. To follow it, read `start`, `answered` and `#updatePhase`. The rest of the
+// file handles six reasons to ask more nodes, or to wait for more answers.
 //
-// Wide and narrow reads. A wide read asks the N homes, as Dynamo does. A narrow read asks R of them, because most reads find R equal
-// answers and the other reads would be wasted. The remaining homes are spares: they are asked when one of the first is late or silent, and
-// when the answers differ or know nothing.
+// Late or differing answers (`late`, `#askSparesIfStale`). A wide read asks all N homes, as Dynamo does. A narrow read asks only R, because
+// their answers nearly always agree. It keeps the other homes as spares, and asks them if an answer is late, missing or different.
 //
-// Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm its absence, because fallbacks may know
-// nothing of an object that exists. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the
-// object may be on its way to its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a
-// sibling of whatever exists. Nor does a `set`, but it searches as far as a get does, and fails if a copy is withheld.
+// Objects that seem not to exist (`#widenIfUnknown`, `#confirmations`). An empty answer proves little, because a fallback knows nothing of
+// most objects. So the read is "widened" to the spares and some fallbacks. What it needs then depends on the request:
 //
-// New homes. A node is "new" for ten minutes, while its keys may still be at the "former homes" that it has displaced. It is a "latecomer" if it is known to be
-// new, and does not merely seem so to a node that has just started. An "early" node came before anything was stored, and so displaced nobody. If a key has new
-// homes, R former ones have to confirm an absence too. The read seeks them further down the list, until it has passed N nodes that are early or not new.
+//   a get   R homes must confirm that the object is absent. The same holds for any request without `maybeNew`.
+//   a put   It needs no confirmation, because its version becomes a sibling of any that the read has missed (`maybeNew`).
+//   a set   It must replace the existing value, so it searches as far as a get. It fails if a node withholds its copy (`replaces`).
 //
-// Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
-// homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
+// New homes (`#askFormerHomes`). Nodes that join near a key become its homes before they have received the object:
 //
-// The object's own (N, R). An object may choose them, and a reader learns the choice only from the record that it reads. So the read
-// starts with the defaults and follows what the records say.
+//   [ X, Y, Z | A, B, C, … ]      X, Y and Z have just joined. Only the "former homes" A, B and C have the object.
 //
-// Rivals. While it is contested which of several objects the key belongs to (model/record/seniority.ts), the read waits for all homes. It adds the votes
-// of those that have yet to hear of the other object. A copy with a lower R of its own may be a rival that has not met the object yet. So until the usual R
-// of the present homes have been read once (`wasCompared`), the read waits for that many, unless they fail.
+// So R former homes must confirm an absence too. The read searches down the list until it has passed N nodes that are early or not new:
+//
+//   new         The node became a home recently (by default, within ten minutes), or seems so because this node has just started.
+//   latecomer   The node is new, and does not merely seem so.
+//   early       The node became a home before anything was stored, so it displaced no copy. It says so in its answer.
+//
+// Full nodes (`#widenIfFull`). A home without free storage still answers reads, but its copy may be stale, because fallbacks take its writes.
+// Its answer is merged, but does not count towards R. If fewer than R other homes remain, the read asks the whole list, waits for all, and
+// counts every answer.
+//
+// The object's own N and R (`#followOwnQuorum`). An object may choose its quorum, and stores that choice in its record. So the read starts with
+// the default quorum, and switches when an answer shows another.
+//
+// Rivals (`#withVotes`, `#awaitsComparison`). Rivals are objects that were created independently under one key, for example during a partition.
+// On an open network, each home votes for the one that it held first (model/record/seniority.ts). While the vote is undecided, the read waits
+// for all homes, and counts an answer that knows only one rival as a vote for it. A rival could avoid the vote by choosing R = 1. So a lower R
+// applies only after one read has compared as many copies as the default R (`wasCompared`), or if the other homes fail to answer.
 import {
   EMPTY_RECORD,
   hasSeveralIncarnations,
@@ -70,7 +80,7 @@ export interface ReadPlan {
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer'>
   /** The nodes that are handing over their copies when the read begins. */
   readonly leaving: readonly NodeId[]
-  /** The list may lack the nodes that have the object. */
+  /** This node is still joining, so its list may lack the nodes that have the object. */
   readonly isJoining?: boolean | undefined
   /** All homes that this node knows, the nearest to the key first. */
   readonly around: () => readonly NodeId[]
@@ -78,9 +88,9 @@ export interface ReadPlan {
   readonly everyone: boolean
   /** Only the answers of homes count. */
   readonly strict: boolean
-  /** Fallbacks suffice to say that there is no object. */
+  /** The request may create the object, so the homes need not confirm that it is absent. */
   readonly maybeNew: boolean
-  /** Even so, the read has to find the object if a running node holds it. */
+  /** The request replaces the existing value. Despite `maybeNew`, the read has to find the object if a running node holds it. */
   readonly replaces?: boolean | undefined
   /** The request goes to the coordinator if this node declines it. */
   readonly mayDecline?: boolean | undefined
@@ -114,11 +124,11 @@ export class QuorumRead {
   #reach = 0
   /** The early nodes: those that became homes before their neighbours held any copy. The caller adds a node before it passes on the node's answer. */
   readonly early = new Set<NodeId>()
-  /** A node has a copy, but does not take the reader for a home. */
+  /** A node has refused to show its copy, because it does not regard this node as a home. */
   isWithheld = false
   /** Former homes that newcomers have pushed off the list. */
   #displaced: readonly NodeId[] | undefined
-  /** A node without a copy has said that the object may exist at nodes that are missing. */
+  /** A node without a copy has said that the object may exist at nodes that are down (repair/outages.ts). reads.ts sets this. */
   isDoubted = false
   /** Nodes that have answered, but may have refused the latest write. */
   readonly #full: NodeId[] = []
@@ -167,12 +177,12 @@ export class QuorumRead {
 
   /**
    * The node will not answer: another one is asked instead.
-   * @param isWithheld it has a copy, but does not take this node for a home
+   * @param isWithheld the node has a copy, but does not regard this node as a home
    */
   unanswered(node: NodeId, isWithheld = false): NodeId[] {
     this.isWithheld ||= isWithheld
     this.#failed.add(node)
-    // A comparison is not worth a timeout at each fallback.
+    // The object's own R is met, and only the check for rivals is left. That check is not worth a timeout at each fallback.
     if (this.#awaitsComparison && this.#counted >= this.#quorum.r) this.#fallbacks.drop()
     const more = this.phase === 'reading' ? [...this.#askAnother(), ...this.#askFormerHomes()] : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
@@ -209,7 +219,7 @@ export class QuorumRead {
     return this.#merged
   }
 
-  /** All answers, merged with the reader's own copy, which is not among them if the reader is no home. */
+  /** All answers, merged with the reader's own copy, which is not among them if the reader is not a home. */
   recordWith(own: ObjectRecord): ObjectRecord {
     return this.#withVotes(mergeToFit(this.record, own))
   }
@@ -227,7 +237,7 @@ export class QuorumRead {
     return voting !== undefined && isContested(this.record, voting.n)
   }
 
-  /** See "Rivals" at the top. */
+  /** Whether the read waits for the default R, although the object has a lower one. See "Rivals" at the top. */
   get #awaitsComparison(): boolean {
     const { quorum, wasCompared } = this.#plan
     return this.#quorum.r < quorum.r && this.#counted < quorum.r && wasCompared?.(this.record) === false
@@ -257,7 +267,7 @@ export class QuorumRead {
     return this.#isUnknown && this.#confirmations < this.#quorum.r
   }
 
-  /** What keeps the read from confirming the absence, apart from a doubt, and what ends that. */
+  /** For the error message: why the read cannot confirm that the object is absent, and what it needs. `isDoubted` has a message of its own. */
   get whyUnsure(): string {
     const { list, leaving, isJoining } = this.#plan
     const { n, r, w } = this.#quorum
@@ -299,7 +309,10 @@ export class QuorumRead {
     return this.#plan.list.slice(0, this.#quorum.n).filter((home) => this.#answers.has(home)).length
   }
 
-  /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
+  /**
+   * How many homes have confirmed that there is no object, or how many former homes if that is fewer. It is 0 if the object may be where the
+   * read cannot see it: at a node that this one has yet to meet, that withholds it or that is down, or in transit from W leaving nodes.
+   */
   get #confirmations(): number {
     const { leaving, isJoining } = this.#plan
     if (isJoining || this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
@@ -307,12 +320,15 @@ export class QuorumRead {
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
   }
 
-  /** See "New homes" at the top. */
+  /** The homes that the key had before the latecomers joined. See "New homes" at the top. */
   get #formerHomes(): NodeId[] | undefined {
     return this.#homesWithout((node) => this.#plan.standings.isLatecomer(node) && !this.early.has(node))
   }
 
-  /** Whether N of the nodes within reach are old, are early, or may yet say so. Only in its first round does the read wait for latecomers to say that. */
+  /**
+   * Whether the search for former homes has gone far enough: it covers N nodes that are early or not new. A node that has yet to answer counts
+   * for now, because it may turn out to be early. A latecomer gets that benefit only in the first round of the search.
+   */
   get #reachesFormerHomes(): boolean {
     const { list, standings } = this.#plan
     const { n } = this.#quorum
@@ -352,7 +368,8 @@ export class QuorumRead {
   #followOwnQuorum(): NodeId[] {
     const { quorum: initial, voting } = this.#plan
     let own = ownQuorum(this.record)
-    // An earlier answer may have had only a rival, and its quorum. Nor may a rival's low N keep homes from voting.
+    // The read may have taken its quorum from a rival in an earlier answer. It returns to the initial quorum if the merged record names
+    // none, or if a lower N would exclude homes from an undecided vote.
     if (voting !== undefined && hasSeveralIncarnations(this.record))
       if (own === undefined || (own.n < initial.n && this.#isContested)) own = initial
     if (own === undefined || this.phase !== 'reading') return []
@@ -376,7 +393,7 @@ export class QuorumRead {
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
     if (this.phase !== 'reading' || this.isWidened || !this.#isUnknown || !seemsAbsent) return []
-    // In a large overlay, new homes make themselves known only to their neighbours. So a node that is no home leaves the key to the coordinator.
+    // In a large overlay, new homes make themselves known only to their neighbours. So a node that is not a home leaves the key to the coordinator.
     if (this.#plan.mayDecline && list.length >= REPLICAS && !list.slice(0, n).includes(self)) {
       this.phase = 'declined'
       return []
@@ -388,8 +405,9 @@ export class QuorumRead {
     return [...more, ...this.#askUnlisted(leaving)]
   }
 
-  // If many nodes have joined, a widened read goes on to the last former home, or to the end of the list and the former homes beyond it. Only its answer
-  // tells whether a node is early, so the read doubles its reach in each round.
+  // Extends the search until it covers the former homes. If the list has N nodes that are not new, the read asks all nodes up to the Nth.
+  // Otherwise it doubles its reach in each round, because only a node's answer tells whether it is early. At the end of the list, it asks
+  // the former homes that were pushed off it.
   #askFormerHomes(): NodeId[] {
     const { list, standings, maybeNew, replaces, isDown } = this.#plan
     const mustFindObject = !maybeNew || replaces
@@ -413,6 +431,7 @@ export class QuorumRead {
     return this.#ask(nodes.filter((node) => !this.#plan.list.includes(node)))
   }
 
+  /** The former homes beyond the end of the list. A list of fewer than REPLICAS nodes names the whole network, so there are none. */
   #findDisplaced(): NodeId[] {
     const { list, standings, around } = this.#plan
     const isFormer = (node: NodeId): boolean => !standings.isLatecomer(node)
@@ -490,6 +509,7 @@ export class QuorumRead {
     return nodes
   }
 
+  /** Makes the transitions of the diagram at the top, except to `declined`. @param asking the nodes that are about to be asked */
   #updatePhase(asking: readonly NodeId[]): void {
     const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {

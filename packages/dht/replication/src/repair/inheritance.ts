@@ -3,9 +3,12 @@
 //
 // Each node sends its doubts to its neighbours (its "heirs"): which nodes are missing, since when, and which ranges of keys ("spans") they held.
 //
-// In a private cluster the receiver believes a doubt at once. On an open network the sender (the "teller") may lie, so its doubt is only a claim. The
-// receiver believes a claim only for the keys of which the teller is a home, or was one before newer nodes joined. A lie about those keys gains nothing,
-// because their home could make requests for them fail anyway.
+// In a private cluster the receiver believes a doubt at once. On an open network the sender (the "teller") may lie, so its doubt is only a claim:
+//
+//   unjudged   The receiver has just joined, and knows too few neighbours. For now it believes the whole claim.
+//   judged     The receiver believes the claim only for the keys of which the teller is a home, or was one before newer nodes joined. A lie
+//              about those keys gains nothing, because their home could make requests for them fail anyway.
+//   expired    After CLAIM_MS the claim is dropped. The part that was believed stays, as a doubt of the receiver's own.
 //
 // To judge a claim, the receiver must therefore know which neighbours are newer than the teller. Nodes that join together cannot see that of each
 // other. So a newcomer that receives a claim tells its neighbours that it is new.
@@ -31,7 +34,7 @@ import type { Standings } from '../preference-lists.ts'
 import { XorRanges } from './home-ranges.ts'
 import { HOMES_MISSING, readIds, writeIds } from './missing-homes.ts'
 
-/** The first 32 bits of a node's position. They also serve as its name here. */
+/** A short id of a node: the first 32 bits of its position in the key space. */
 export type Word = number
 
 /** The keys whose first `REGION_BITS` bits are at least `from`, and less than `to`. */
@@ -106,12 +109,14 @@ export class Inheritance {
   #present: readonly Placed[] = []
   /** The nearest homes, and the doubts that each was told. */
   #heirs = new Map<NodeId, readonly string[]>()
+  /** When the next `tick` is due. Undefined if there are no doubts to send and no claims to judge. */
   #passAt: Millis | undefined
   #claims: Claim[] = []
   /** Until when each neighbour counts as new, because it has said so. */
   readonly #newcomers = new LruMap<NodeId, Millis>(TELLERS)
+  /** Whether this node has told its neighbours that it is new. */
   #saysNew = false
-  /** When the node's whole cluster came to another. */
+  /** When the node's whole cluster joined another one. */
   #arrivedAt: Millis | undefined
 
   constructor(init: InheritanceInit) {
@@ -188,7 +193,7 @@ export class Inheritance {
     this.passOn(ARRIVAL_MS)
   }
 
-  /** Tells each neighbour the doubts that it has not been told. @param settledMs younger doubts and neighbours wait for the next time */
+  /** Tells each neighbour the doubts that it has not been told. @param settledMs doubts and neighbours that are newer than this are skipped */
   passOn(settledMs: Millis): void {
     const { tenures, now, wall, send } = this.#init
     const doubts = this.#init.doubts(settledMs)

@@ -16,6 +16,8 @@
 //   doubts.ts             how a new home learns of outages from before its time
 //   store-throttle.ts     when the views are written to disk
 //
+// These files identify a node by its "word": the first 32 bits of its position in the key space.
+//
 // Invariants:
 // 1. No doubt lasts longer than `outageMs` from the start of its view.
 // 2. Only this node's operator, or a node that may bypass handlers anyway, can declare all missing homes lost.

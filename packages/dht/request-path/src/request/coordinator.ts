@@ -8,8 +8,13 @@
 // The ways `direct` and `checked` (plan.ts) restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a
 // second coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
 //
-// To "decline" is to fail a request without having done anything, with a mark that makes the origin ask the next node (declining.ts). The mark is
-// TROUBLE, or `limits`, the digest of this node's limits; the next node gets it as `caller.declined`. A request with `alone` uses only this node's copy.
+// To "decline" is to fail a request without having done anything, so that the origin can safely ask the next node (declining.ts). The failure
+// carries a mark, which the next node receives as `caller.declined`:
+//
+//   TROUBLE    The problem lies with this node, so another one may succeed.
+//   `limits`   The request exceeds a limit. The mark is a digest of this node's limits, and a node with the same digest does not try again.
+//
+// A request with `alone` uses only this node's copy, so it is never passed on.
 //
 // Invariants:
 // 1. A turn is answered at most once. Only the duplicate of a peer's message gets no answer.
@@ -208,7 +213,7 @@ export class Coordinator {
     return quorum.n > most ? { ...quorum, n: most } : quorum
   }
 
-  // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
+  // Detects a duplicated message. With two turns for one request, one could report a failure while the other goes on to write.
   #recordArrival(from: NodeId, id: MessageId): 'first' | 'duplicate' {
     const name = `${from} ${id}`
     const isDuplicate = this.#recentWrites.get(name) === true
@@ -276,7 +281,10 @@ export class Coordinator {
     else objects.unread(turn, failure)
   }
 
-  /** The turn has waited for others, and has read this node's copy again. That, or what those others have read, may now hold the write of an earlier attempt. */
+  /**
+   * The turn has waited behind other turns, and has read this node's copy again. A retry is checked again too, because the write of an earlier
+   * attempt may have arrived meanwhile, in the copy or in a quorum read of those turns.
+   */
   refreshed(turn: number, copy: Pick<ReadObject, 'record' | 'local'>): void {
     const { objects, now } = this.#init
     const failure = this.repeats.read(turn, objects.withUnwritten(turn, copy), now())
@@ -363,18 +371,18 @@ export class Coordinator {
     return { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
   }
 
-  // The refusal of a checked get is not marked as a decline, which would give the permission back. If the message arrived twice, the other turn may be using
-  // it.
+  // Refuses a peer's request before its turn begins. A checked get is refused without a mark, because a decline tells the origin that this node
+  // will not write. If the message was duplicated, the turn of the other copy may be writing.
   #refuse(to: NodeId, { id, request, via }: Message & { type: 'request' }, failure: Failure): void {
     const told = via === undefined ? this.#marked(request, failure) : failure
     this.#reply(to, id, { ok: false, failure: told })
   }
 
   /**
-   * For a request for which this node has done nothing: declines it, if another node may serve it (declining.ts).
+   * Marks the failure as a decline, if another node may be able to serve the request. This node must not have acted on the request.
    *
    * @param told what the origin is told of the failure
-   * @param cleared as for `declined`
+   * @param cleared present if this node has run no earlier attempt of the request (see `#recordOutcome`)
    */
   #marked(request: ClientRequest, failure: Failure, told = failure, cleared?: string): Failure {
     // No other node can answer for this one's copy.

@@ -1,4 +1,5 @@
-// A request at its origin, the node that the client asked. It tries the ways that plan.ts chooses until one of them gives an answer.
+// A request at its origin, the node that the client asked. The origin tries one route ("way") after another until it has an answer. Usually it
+// asks the key's coordinator. Read the table in plan.ts first: it defines the ways, including the shortcuts `direct` and `checked`.
 //
 //   locating ──► direct ───────────────────────────────────┐
 //      │           │ declined                              │
@@ -272,7 +273,7 @@ export class Origin {
     })
   }
 
-  // A node of 0.4.0 would show the fields that it does not know to its handlers.
+  // The caller as it is sent to a peer. Newer fields are left out for a node of 0.4.0, which would pass them on to its handlers.
   #callerFor(route: Route, to: NodeId): Caller {
     const caller = this.#callerOf(route)
     if (!this.#init.isEarlier(to))
@@ -303,8 +304,8 @@ export class Origin {
     route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
   }
 
-  // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
-  // write siblings. A ping is not worth a new connection either.
+  // Pings the homes that would be asked next. It skips those that are known to answer promptly: one lost ping would make such a home seem down,
+  // and the node that coordinates in its place would write siblings. It also skips those that it would have to dial.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route

@@ -1,8 +1,15 @@
-// The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the object's
-// revision (revisions.ts). Calls share the open entry (open-entry.ts) until it is sealed, that is, appended to the log.
-// A write begins as a `Draft`. The caller checks that it has room (`roomFailure`), and then logs it in an entry of its own (`append`) or in the open entry
-// (`join`). Reads go through the `view`, which has the changes of uncommitted entries too.
-// An object's life lasts from its creation to its deletion, and has the id `born`. Methods that read throw Damaged.
+// The ordered objects of one Raft group, as its leader reads and writes them. The group's state is a sorted map of keys (format.ts), and a log
+// entry is a list of changes to that map. This file turns the write of an object into such changes:
+//
+//   Draft ──► roomFailure ──► append              the write gets a log entry of its own
+//                  └────────► join ──► seal       calls share the open entry (open-entry.ts), until `seal` appends it to the log
+//
+// `roomFailure` checks the storage limits. The position of the entry gives the object's revision (revisions.ts).
+//
+// Reads go through the `view`, which includes the changes of uncommitted entries. They throw Damaged if the stored data is corrupt.
+//
+// An object's "life" lasts from its creation to its deletion, and has the id `born`. Its "attachments" are the keyed values that are stored
+// beside its state, such as its rows.
 
 import { hasConnections, hasExportedRows } from '@halley/class-model'
 import {
@@ -146,7 +153,7 @@ export class Store {
     return this.#open?.find(key)?.after ?? versionIn(this.view, textKey(bareKey(key)))
   }
 
-  /** Whether the object that has this life is still there. */
+  /** Whether the key still holds the object with the id `born`. */
   isAlive(key: Key, born: string): boolean {
     return unlessDamaged(() => this.#stored(key))?.born === born
   }
@@ -176,7 +183,7 @@ export class Store {
     return { revision, exists: version !== undefined }
   }
 
-  /** A log that reaches this index has the change that made the revision. */
+  /** The index that a log must reach to contain the write with this revision. */
   indexOf(revision: number): number {
     return this.#positions.indexOf(entryOfRevision(revision))
   }
@@ -209,7 +216,7 @@ export class Store {
     return this.#init.log.last.index + (this.#open?.length ?? 0)
   }
 
-  /** Has the next entry add these bytes, which belong to no object, to the storage that the group uses. */
+  /** Adds bytes that belong to no object to the group's storage usage. The next entry records them. */
   count(bytes: number): void {
     this.#uncounted += bytes
   }
@@ -306,7 +313,8 @@ export class Store {
   }
 
   /**
-   * Why there is no room for the draft, if so. Otherwise the visitor is charged for it.
+   * A failure if the draft exceeds a storage limit or the free disk space. Otherwise its growth is charged, also to the `visitor`: the user or
+   * address behind a web page's request.
    * @param replaced an object that the draft is going to replace, and whose room it may use already
    * @param indexBytes by how much the draft grows indexes
    */
@@ -327,7 +335,7 @@ export class Store {
       : this.#limitFailure(growths, visitor, freed, isOwnKey(draft.key))
   }
 
-  /** Why there is no room for changes that belong to no object, if so. */
+  /** Like `roomFailure`, for changes that belong to no object. */
   growthFailure(changes: readonly Change[], bytes: number): Failure | undefined {
     return this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
   }
@@ -375,6 +383,7 @@ export class Store {
     return undefined
   }
 
+  /** One page of the group's objects, from the current state or from the consistent snapshot `listing.cut`. */
   list(listing: Listing): Page {
     const expired: Draft[] = []
     const earlier = viewAt(this.view, listing.cut)
