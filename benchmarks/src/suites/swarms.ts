@@ -15,15 +15,17 @@ const FLAGS = ['--bittorrent', '127.0.0.1:0', '--tracker', '127.0.0.1:0', '--ann
 const POLICY = `export default { perClient: { sample: 30 }, onGet: ({ payload }) => [...payload.peers, { ip: '127.0.0.1', port: 2 }] }`
 const CHOICES = { size: ['one', 'three'], policy: ['plain', 'policy'], way: ['udp', 'http', 'dht'] } as const
 const PHASES_MS = {
-  full: { warmUp: 3_000, peak: 2_000, overload: 6_000 },
+  full: { warmUp: 3_500, peak: 1_500, overload: 6_000 },
   short: { warmUp: 1_000, peak: 1_000, overload: 4_000 }
 }
 const PROMPT_MS = 2_000
 const RECOVERY_MS = 3_000
 /** The pools of clients, for each gateway, of which the faster gives its peak. The plain UDP tracker answers in batches, and so needs more. */
-const POOLS = { batched: [1_000, 3_000], other: [100, 200] } as const
+const POOLS = { batched: [1_000, 2_000], other: [100, 300] } as const
 /** How long a refused client of a pool waits, so that refusals do not lower the peak. */
 const RETRY_MS = 200
+/** Time for the last clients of a pool to be served. */
+const DRAIN_MS = 500
 /** Clients that start in one round of this process's event loop, which reads 32 packets of a socket. More would overflow its own buffer. */
 const STARTS_IN_A_ROW = 16
 
@@ -87,7 +89,7 @@ async function measure(
     }
     let peak = 0
     for (const clients of pools) peak = Math.max(peak, await pool.rateWith(size * clients, phasesMs.peak))
-    pool.resize(0)
+    await pool.rateWith(0, DRAIN_MS)
     const loaded = await overload(join, 2 * peak, phasesMs.overload)
     const name = `${size}, ${way.toUpperCase()}${hasPolicy ? ', tracker object' : ''}${isHalved ? ', half a core' : ''}`
     rows.push({ name, peak, ...loaded, slowestAfterMs: await slowestOfFew(join) })

@@ -32,9 +32,14 @@ export class KernelQueue {
     return this.#since === undefined ? 0 : steadyMs() - this.#since
   }
 
+  /** Connections or packets of the current run. */
+  get acceptedInRun(): number {
+    return this.accepted - this.#acceptedBeforeRun
+  }
+
   /** Whether the kernel may have held all connections of the current run from its start. */
   get mayBeBurst(): boolean {
-    return this.accepted - this.#acceptedBeforeRun <= BURST
+    return this.acceptedInRun <= BURST
   }
 
   watch(server: { on(event: 'connection', listener: () => void): unknown }): void {
@@ -65,7 +70,7 @@ export class KernelQueue {
     if (this.#isRoundFull) {
       this.fullRounds++
       // A lone connection fills a round too, and should not wake the meter of an idle node.
-      if (this.accepted - this.#acceptedBeforeRun > 1) this.#load?.wake()
+      if (this.acceptedInRun > 1) this.#load?.wake()
       setImmediate(this.#endRound)
     } else {
       this.#isWatching = false

@@ -40,11 +40,15 @@ export interface UdpListener {
     to: { readonly ip: string; readonly port: number; readonly via?: string | undefined },
     onSent?: (error: Error | null) => void
   ): void
+  /** Lets the kernel queue only about this many small packets, and drop further ones. `Infinity` restores the default. */
+  limitQueue?(packets: number): void
   close(): Promise<void>
 }
 
 /** Buffer for packets that arrive while the event loop is busy. The kernel may allow less. */
 const RECEIVE_BYTES = 1 << 22
+/** What a small packet takes of that buffer. Linux charges twice as much, but also doubles the size that it is asked for. */
+const PACKET_BYTES = 416
 /** How often the machine's addresses are read, since a floating one may arrive at any time. */
 const ADDRESSES_MS = 1_000
 const REMEMBERED = 65_536
@@ -107,6 +111,9 @@ async function openAtEachAddress(
     local,
     send: (packet, to, onSent) =>
       (sockets.get(to.via ?? lastAsked?.get(`${to.ip} ${to.port}`)) ?? wildcard).send(packet, to, onSent),
+    limitQueue: (packets) => {
+      for (const socket of [wildcard, ...sockets.values()]) socket.limitQueue?.(packets)
+    },
     close: async () => {
       stopFollowing()
       await following
@@ -165,6 +172,10 @@ async function openSocket(
         // Node throws for port 0, which others can name, and for a socket that was closed while the answer was prepared.
         sent?.(error as Error)
       }
+    },
+    limitQueue: (packets) => {
+      if (closed === undefined)
+        socket.setRecvBufferSize(Math.min(RECEIVE_BYTES, Math.ceil(packets * PACKET_BYTES)))
     },
     close: () => (closed ??= new Promise((resolve) => socket.close(resolve)))
   }

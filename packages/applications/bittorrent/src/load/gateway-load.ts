@@ -12,6 +12,8 @@ import { BEHIND_MS, Intake } from './intake.ts'
 /** A gateway counts as overloaded for this long after it has refused a request for lack of CPU. */
 const OVERLOADED_MS = 1_000
 const DROPS_MS = 1_000
+/** The kernel's queue of a gateway that stays behind holds what it reads in this time. The usual 10,000 packets would take a slow one many seconds. */
+const QUEUED = { ms: 700, minPackets: 1_000 }
 
 interface WatchedUdp {
   readonly intake: Intake
@@ -108,6 +110,7 @@ export class GatewayLoad implements Load {
     // Only a socket that had a full round can have overflowed, so a lightly loaded gateway reads no file.
     let checkedRounds = 0
     const stopChecking = every(DROPS_MS, () => {
+      socket.limitQueue?.(limitOf(queue))
       if (queue.fullRounds > checkedRounds) droppedAt(socket.local).then(report).catch(onFault)
       checkedRounds = queue.fullRounds
     })
@@ -117,4 +120,10 @@ export class GatewayLoad implements Load {
     }
     return { ...socket, close }
   }
+}
+
+/** How many packets the kernel should hold. It drops further ones at no cost to the gateway. */
+function limitOf({ waitMs, acceptedInRun }: KernelQueue): number {
+  if (waitMs < QUEUED.ms) return Number.POSITIVE_INFINITY
+  return Math.max(QUEUED.minPackets, (QUEUED.ms * acceptedInRun) / waitMs)
 }

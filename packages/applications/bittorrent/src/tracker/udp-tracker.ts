@@ -1,11 +1,12 @@
 // The UDP tracker (BEP 15): it takes a packet, and sends at most one packet as the answer. Without a valid connection id, which proves
 // the client's address (connection-ids.ts), no answer is longer than its request. So an attacker gains nothing by forging the address of a
 // victim.
-import { wallMs } from '@halley/clock'
+import { steadyMs, wallMs } from '@halley/clock'
 import { canonicalIp, type Endpoint, familyOf } from '../addresses.ts'
 import { refused } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { OVERLOADED } from '../load/backlog.ts'
+import { BatchLimit } from '../load/batch-limit.ts'
 import { holdersOf, type Intake, UNWATCHED } from '../load/intake.ts'
 import { HASH_BYTES, type Offer } from '../swarms.ts'
 import { listenUdp, type Sender, type UdpSocket } from '../udp.ts'
@@ -46,6 +47,7 @@ export class UdpTracker {
   readonly #ids: ConnectionIds
   readonly #ledger: Ledger | undefined
   readonly #intake: Intake
+  readonly #batchLimit = new BatchLimit()
   #waiting: Waiting[] | undefined
 
   /** @param ledger that of the core's table, with which announcements are served in batches */
@@ -134,8 +136,11 @@ export class UdpTracker {
 
   #nextRound(ledger: Ledger): Waiting[] {
     const all: Waiting[] = []
+    const openedAt = steadyMs()
     const serve = () => {
       this.#waiting = undefined
+      const surplus = all.length - this.#batchLimit.sizeOf(openedAt)
+      if (surplus > 0) this.#drop(all.splice(0, surplus))
       for (const one of all) {
         const { packet, from } = one
         try {
@@ -162,9 +167,17 @@ export class UdpTracker {
           from.send(answer!)
         }
       }
+      if (error === undefined) this.#batchLimit.ended(all.length, openedAt, steadyMs())
     }
     ledger.commitSoft(serve).then(finish, finish).catch(this.#core.counts.fault)
     return all
+  }
+
+  /** A refusal would cost half as much as an answer. The clients repeat their requests, as after any lost packet. */
+  #drop(surplus: readonly Waiting[]): void {
+    for (const { leave } of surplus) leave()
+    this.#core.counts.add('trackerBusy', surplus.length)
+    this.#core.counts.full('announcements by UDP', 'the oldest ones are dropped')
   }
 
   #announced(request: Buffer, { peers, counts, interval }: Offer): Buffer {

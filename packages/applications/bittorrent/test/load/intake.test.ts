@@ -1,6 +1,7 @@
 // How a gateway turns clients away under overload. The tests set the wait in the kernel's queue, and keep the admitted requests in flight.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { createSocket, Socket } from 'node:dgram'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { KernelQueue, meterOf } from '@halley/clock'
@@ -8,12 +9,13 @@ import { TokenBucket } from '@halley/model'
 import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
 import { OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
+import { BatchLimit } from '../../src/load/batch-limit.ts'
 import { BEHIND_MS, HOLD_MS, holdersOf, Intake, MIN_WINDOW, WINDOW } from '../../src/load/intake.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
 import { TrackerCore } from '../../src/tracker/core.ts'
 import { gatewayAt } from '../gateway.ts'
 import { CLIENT, hash, idle, range, stubbedKeeper } from '../swarm/stub-node.ts'
-import { announcePath, httpGet } from '../tracker/client.ts'
+import { announcePath, httpGet, UdpClient } from '../tracker/client.ts'
 
 test('a flooded gateway', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
@@ -46,6 +48,27 @@ test('a flooded gateway', async (t) => {
     assert.match(gateway.notices.join(), /resets the connections/)
     waitMs = 0
     await until(isServed, 'an answer')
+  })
+
+  await t.test('shortens the kernel’s queue of packets until it has caught up', async (t) => {
+    const { mock } = t.mock.method(Socket.prototype, 'setRecvBufferSize')
+    const bytes = () => mock.calls.at(-1)?.arguments[0]
+    flood()
+    await until(() => bytes() === 416_000, 'a short queue')
+    waitMs = 0
+    await until(() => bytes() === 1 << 22, 'the usual queue')
+  })
+
+  await t.test('drops the announcements by UDP that its batch has no room for', async (t) => {
+    t.mock.method(BatchLimit.prototype, 'sizeOf', () => 0)
+    const { mock } = t.mock.method(BatchLimit.prototype, 'ended')
+    await using client = new UdpClient(tracker)
+    await using socket = createSocket('udp4')
+    const packet = Buffer.concat([await client.connect(), Buffer.from([0, 0, 0, 1])], 98)
+    socket.send(packet, Number(tracker.split(':')[1]), '127.0.0.1')
+    await until(() => mock.callCount() > 0, 'the round')
+    assert.equal(mock.calls[0]!.arguments[0], 0)
+    assert.match(gateway.notices.join(), /the oldest ones are dropped/)
   })
 
   await t.test('refuses lookups, then ignores them, and still answers pings', async (t) => {
@@ -107,6 +130,14 @@ test('the window spares a burst, and the clients beside one that floods', () => 
   assert.deepEqual([intake.refuses(flooder), intake.refuses(other), state.refusals], [true, false, 0])
   state.hasBacklog = true
   assert.deepEqual([intake.refuses(flooder), state.refusals], [true, 1])
+})
+
+test('a batch is cut to half a second of work, unless it is a part of a burst', () => {
+  const limit = new BatchLimit()
+  limit.ended(4_000, 0, 1_000)
+  assert.equal(limit.sizeOf(10), Infinity)
+  limit.ended(8_000, 10, 3_000)
+  assert.deepEqual([limit.sizeOf(1_010), limit.sizeOf(4_000)], [2_000, Infinity])
 })
 
 test('deferred puts wait for the end of an overload', async (t) => {
