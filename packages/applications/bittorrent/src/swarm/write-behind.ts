@@ -37,6 +37,8 @@ const FULL = new BittorrentError('SWARM_BUSY', 'the table of the DHT’s peers i
 export class WriteBehind implements Swarms {
   readonly #parts: WriteBehindParts
   readonly #budget = new TokenBucket(CALM_RATE)
+  /** Whether the keeper's queue is due to load or to an outage. It also holds the retries of puts that were merely slow. */
+  #isDeferring = false
 
   constructor(parts: WriteBehindParts) {
     this.#parts = parts
@@ -46,17 +48,19 @@ export class WriteBehind implements Swarms {
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     const { keeper, table, now, mayDefer } = this.#parts
     if (!mayDefer()) return keeper.announce(infoHash, peer, what)
-    const prefersPut = !keeper.hasDeferred || table.isFull
+    this.#isDeferring &&= keeper.hasDeferred
+    const prefersPut = !this.#isDeferring || table.isFull
     const putsAtOnce = prefersPut && this.#budget.take(now())
     if (!putsAtOnce) return this.#defer(infoHash, peer, what)
     const put = keeper.announce(infoHash, peer, what)
     try {
       // Other gateways learn of a deferred peer up to a second later. So a calm gateway waits even for a slow put: its answer means that all find the peer.
       await within(OVERLOADED_WAIT_MS, Promise.allSettled([put])).catch(() => {
-        if (keeper.hasDeferred) throw OVERLOADED
+        if (this.#isDeferring) throw OVERLOADED
       })
       await put
     } catch (error) {
+      if (isOutage(error) && error.details.cause !== 'TIMEOUT') this.#isDeferring = true
       if (error !== OVERLOADED) throw error
       this.#defer(infoHash, peer, what)
     }
@@ -65,6 +69,7 @@ export class WriteBehind implements Swarms {
   #defer(infoHash: Uint8Array, peer: Endpoint, what: Announcement): void {
     const { keeper, table, onFailure } = this.#parts
     if (table.isFull && !table.has(infoHash, peer)) throw FULL
+    this.#isDeferring = true
     table.announceBehind(infoHash, peer, what)
     if (!keeper.canDefer(infoHash, peer)) return
     // The packet's buffer must not stay in memory. After a failure or a stop, the peer stays in the ledger until it expires.

@@ -12,7 +12,7 @@ import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
 import { WriteBehind } from '../../src/swarm/write-behind.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 import { code, HASH, KEY, names, peer, REQUESTER } from './keepers.ts'
-import { idle, stubbedKeeper } from './stub-node.ts'
+import { idle, range, stubbedKeeper } from './stub-node.ts'
 
 const WANT = { max: 50, family: 4 } as const
 const hash = (at: number) => Buffer.from(at.toString(16).padStart(40, '0'), 'hex')
@@ -91,9 +91,11 @@ test('only a busy gateway acknowledges an announcement whose put is slow', async
     onFailure: assert.ifError
   })
   const acknowledged: number[] = []
+  // As if an earlier put had timed out, and waited for its retry.
+  t.mock.getter(keeper, 'hasDeferred', () => true)
   for (const at of [1, 2]) {
     void swarms.announce(hash(at), peer(1), {}).then(() => acknowledged.push(at))
-    if (at === 2) keeper.defer(HASH, peer(1), {}, () => {})
+    if (at === 2) for (const _ of range(CALM_RATE.size)) void swarms.announce(HASH, peer(1), {})
     t.mock.timers.tick(MAX_WAIT_MS)
     await idle()
   }
