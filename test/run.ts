@@ -46,7 +46,11 @@ const jobs = orUsage(chooseJobs)
 if (flags.list) for (const { name, files = [name] } of jobs) console.log(files.join('\n'))
 if (flags.list || jobs.some(({ tier }) => tier)) console.log(forecast(jobs, timings))
 if (isChange && jobs.length === 0) console.log('The change affects no check.')
-if (flags.list || (isChange && jobs.length === 0)) process.exit(0)
+if (flags.list || (isChange && jobs.length === 0)) {
+  // An exit drops the output that a full pipe has yet to take.
+  await new Promise((resolve) => process.stdout.write('', resolve))
+  process.exit(0)
+}
 
 const logs = mkdtempSync(join(tmpdir(), 'halley-checks-'))
 // The launcher uses the same compile cache.

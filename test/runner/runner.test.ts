@@ -186,7 +186,7 @@ describe('the tiers', () => {
     const env = { ...process.env, GIT_DIR: join(folder, '.git'), GIT_WORK_TREE: folder }
     const tiersOf = async (...named: string[]) => {
       const words = ['test/run.ts', '--list', '--range', 'HEAD~1..HEAD', ...named]
-      const { out } = await new Program(process.execPath, words, { env }).result()
+      const out = await new Program(process.execPath, words, { env }).succeeds()
       return out.match(/^\w+(?= +\d+ test files)/gm)
     }
     assert.deepEqual(await tiersOf(), ['quick', 'long'])
