@@ -56,7 +56,7 @@ import { Roles } from './replica/roles.ts'
 import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
-import { Throttle } from './throttle.ts'
+import { RecentWait, Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
 export type BackgroundInput =
@@ -105,6 +105,7 @@ export class Background {
   readonly outages: Outages
   readonly senders: Senders
   readonly homeRanges: HomeRanges
+  readonly recentWait = new RecentWait()
   readonly #init: BackgroundInit & BackgroundParts
   readonly #serving: Serving
   readonly #exchanges: Exchanges
@@ -126,7 +127,7 @@ export class Background {
     const { graceMs } = options
     const prng = createPrng(`${self}/${init.boot}`)
     // A handover has a time limit, so it does not yield.
-    const waitMs = (): Millis => (this.#isVacating ? 0 : init.waitMs())
+    const waitMs = (): Millis => (this.#isVacating ? 0 : this.recentWait.longestMs(init.now()))
     const throttle = new Throttle({ ...init, waitMs, free: () => this.#advance() })
     const listings = new Listings(emit)
     const isVisitor = (): boolean => init.standings.isVisitor(self)

@@ -91,7 +91,7 @@ const BACKGROUND_TIMEOUT_FACTOR = 5
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
   /** The parts of this core that the request path (packages/dht/request-path/src/request) also uses. */
-  readonly shared: Pick<Parts, 'rpcs' | 'replica' | 'preferences' | 'isDown'>
+  readonly shared: Pick<Parts, 'rpcs' | 'replica' | 'preferences' | 'isDown' | 'waitMs'>
   readonly #options: ReplicationOptions
   readonly #emit: (effect: ReplicationEffect) => void
   readonly #down = new Set<NodeId>()
@@ -421,6 +421,7 @@ export class Replication {
   loadMeasured(waitMs: Millis, lostMs: Millis, now: Millis): void {
     this.#now = now
     this.#waitMs = waitMs
+    this.#background.recentWait.measured(waitMs, now)
     if (lostMs === 0) return
     this.shared.rpcs.lostTime(lostMs, this.#options.requestTimeoutMs)
     this.#background.lostTime(lostMs)

@@ -20,6 +20,41 @@ export function jittered(ms: Millis, prng: Prng): Millis {
   return Math.ceil(ms * (0.5 + prng.next()))
 }
 
+/** `RecentWait` remembers a wait for one to two such periods. */
+const PERIOD_MS = 1_000
+
+/**
+ * The longest time for which work has lately waited for the CPU. Even on a saturated node most waits are short, and background work would run at full
+ * speed between the long ones. Dynamo paces its own by the tail of the waits, too (section 6.5).
+ */
+export class RecentWait {
+  #latestMs: Millis = 0
+  /** The number of the current period. */
+  #period = 0
+  #longestMs: Millis = 0
+  #longestBeforeMs: Millis = 0
+
+  /** The wait has changed. It holds until the next call. */
+  measured(waitMs: Millis, now: Millis): void {
+    this.#advance(now)
+    this.#latestMs = waitMs
+    this.#longestMs = Math.max(this.#longestMs, waitMs)
+  }
+
+  longestMs(now: Millis): Millis {
+    this.#advance(now)
+    return Math.max(this.#longestMs, this.#longestBeforeMs)
+  }
+
+  #advance(now: Millis): void {
+    const period = Math.floor(now / PERIOD_MS)
+    if (period === this.#period) return
+    this.#longestBeforeMs = period === this.#period + 1 ? this.#longestMs : this.#latestMs
+    this.#longestMs = this.#latestMs
+    this.#period = period
+  }
+}
+
 export interface ThrottleInit {
   readonly options: Pick<ReplicationOptions, 'transfersAtOnce' | 'repairPercent'>
   /** The node's load: how long work waits for its CPU. */

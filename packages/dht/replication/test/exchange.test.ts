@@ -5,7 +5,7 @@ import { describe, it } from 'node:test'
 import { type Key, type Message, merge, type ObjectRecord } from '@halley/model'
 import fc from 'fast-check'
 import { record, show } from '../../model/test/words.ts'
-import { Homes } from './homes.ts'
+import { everything, Homes } from './homes.ts'
 
 const MINUTE = 60_000
 
@@ -59,6 +59,46 @@ describe('an exchange', () => {
     const { bytes } = homes.total
     // Five levels of 16 sums for each difference, and the bucket's listing.
     assert.ok(bytes < 5 * 5 * (16 * 12 + 64) + 10_000, `${bytes} bytes`)
+  })
+
+  /** B is a new home, and has begun to fetch 1,000 copies from A. */
+  function filling(): Homes {
+    const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 } })
+    for (let at = 0; at < 1_000; at++) homes.hold('A', `key ${at}`, record('{a1} a1=x'))
+    homes.start((name) => everything(name === 'B' ? ['A', 'B'] : ['A']))
+    homes.pass(MINUTE, () => homes.keys('B').length > 0)
+    return homes
+  }
+
+  it('stops when the two nodes no longer share its keys, and only then', () => {
+    const fetchedWith = (others: string[]): number => {
+      const homes = filling()
+      homes
+        .core('B')
+        .background(homes.now)
+        .rangesChanged(everything(['B', ...others]), homes.now)
+      homes.pass(240)
+      return homes.keys('B').length
+    }
+    assert.ok(fetchedWith([]) < 50)
+    assert.equal(fetchedWith(['A', 'C']), 1_000)
+  })
+
+  it('stays slow for a second or two after requests have had to wait', () => {
+    const homes = filling()
+    const core = homes.core('B')
+    const serveFor = (ms: number): void => {
+      for (let passed = 0; passed < ms; passed += 100) {
+        core.background(homes.now).requestBegan()
+        homes.pass(100)
+      }
+    }
+    core.loadMeasured(20, 0, homes.now)
+    core.loadMeasured(0, 0, homes.now)
+    serveFor(1_000)
+    assert.ok(homes.keys('B').length < 50)
+    serveFor(2_000)
+    assert.equal(homes.keys('B').length, 1_000)
   })
 
   it('fills a new home, page by page', () => {

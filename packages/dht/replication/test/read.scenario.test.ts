@@ -298,6 +298,25 @@ describe('serving other coordinators', () => {
     `)
   })
 
+  it('a home whose last answer was stale is not asked first', () => {
+    scenario(`
+      > read 1 k
+        load k
+        locate k
+      > loaded k {a1} a1=x
+      > located k ABC
+        to B: read 1 k
+        to C: read 2 k
+      > from C record 2 {a1} a1=x
+        reconciled 1: {a1} a1=x as 3.2.2
+      > from B record 1 {}
+        to B: write 3 k {a1} a1=x
+      > read 2 k narrow
+        load k
+        to C: read 4 k
+    `)
+  })
+
   it('the word of a node that is no home does not count', () => {
     scenario(`
       > read 1 k narrow told D {a1} a1=x

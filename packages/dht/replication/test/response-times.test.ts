@@ -22,7 +22,7 @@ describe('response times', () => {
   it('put a node last while its answer is overdue', () => {
     const times = new ResponseTimes()
     times.answered('B', 500)
-    times.overdue('A')
+    times.avoid('A')
     assert.deepEqual(times.ordered(['A', 'B'], 'S'), ['B', 'A'])
     times.answered('A', 20)
     assert.deepEqual(times.ordered(['A', 'B'], 'S'), ['A', 'B'])
@@ -31,7 +31,7 @@ describe('response times', () => {
   it("make no replica late for this node's own wait", () => {
     const hedging = new Hedging(10, () => 200)
     for (let count = 0; count < 16; count++) hedging.answered(30)
-    assert.equal(hedging.begin(), 230)
+    assert.equal(hedging.begin(), 260)
   })
 
   it('forget a slow answer slowly', () => {
@@ -53,12 +53,12 @@ const STEADY = Array.from({ length: 64 }, (_, at) => at + 1)
 describe('hedging', () => {
   it('has no percentile before the sixteenth answer', () => {
     assert.equal(hedgingAfter(STEADY.slice(0, 15)).begin(), undefined)
-    assert.equal(hedgingAfter(STEADY.slice(0, 16)).begin(), 16)
+    assert.equal(hedgingAfter(STEADY.slice(0, 16)).begin(), 32)
   })
 
-  it('uses the 95th percentile of the last 64 answers', () => {
-    assert.equal(hedgingAfter(STEADY).begin(), 61)
-    assert.equal(hedgingAfter([...STEADY, ...Array(64).fill(30)]).begin(), 30)
+  it('uses twice the 95th percentile of the last 64 answers', () => {
+    assert.equal(hedgingAfter(STEADY).begin(), 122)
+    assert.equal(hedgingAfter([...STEADY, ...Array(64).fill(30)]).begin(), 60)
   })
 
   it('never counts an answer as late within the least time', () => {

@@ -50,6 +50,15 @@ describe('a checked get', () => {
       `)
   })
 
+  it('avoids a second home whose answer is overdue', () => {
+    scenario(`${BEGIN}
+      > at 100
+      > request 6 get k
+        to D: read 3 k
+        to B: request 4 get k, checked
+    `)
+  })
+
   it('is answered by the coordinator alone if the handler does more than answer; such a key is not checked again', () => {
     scenario(`${BEGIN}
       > from B response 2 ok

@@ -174,7 +174,7 @@ export class Reads {
       // If this node itself was paused, the request has no time left for another replica.
       if (read.quorumRead?.phase !== 'reading' || now >= read.until) continue
       for (const [node, answer] of read.quorumRead.answers)
-        if (answer === undefined) this.#responseTimes.overdue(node)
+        if (answer === undefined) this.#responseTimes.avoid(node)
       if (!this.#hedging.hedge()) continue
       this.#init.counts.add('readsHedged')
       this.#ask(read, read.quorumRead.late())
@@ -281,7 +281,8 @@ export class Reads {
             if (isEarly) read.quorumRead?.early.add(node)
             const ms = now() - since
             this.#responseTimes.answered(node, ms)
-            this.#hedging.answered(ms)
+            // A slow node whose answers nobody waits for must not delay the hedges of other reads.
+            if (!read.isAnswered) this.#hedging.answered(ms)
             if (read.screening === undefined) return this.#answered(read, node, record, isFull)
             read.screening.answered({ node, record, isFull: isFull === true })
             this.#release(read)
@@ -423,6 +424,7 @@ export class Reads {
     for (const node of stale) {
       if (!homes.has(node)) continue
       counts.add('readRepairs')
+      this.#responseTimes.avoid(node)
       if (node === self) replica.write(key, { record }, IGNORED)
       else remote.write(node, { key, record }, Number.POSITIVE_INFINITY, IGNORED)
     }

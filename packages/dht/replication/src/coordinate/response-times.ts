@@ -14,8 +14,11 @@ export const DEFAULT_LATE_MS = 100
 const REQUESTS_PER_HEDGE = 20
 const HEDGE_BURST = 10
 
+/** At the percentile itself, ordinary answers would use up all hedges, and leave none for a node that is really slow. */
+const LATE_FACTOR = 2
+
 /**
- * When to hedge a request, that is, to ask a second node because the first is late: after the 95th percentile of recent answers
+ * When to hedge a request, that is, to ask a second node because the first is late: after twice the 95th percentile of recent answers
  * (Dean and Barroso, "The Tail at Scale", 2013). Under overload everything is late, and hedging must not add to the load. So the time
  * for which an answer may wait for this node's own CPU is added, and hedges are rate-limited.
  */
@@ -44,7 +47,8 @@ export class Hedging {
   /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
   begin(): Millis | undefined {
     this.#hedgeTokens = Math.min(HEDGE_BURST, this.#hedgeTokens + 1 / REQUESTS_PER_HEDGE)
-    return this.#p95 === undefined ? undefined : Math.max(this.#minMs, this.#p95) + this.#waitMs()
+    if (this.#p95 === undefined) return undefined
+    return Math.max(this.#minMs, LATE_FACTOR * this.#p95) + this.#waitMs()
   }
 
   /** Whether one more request may be hedged now. If so, the hedge is charged to the rate limit. */
@@ -69,16 +73,16 @@ const NODES_REMEMBERED = 1_024
  */
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)
-  readonly #overdue = new LruMap<NodeId, true>(NODES_REMEMBERED)
+  readonly #avoided = new LruMap<NodeId, true>(NODES_REMEMBERED)
 
-  /** An answer of the node is late. The node is asked last until it answers, so reads avoid a paused node long before it counts as down. */
-  overdue(node: NodeId): void {
-    this.#overdue.set(node, true)
+  /** The node is asked last until its next answer. So reads avoid a paused node long before it counts as down, and a new one while it lacks its copies. */
+  avoid(node: NodeId): void {
+    this.#avoided.set(node, true)
   }
 
   /** The node answered after `ms`, or timed out then. */
   answered(node: NodeId, ms: Millis): void {
-    this.#overdue.delete(node)
+    this.#avoided.delete(node)
     const known = this.#smoothed.get(node)
     this.#smoothed.set(node, known === undefined ? ms : known + LATEST_WEIGHT * (ms - known))
   }
@@ -94,7 +98,7 @@ export class ResponseTimes {
 
   // A higher rank means about twice the response time.
   #rank(node: NodeId): number {
-    if (this.#overdue.peek(node)) return Number.MAX_SAFE_INTEGER
+    if (this.#avoided.peek(node)) return Number.MAX_SAFE_INTEGER
     const ms = this.#smoothed.get(node) ?? 0
     return Math.floor(Math.log2(NOISE_MS + ms))
   }

@@ -64,6 +64,11 @@ export class ExchangeQueue {
     this.#setRound(plans)
   }
 
+  /** Whether the plan belongs to this round. */
+  includes(plan: ExchangePlan): boolean {
+    return this.#round.has(nameOf(plan))
+  }
+
   /** The rest of the round becomes urgent. */
   makeAllUrgent(): void {
     this.makeUrgent(this.#plans.splice(0))

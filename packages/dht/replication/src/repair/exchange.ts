@@ -70,7 +70,7 @@ const MAX_RPCS = 4_096
 const MAX_KEYS = 16_384
 
 export class Exchange {
-  readonly #plan: ExchangePlan
+  readonly plan: ExchangePlan
   readonly #init: ExchangeInit
   /** Regions whose sums are still to be compared. It is a stack, so the descent is depth first. */
   readonly #toCompare: Region[]
@@ -85,10 +85,11 @@ export class Exchange {
   #differing = 0
   #learned = 0
   #hasFailed = false
+  #isCancelled = false
   #isOver = false
 
   constructor(plan: ExchangePlan, init: ExchangeInit) {
-    this.#plan = plan
+    this.plan = plan
     this.#init = init
     this.#toCompare = [...plan.regions].reverse()
   }
@@ -97,7 +98,13 @@ export class Exchange {
   advance(): void {
     while (!this.#isOver && this.#hasWork && this.#init.throttle.begin()) this.#work()
     const isIdle = !this.#isRpcPending && this.#transferring === 0
-    if (!this.#isOver && isIdle && (this.#hasFailed || !this.#hasWork)) this.#end()
+    if (!this.#isOver && isIdle && !this.#hasWork) this.#end()
+  }
+
+  /** Starts no further work. The exchange ends as soon as nothing is in flight. */
+  cancel(): void {
+    this.#isCancelled = true
+    this.advance()
   }
 
   get #isAtLimit(): boolean {
@@ -105,7 +112,7 @@ export class Exchange {
   }
 
   get #hasWork(): boolean {
-    if (this.#hasFailed) return false
+    if (this.#hasFailed || this.#isCancelled) return false
     if (this.#toTransfer.length > 0) return true
     if (this.#isRpcPending || this.#isAtLimit) return false
     return this.#nextPage !== undefined || this.#toList.length > 0 || this.#toCompare.length > 0
@@ -124,7 +131,7 @@ export class Exchange {
 
   #compare(regions: readonly Region[]): void {
     this.#beginRpc()
-    const { peer, n } = this.#plan
+    const { peer, n } = this.plan
     this.#init.counts.add('sumsCompared', regions.length)
     compareSums(this.#init, peer, { n, regions }, (parts) => {
       this.#isRpcPending = false
@@ -147,7 +154,7 @@ export class Exchange {
       return
     }
     for (const [at, part] of parts.entries()) {
-      const here = this.#init.trees.tree(this.#plan.n).sum(part)
+      const here = this.#init.trees.tree(this.plan.n).sum(part)
       const there = theirs[at] as Sum
       if (sameSum(here, there)) continue
       const isSmall =
@@ -160,7 +167,7 @@ export class Exchange {
   #list(regions: readonly Region[], after?: Key): void {
     this.#beginRpc()
     this.#nextPage = undefined
-    const { peer, n } = this.#plan
+    const { peer, n } = this.plan
     const listing: Listing = { n, regions, max: LISTED_KEYS, ...defined({ after }) }
     listKeys(this.#init, peer, listing, (there) => {
       if (there === undefined) return this.#listed(regions, undefined)
@@ -190,7 +197,7 @@ export class Exchange {
       this.#transferring--
       this.#init.counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
       if (outcome === 'learned') this.#learned++
-      if (outcome === 'failed' && this.#init.isDown(this.#plan.peer)) this.#hasFailed = true
+      if (outcome === 'failed' && this.#init.isDown(this.plan.peer)) this.#hasFailed = true
       this.#done()
     })
   }

@@ -62,6 +62,8 @@ export class Exchanges {
     this.#unskippedRanges = all
     this.#cachedPlans = undefined
     this.#queue.replan(this.#plans())
+    // A stand-in whose home is back would otherwise fetch all remaining copies, only to drop them again.
+    if (this.#current !== undefined && !this.#queue.includes(this.#current.plan)) this.#current.cancel()
     this.#schedule()
   }
 
@@ -250,8 +252,11 @@ export class Exchanges {
     this.#current = undefined
     if (end.hasFailed) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
-    this.#queue.ended(plan, end, this.#init.now())
-    if (end.hasMore && end.learned > 0) this.#queue.makeUrgent([plan])
+    // An exchange that was cancelled says nothing about its peer.
+    if (this.#queue.includes(plan)) {
+      this.#queue.ended(plan, end, this.#init.now())
+      if (end.hasMore && end.learned > 0) this.#queue.makeUrgent([plan])
+    }
     this.#schedule()
   }
 }

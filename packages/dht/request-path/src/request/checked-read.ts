@@ -26,6 +26,7 @@ export interface CheckedReadsInit {
 
 /** The two answers that a checked get waits for. */
 export interface Check {
+  readonly secondHome: NodeId
   /** The second home's copy. Null if it did not arrive in time, or the home is full and may have missed a write. */
   copy?: ObjectRecord | null
   /** What the coordinator answered from its own copy. */
@@ -39,7 +40,7 @@ export class CheckedReads {
 
   constructor(init: CheckedReadsInit) {
     this.#init = init
-    this.#hedging = new Hedging(init.options.hedgeLeastMs)
+    this.#hedging = new Hedging(init.options.hedgeLeastMs, init.replication.shared.waitMs)
   }
 
   fastest(homes: readonly NodeId[]): NodeId | undefined {
@@ -47,15 +48,16 @@ export class CheckedReads {
   }
 
   /** Reads the second home's copy into `check`, and then calls `done`. Returns after how many milliseconds that home is late. */
-  read(check: Check, home: NodeId, key: Key, done: () => void): Millis {
+  read(check: Check, key: Key, done: () => void): Millis {
     const { replication, options, now } = this.#init
+    const home = check.secondHome
     const since = now()
     const end = (answer?: Message): void => {
       const copy = answer?.type === 'record' && !answer.full ? answer.record : null
       const ms = now() - since
       this.#responseTimes.answered(home, ms)
-      if (copy !== null) this.#hedging.answered(ms)
       if (check.copy !== undefined) return
+      if (copy !== null) this.#hedging.answered(ms)
       check.copy = copy
       done()
     }
@@ -65,7 +67,9 @@ export class CheckedReads {
 
   /** The second home is late. Returns whether the get continues without it. Under overload it keeps waiting, because all homes are late. */
   giveUp(check: Check): boolean {
-    if (check.copy !== undefined || !this.#hedging.hedge()) return false
+    if (check.copy !== undefined) return false
+    this.#responseTimes.avoid(check.secondHome)
+    if (!this.#hedging.hedge()) return false
     check.copy = null
     return true
   }

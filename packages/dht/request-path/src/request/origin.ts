@@ -331,9 +331,9 @@ export class Origin {
   // ── asking, for a checked get ──
 
   #readSecondHome(route: Route, home: NodeId): void {
-    const check: Check = {}
+    const check: Check = { secondHome: home }
     route.check = check
-    const lateMs = this.#checks.read(check, home, route.request.key, () => {
+    const lateMs = this.#checks.read(check, route.request.key, () => {
       cancel()
       this.#compare(route, check)
     })
