@@ -173,6 +173,16 @@ test('puts get the same answer if they are pipelined, or if their body is late',
   assert.deepEqual(node.asked, Array(4).fill(node.asked[0]))
 })
 
+test('each put of a connection has its own query', async (t) => {
+  const { node, put, answers, socket } = await afterPut(t)
+  const set = put.replace('/k ', '/k?set=true ')
+  socket.write(set + set + put + put)
+  await until(() => answers().length === 5)
+  const [asPut, asSet] = node.asked
+  assert.notDeepEqual(asSet, asPut)
+  assert.deepEqual(node.asked, [asPut, asSet, asSet, asPut, asPut])
+})
+
 test('the fast path drops a put whose client is gone', async (t) => {
   const { node, put, socket, closed } = await afterPut(t)
   socket.end(put)

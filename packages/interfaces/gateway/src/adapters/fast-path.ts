@@ -2,7 +2,7 @@
 // which saves about a tenth of the CPU time of a call (`npm run bench -- compare`).
 //
 // The first request for a route on a connection goes through fastify, and is remembered as a template. A later one takes the fast path if its
-// path is simple and it has the template's headers, so that they need not be checked again. It runs the same route, and sends the same answer.
+// path is simple and it has the template's headers and query, so that they need not be checked again. It runs the same route, and sends the same answer.
 import type { IncomingHttpHeaders, IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
@@ -11,7 +11,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
-import type { Answer, Route } from '../call.ts'
+import { type Answer, type Route, splitUrl } from '../call.ts'
 import { afterDisconnects, isGone } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -31,6 +31,7 @@ interface FastRoute {
 /** The last simple request for a route that fastify served on a connection. */
 interface Template {
   readonly route: Route
+  readonly query: string
   /** Names and values, alternating, as they arrived. */
   readonly rawHeaders: readonly string[]
   readonly headers: IncomingHttpHeaders
@@ -42,6 +43,9 @@ interface Template {
 
 /** A parameter that needs no decoding. */
 const SIMPLE_PARAM = '([\\w.~-]{1,500})'
+
+/** An optional query such as `?set=true`. */
+const SIMPLE_QUERY = '(?:\\?[\\w=&]{1,100})?'
 
 /** A request with one of these headers never takes the fast path: they change how the body arrives, or the form of the answer. */
 const SPECIAL_HEADERS = [REQUEST_ID_HEADER, 'if-none-match', 'transfer-encoding', 'expect']
@@ -96,7 +100,9 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
 }
 
 function toFastRoute(route: Route): FastRoute {
-  const pattern = new RegExp(`^${route.path.replace(/:\w+/g, () => SIMPLE_PARAM)}$`)
+  const path = route.path.replace(/:\w+/g, () => SIMPLE_PARAM)
+  // The query of a get or a call may ask for a long poll, which has to end when its token does.
+  const pattern = new RegExp(`^${path}${route.method === 'PUT' ? SIMPLE_QUERY : ''}$`)
   return { route, pattern, templates: new WeakMap() }
 }
 
@@ -114,11 +120,16 @@ function toTemplate(
   const credential = Credential.from(headers, tokens)
   const address = clientAddress(request.ip)
   const { source } = connections.of(request.socket)
-  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source }
+  const { query } = splitUrl(request.url)
+  return { route, query, rawHeaders: raw.rawHeaders, headers, credential, address, source }
 }
 
-function fits({ rawHeaders: known }: Template, { rawHeaders, headers }: IncomingMessage): boolean {
+function fits(
+  { query, rawHeaders: known }: Template,
+  { url = '', rawHeaders, headers }: IncomingMessage
+): boolean {
   return (
+    query === splitUrl(url).query &&
     known.length === rawHeaders.length &&
     known.every(
       (text, at) => text === rawHeaders[at] || (at % 2 === 1 && VARYING_HEADER.test(known[at - 1]!))
@@ -127,9 +138,13 @@ function fits({ rawHeaders: known }: Template, { rawHeaders, headers }: Incoming
   )
 }
 
-function isAdmitted(endpoint: Endpoint, { route, credential }: Template, params: readonly string[]): boolean {
+function isAdmitted(
+  endpoint: Endpoint,
+  { route, query, credential }: Template,
+  params: readonly string[]
+): boolean {
   try {
-    admit(endpoint, needOf(route.about, '', params), credential)
+    admit(endpoint, needOf(route.about, query, params), credential)
     return true
   } catch {
     // The request now goes to fastify, where it is refused again and gets its error.
@@ -144,7 +159,7 @@ async function serve(
   response: ServerResponse
 ): Promise<void> {
   const { connections, metrics, nextId, failed } = endpoint
-  const { route, headers, address, credential } = template
+  const { route, query, headers, address, credential } = template
   const { req: request } = response
   const { socket } = request
   const { method, about } = route
@@ -159,7 +174,7 @@ async function serve(
         method,
         about,
         params,
-        query: '',
+        query,
         headers: request.headers,
         body,
         address,
