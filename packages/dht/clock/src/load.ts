@@ -26,6 +26,7 @@ export class LoadMeter {
   #dueAt = 0
   #lastSampleMs = 0
   #refusedAt = Number.NEGATIVE_INFINITY
+  #resumedAt = Number.NEGATIVE_INFINITY
 
   /** @param onRefusal counts a call of `refused` */
   constructor(onRefusal = (): void => {}) {
@@ -48,6 +49,11 @@ export class LoadMeter {
   /** The time since work was last refused for lack of CPU. */
   get sinceRefusalMs(): number {
     return steadyMs() - this.#refusedAt
+  }
+
+  /** The time since the event loop was last blocked for over a second. */
+  get sincePauseMs(): number {
+    return this.unreadMs > LONGEST_SAMPLE_MS ? 0 : steadyMs() - this.#resumedAt
   }
 
   refused(): void {
@@ -90,6 +96,7 @@ export class LoadMeter {
   readonly #sample = (): void => {
     const lateMs = Math.max(0, steadyMs() - this.#dueAt)
     this.#lastSampleMs = lateMs
+    if (lateMs > LONGEST_SAMPLE_MS) this.#resumedAt = steadyMs()
     this.lagMs += LATEST_WEIGHT * (Math.min(lateMs, LONGEST_SAMPLE_MS) - this.lagMs)
     this.#state = this.#hasWorked || this.lagMs > SAMPLE_MS.working ? 'working' : 'resting'
     this.#hasWorked = false

@@ -49,3 +49,15 @@ test('the wait in a queue counts while the queue is included', (t) => {
   remove()
   assert.equal(meter.waitMs, 0)
 })
+
+test('the meter remembers when a pause of over a second ended', (t) => {
+  const { meter, pass } = stalled(t, 700)
+  meter.catchUp()
+  assert.equal(meter.sincePauseMs, Number.POSITIVE_INFINITY)
+  pass(8_000)
+  assert.equal(meter.sincePauseMs, 0)
+  meter.catchUp()
+  pass(200)
+  meter.catchUp()
+  assert.equal(Math.round(meter.sincePauseMs), 200)
+})

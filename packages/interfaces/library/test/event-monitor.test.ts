@@ -110,6 +110,17 @@ test('timeouts alone are not blamed on missing nodes', () => {
   assert.match(messageFor({ requestsTimedOut: 3, readQuorumsUnmet: 1 }), /too few nodes answer/)
 })
 
+test('failures right after a pause of this node are not blamed on peers that are up', () => {
+  const remedyFor = (snapshot: Partial<Snapshot>) => {
+    const watched = new Watched()
+    watched.see({ counters: { readQuorumsUnmet: 1 }, ...snapshot })
+    return watched.logged[0]?.remedy ?? ''
+  }
+  assert.match(remedyFor({ sincePauseMs: 500 }), /itself was paused/)
+  assert.match(remedyFor({ sincePauseMs: 60_000 }), /which nodes are down/)
+  assert.match(remedyFor({ sincePauseMs: 500, peers: [] }), /which nodes are down/)
+})
+
 test('requests that miss their quorums are logged, and at the end their number', () => {
   const watched = new Watched()
   const alone = [GONE, GONE].map((gone, at) => ({ id: 'bc'[at]!, ...gone }))

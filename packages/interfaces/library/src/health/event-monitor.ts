@@ -55,6 +55,12 @@ const TOO_SLOW = {
     'The warnings about single requests name their keys; "halley status" shows whether nodes are down or slow'
 }
 
+const OWN_PAUSE =
+  'This node itself was paused. Look for swapping, a suspended machine, or code that blocks its event loop'
+
+/** Requests that were in flight during a pause fail within this time of its end. */
+const AFTER_PAUSE_MS = 3_000
+
 const FAILED_REQUESTS = [...MISSED_QUORUMS, 'requestsTimedOut', 'orderedRefusals'] as const
 const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
@@ -194,11 +200,14 @@ export class EventMonitor {
     const lacksNodes = missing !== undefined || this.#growth(MISSED_QUORUMS, snapshot) > 0
     // Without a quorum, a pause in the failures means only that no client has asked.
     const isStillFailing = missing !== undefined && this.#conditions.get('unserved')?.isReported === true
+    const { sincePauseMs = Number.POSITIVE_INFINITY } = snapshot
+    const isOwnFault = missing === undefined && sincePauseMs < AFTER_PAUSE_MS
     const found: LoggedFinding = {
       kind: 'requests-fail',
       level: 'error',
       nodes: [],
       ...(lacksNodes ? TOO_FEW_NODES : TOO_SLOW),
+      ...(isOwnFault && { remedy: OWN_PAUSE }),
       ...defined({ remedy: adviceOnDisks(snapshot) }),
       details: { failed },
       repeats: ['quorums-lost', 'quorums-unmet', 'groups-lost']

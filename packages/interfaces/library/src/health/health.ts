@@ -392,6 +392,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       lacksDescriptors: monitored.lacksDescriptors?.(),
       waitMs: monitored.load?.waitMs,
       sinceRefusalMs: monitored.load?.sinceRefusalMs,
+      sincePauseMs: monitored.load?.sincePauseMs,
       isRing: node.membership !== undefined,
       isLeaving: node.membership?.leaving !== undefined,
       isStrict,

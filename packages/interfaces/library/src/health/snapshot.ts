@@ -27,6 +27,8 @@ export interface Snapshot {
   /** How long work waits for the CPU, and the time since a request was last refused because of that. */
   readonly waitMs?: Millis | undefined
   readonly sinceRefusalMs?: Millis | undefined
+  /** The time since this process was last paused or blocked. */
+  readonly sincePauseMs?: Millis | undefined
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   /** The wall clock. Default: the machine's. */
