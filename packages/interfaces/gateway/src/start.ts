@@ -30,9 +30,10 @@ import { VISIT_METRICS, Visits } from './admission/visits.ts'
 import { type Answer, splitUrl } from './call.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
+import { type Address, Listener } from './connections/listener.ts'
 import { serveInOrder } from './connections/pipelining.ts'
 import { CONNECTION_METRICS } from './connections/request-limits.ts'
-import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
+import { answerClientErrors, createServer } from './connections/server.ts'
 import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { checkOptions } from './mistakes.ts'
@@ -138,11 +139,12 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
 
   const connected: Connections[] = []
   const sockets: Sockets[] = []
+  const listeners: Listener[] = []
   const close = async () => {
     isStopping = true
     for (const each of sockets) each.finish()
     watches.abort()
-    await Promise.all(apps.map((app) => app.close()))
+    await Promise.all(listeners.map((listener) => listener.close()))
     for (const end of meterings) end()
     if (load !== meterOf(node)) load.stop()
   }
@@ -179,7 +181,6 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   // `isPublic`: operators have to use the `admin` address instead.
   const createApi = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const { app, connections } = createApp(counts, tokens !== undefined)
-    overload.acceptQueue.watch(app.server)
     const endpoint: Endpoint = {
       isStopping: () => isStopping,
       checkPage: pageChecker({
@@ -209,6 +210,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const adminApp = admin && createApi(admin.host, { ...http }, false)
   const pageApp = page && createPage()
   const apps = [main, adminApp, pageApp].filter((app) => app !== undefined)
+  const listen = (app: FastifyInstance, address: Address) => {
+    const listener = new Listener(app, app === pageApp ? undefined : overload.acceptQueue)
+    listeners.push(listener)
+    return listener.listen(address)
+  }
   try {
     if (adminApp) await listen(adminApp, admin)
     await listen(main, options)

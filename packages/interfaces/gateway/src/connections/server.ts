@@ -1,25 +1,16 @@
 // Creates the HTTP or HTTPS server with its limits. It also answers input that never becomes a request: bytes that are not HTTP, oversized
 // headers, and requests that do not arrive in time.
-import { lookup } from 'node:dns/promises'
 import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
-import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import { addressIn, type IsProxy } from '@halley/network/ip'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { errorAnswer } from '../errors/error-answers.ts'
-import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
 import { afterAnswers } from './pipelining.ts'
 import { Upgradable } from './upgrades.ts'
-
-export interface Address {
-  /** Name or IP address to listen on. */
-  readonly host: string
-  /** TCP port; 0 picks a free one. */
-  readonly port: number
-}
 
 /** A server without routes. With a certificate, it serves HTTPS. */
 export function createServer(
@@ -58,32 +49,6 @@ export function createServer(
     // See `answerClientErrors`.
     clientErrorHandler: () => {}
   })
-}
-
-/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED */
-export async function listen(app: FastifyInstance, { host, port }: Address): Promise<void> {
-  try {
-    // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
-    const [first, ...others] = host === 'localhost' ? await lookup(host, { all: true }) : []
-    await app.listen({ host: first?.address ?? host, port })
-    await Promise.all(others.map(({ address }) => listenAlso(app, address)))
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    const address = `${host}:${port}`
-    if (code === 'EADDRINUSE') {
-      throw new GatewayError('PORT_IN_USE', `the HTTP address ${address} is in use`, { address }, error)
-    }
-    const why = code === 'EACCES' ? 'no permission' : (error as Error).message
-    throw new GatewayError('LISTEN_FAILED', `cannot serve HTTP on ${address}: ${why}`, { address }, error)
-  }
-}
-
-/** Passes connections from a second address to the server. A failure is ignored: `localhost` may resolve to ::1 without IPv6. */
-function listenAlso({ server }: FastifyInstance, host: string): Promise<void> {
-  const { port } = server.address() as AddressInfo
-  const listener = createListener({ noDelay: true }, (socket) => server.emit('connection', socket))
-  server.once('close', () => listener.close())
-  return new Promise((resolve) => listener.on('error', () => resolve()).listen({ host, port }, resolve))
 }
 
 /** Ends connections that fail before they yield a request. If the client can still read, it is told why. */

@@ -1,0 +1,115 @@
+// Listens at the address of one HTTP server.
+//
+// In each round of the event loop, Node.js accepts only one connection of a listening socket (libuv/libuv#3696). The rounds of a busy node are long, so
+// in a surge clients would time out in the kernel's queue, where they can be neither served nor refused. Once connections have had to wait, the listener
+// therefore opens more sockets at the same address, among which Linux spreads new connections (SO_REUSEPORT). They stay open, because closing one would
+// reset the connections in its queue.
+import cluster from 'node:cluster'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
+import type { FastifyInstance } from 'fastify'
+import { hasDescriptorsFor } from 'halley'
+import { GatewayError } from '../errors/errors.ts'
+import type { AcceptQueue } from './accept-queue.ts'
+
+export interface Address {
+  /** Name or IP address to listen on. */
+  readonly host: string
+  /** TCP port; 0 picks a free one. */
+  readonly port: number
+}
+
+/** The workers of `node:cluster` get their connections from the primary process. */
+const HAS_REUSE_PORT = process.platform === 'linux' && cluster.isPrimary
+
+/** More sockets are opened once a connection has waited this long. */
+const LATE_MS = 100
+const MORE_SOCKETS = 15
+/** The queue of each further socket. Together they hold about as many connections as the first one, so a burst needs no more of the clients' slots. */
+const BACKLOG = 40
+
+export class Listener {
+  readonly #app: FastifyInstance
+  /** The sockets besides the server's own. */
+  readonly #others: Server[] = []
+  readonly #fromOthers = new WeakSet<Socket>()
+  /** Whether more sockets can be opened at the server's address, and have not been yet. */
+  #canSpread: boolean
+
+  /** @param queue observes the wait of connections. Without it, one socket serves each address. */
+  constructor(app: FastifyInstance, queue?: AcceptQueue) {
+    this.#app = app
+    this.#canSpread = queue !== undefined && HAS_REUSE_PORT
+    if (queue !== undefined) app.server.on('connection', (socket) => this.#count(socket, queue))
+  }
+
+  /** @throws GatewayError PORT_IN_USE, LISTEN_FAILED */
+  async listen(address: Address): Promise<void> {
+    try {
+      await this.#app.ready()
+      // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
+      const [first, ...others] = address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
+      const own = { host: first?.address ?? address.host, port: address.port }
+      await this.#app.listen(this.#canSpread ? { ...(await checkFree(own)), reusePort: true } : own)
+      // A failure is ignored: `localhost` may resolve to ::1 without IPv6.
+      await Promise.allSettled(others.map(({ address: host }) => once(this.#open({ host }), 'listening')))
+    } catch (error) {
+      throw listenError(error as Error, address)
+    }
+  }
+
+  /** Stops accepting connections, and resolves when all have ended. */
+  async close(): Promise<void> {
+    this.#canSpread = false
+    const closed = this.#others.map((other) => new Promise((resolve) => other.close(resolve)))
+    await Promise.all([this.#app.close(), ...closed])
+  }
+
+  // The kernel spreads connections evenly, so the wait at the first socket stands for all.
+  #count(socket: Socket, queue: AcceptQueue): void {
+    if (this.#fromOthers.has(socket)) queue.countElsewhere()
+    else queue.count()
+    if (this.#canSpread && queue.waitMs >= LATE_MS && hasDescriptorsFor('client')) this.#spread()
+  }
+
+  #spread(): void {
+    this.#canSpread = false
+    const { address: host } = this.#app.server.address() as AddressInfo
+    for (let count = 0; count < MORE_SOCKETS; count++) this.#open({ host, reusePort: true, backlog: BACKLOG })
+  }
+
+  /** Opens another socket with the server's port, and passes its connections to the server. */
+  #open(options: ListenOptions): Server {
+    const { server } = this.#app
+    const { port } = server.address() as AddressInfo
+    // These are the options with which Node.js creates its HTTP and HTTPS servers.
+    const other = createServer({ noDelay: true, allowHalfOpen: !(server instanceof TlsServer) }, (socket) => {
+      if (options.reusePort) this.#fromOthers.add(socket)
+      server.emit('connection', socket)
+    })
+    this.#others.push(other)
+    other.on('error', (error) => {
+      if (other.listening || options.reusePort) server.emit('error', error)
+    })
+    return other.listen({ ...options, port })
+  }
+}
+
+/** With SO_REUSEPORT, a second node would share the port of the first without an error. So the address is first bound without it, for an instant. */
+async function checkFree(address: Address): Promise<Address> {
+  const probe = createServer().listen(address)
+  await once(probe, 'listening')
+  const { address: host, port } = probe.address() as AddressInfo
+  probe.close()
+  return { host, port }
+}
+
+function listenError(error: NodeJS.ErrnoException, { host, port }: Address): GatewayError {
+  const address = `${host}:${port}`
+  if (error.code === 'EADDRINUSE')
+    return new GatewayError('PORT_IN_USE', `the HTTP address ${address} is in use`, { address }, error)
+  const why = error.code === 'EACCES' ? 'no permission' : error.message
+  return new GatewayError('LISTEN_FAILED', `cannot serve HTTP on ${address}: ${why}`, { address }, error)
+}
