@@ -9,6 +9,14 @@ const FULL_ROUND = { connections: 1, packets: 32 }
 /** The default `backlog` of `server.listen`, and the one more that Linux allows. */
 const BURST = 512
 
+/** The consecutive rounds in which one socket has been full. */
+interface Run {
+  /** When its first entry may have arrived. Undefined until a round is full. */
+  since: number | undefined
+  readonly acceptedBefore: number
+  inThisRound: number
+}
+
 export class KernelQueue {
   /** Connections or packets so far. */
   accepted = 0
@@ -16,11 +24,8 @@ export class KernelQueue {
   fullRounds = 0
   readonly #load: LoadMeter | undefined
   readonly #fullRound: number
-  /** When the first entry of the current run may have arrived. Undefined while the queue is empty. */
-  #since: number | undefined
-  #isWatching = false
-  #acceptedBeforeRun = 0
-  #acceptedByLastRound = 0
+  /** By socket, the oldest first. */
+  readonly #runs = new Map<unknown, Run>()
 
   constructor(load: LoadMeter | undefined, of: keyof typeof FULL_ROUND = 'connections') {
     this.#load = load
@@ -29,53 +34,51 @@ export class KernelQueue {
 
   /** How long the next entry has waited at most. */
   get waitMs(): number {
-    return this.#since === undefined ? 0 : steadyMs() - this.#since
+    const since = this.#oldestRun?.since
+    return since === undefined ? 0 : steadyMs() - since
   }
 
-  /** Connections or packets of the current run. */
-  get acceptedInRun(): number {
-    return this.accepted - this.#acceptedBeforeRun
-  }
-
-  /** Whether the kernel may have held all connections of the current run from its start. */
+  /** Whether the kernel may have held all connections of the oldest run from its start. */
   get mayBeBurst(): boolean {
-    return this.acceptedInRun <= BURST
+    return this.#acceptedInRun <= BURST
   }
 
   watch(server: { on(event: 'connection', listener: () => void): unknown }): void {
-    server.on('connection', () => this.count())
+    server.on('connection', () => this.count(server))
   }
 
-  /** Counts a connection or a packet that the kernel has handed over. */
-  count(): void {
-    if (!this.#isWatching) {
-      this.#isWatching = true
-      this.#acceptedBeforeRun = this.accepted
-      setImmediate(this.#endRound)
-    }
+  /** Counts a connection or a packet that the kernel has handed over. @param socket the one that has received it, if there are several */
+  count(socket?: object): void {
+    if (this.#runs.size === 0) setImmediate(this.#endRound)
+    const run = this.#runs.get(socket) ?? { since: undefined, acceptedBefore: this.accepted, inThisRound: 0 }
+    this.#runs.set(socket, run)
     this.accepted++
-    if (this.#isRoundFull) this.#since ??= steadyMs() - (this.#load?.unreadMs ?? 0)
+    run.inThisRound++
+    if (run.inThisRound >= this.#fullRound) run.since ??= steadyMs() - (this.#load?.unreadMs ?? 0)
   }
 
   /** The kernel has discarded all that waited. */
   emptied(): void {
-    this.#since = steadyMs()
+    for (const run of this.#runs.values()) run.since = steadyMs()
   }
 
-  get #isRoundFull(): boolean {
-    return this.accepted - this.#acceptedByLastRound >= this.#fullRound
+  get #oldestRun(): Run | undefined {
+    return this.#runs.values().next().value
+  }
+
+  get #acceptedInRun(): number {
+    return this.accepted - (this.#oldestRun?.acceptedBefore ?? this.accepted)
   }
 
   readonly #endRound = (): void => {
-    if (this.#isRoundFull) {
-      this.fullRounds++
-      // A lone connection fills a round too, and should not wake the meter of an idle node.
-      if (this.acceptedInRun > 1) this.#load?.wake()
-      setImmediate(this.#endRound)
-    } else {
-      this.#isWatching = false
-      this.#since = undefined
+    for (const [socket, run] of this.#runs) {
+      if (run.inThisRound < this.#fullRound) this.#runs.delete(socket)
+      run.inThisRound = 0
     }
-    this.#acceptedByLastRound = this.accepted
+    if (this.#runs.size === 0) return
+    this.fullRounds++
+    // A lone connection fills a round too, and should not wake the meter of an idle node.
+    if (this.#acceptedInRun > 1) this.#load?.wake()
+    setImmediate(this.#endRound)
   }
 }

@@ -37,7 +37,7 @@ function messagesOf(request: Request, origin: NodeId, isRepeated: boolean): numb
     })
   })
   cluster.put('A', 'value', 0)
-  cluster.put('A', 'object', {}, { code: sourceOf('get', 'update') })
+  cluster.put('A', 'object', {}, { code: sourceOf('get') })
   if (isRepeated) request(cluster, origin)
   cluster.settle()
   cluster.traffic.length = 0

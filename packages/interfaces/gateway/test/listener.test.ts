@@ -25,7 +25,7 @@ async function afterStall(t: TestContext) {
 describe('a gateway that has been late to accept', { skip: process.platform !== 'linux' }, () => {
   it('listens with more sockets, and still shares its port with no other gateway', async (t) => {
     const { port } = await afterStall(t)
-    await eventually(() => assert.equal(socketsAt(port), 16))
+    await eventually(async () => assert.equal(socketsAt(port), 16))
     await assert.rejects(served(t, {}, { port }), { code: 'PORT_IN_USE' })
   })
 

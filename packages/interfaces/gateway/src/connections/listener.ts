@@ -9,10 +9,10 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
+import type { KernelQueue } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
 import { hasDescriptorsFor } from 'halley'
 import { GatewayError } from '../errors/errors.ts'
-import type { AcceptQueue } from './accept-queue.ts'
 
 export interface Address {
   /** Name or IP address to listen on. */
@@ -34,12 +34,12 @@ export class Listener {
   readonly #app: FastifyInstance
   /** The sockets besides the server's own. */
   readonly #others: Server[] = []
-  readonly #fromOthers = new WeakSet<Socket>()
+  readonly #acceptedBy = new WeakMap<Socket, Server>()
   /** Whether more sockets can be opened at the server's address, and have not been yet. */
   #canSpread: boolean
 
   /** @param queue observes the wait of connections. Without it, one socket serves each address. */
-  constructor(app: FastifyInstance, queue?: AcceptQueue) {
+  constructor(app: FastifyInstance, queue?: KernelQueue) {
     this.#app = app
     this.#canSpread = queue !== undefined && HAS_REUSE_PORT
     if (queue !== undefined) app.server.on('connection', (socket) => this.#count(socket, queue))
@@ -52,7 +52,8 @@ export class Listener {
       // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
       const [first, ...others] = address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
       const own = { host: first?.address ?? address.host, port: address.port }
-      await this.#app.listen(this.#canSpread ? { ...(await checkFree(own)), reusePort: true } : own)
+      const options = this.#canSpread ? { ...(await checkFree(own)), reusePort: true } : own
+      await this.#app.listen(options)
       // A failure is ignored: `localhost` may resolve to ::1 without IPv6.
       await Promise.allSettled(others.map(({ address: host }) => once(this.#open({ host }), 'listening')))
     } catch (error) {
@@ -67,10 +68,8 @@ export class Listener {
     await Promise.all([this.#app.close(), ...closed])
   }
 
-  // The kernel spreads connections evenly, so the wait at the first socket stands for all.
-  #count(socket: Socket, queue: AcceptQueue): void {
-    if (this.#fromOthers.has(socket)) queue.countElsewhere()
-    else queue.count()
+  #count(socket: Socket, queue: KernelQueue): void {
+    queue.count(this.#acceptedBy.get(socket) ?? this.#app.server)
     if (this.#canSpread && queue.waitMs >= LATE_MS && hasDescriptorsFor('client')) this.#spread()
   }
 
@@ -86,10 +85,11 @@ export class Listener {
     const { port } = server.address() as AddressInfo
     // These are the options with which Node.js creates its HTTP and HTTPS servers.
     const other = createServer({ noDelay: true, allowHalfOpen: !(server instanceof TlsServer) }, (socket) => {
-      if (options.reusePort) this.#fromOthers.add(socket)
+      this.#acceptedBy.set(socket, other)
       server.emit('connection', socket)
     })
     this.#others.push(other)
+    // The server's errors are logged, which a missing address family does not deserve.
     other.on('error', (error) => {
       if (other.listening || options.reusePort) server.emit('error', error)
     })

@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as endOfRound } from 'node:timers/promises'
+import { KernelQueue } from '../src/kernel-queue.ts'
+
+test('connections have waited only as long as one socket has had one in every round', async (t) => {
+  let now = 0
+  t.mock.method(performance, 'now', () => now)
+  const waitAfter = async (sockets: object[]): Promise<number> => {
+    const queue = new KernelQueue(undefined)
+    for (const socket of sockets) {
+      queue.count(socket)
+      now += 10
+      await endOfRound()
+    }
+    return Math.round(queue.waitMs)
+  }
+  const first = {}
+  const second = {}
+  assert.equal(await waitAfter([first, first, first, first]), 40)
+  assert.equal(await waitAfter([first, second, first, second]), 10)
+})
