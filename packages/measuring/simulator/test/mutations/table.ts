@@ -138,7 +138,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'checked',
     what: 'accepts a checked get although the second home knows more',
-    caughtBy: 94,
+    caughtBy: 'checked-at-a-stale-home.txt',
     file: 'dht/request-path/src/request/checked-read.ts',
     find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
     replace: 'true'
