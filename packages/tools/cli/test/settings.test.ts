@@ -36,6 +36,11 @@ test('settings pass through the parsers of their flags, and flags and variables 
   })
 })
 
+test('the DHT of BitTorrent takes a list of addresses', async (t) => {
+  const { options } = await optionsOf(t, JSON.stringify({ bittorrent: ['127.0.0.1:6881', '[::1]:6881'] }))
+  assert.deepEqual(options.bittorrent, ['127.0.0.1:6881', '[::1]:6881'])
+})
+
 test('a file may be saved on Windows, and have comments', async (t) => {
   const text = '\ufeff{\r\n  // a remark\r\n  "workers": 3,\r\n}\r\n'
   for (const encoding of ['utf8', 'utf16le'] as const)

@@ -20,7 +20,7 @@ export function withBittorrent(command: Command): Command {
   return command
     .option(
       '--bittorrent <host:port>',
-      'serve the Mainline DHT on this UDP address; you can give the option once for IPv4 and once for IPv6',
+      'serve the Mainline DHT on this UDP address; repeatable, once for IPv4 and once for IPv6',
       eachArgument(hostPort)
     )
     .option(
