@@ -110,8 +110,13 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
       const before = far.host.getConnections(near.host.peerId).map(({ id }) => id)
       for (const addresses of [[closed, ...near.host.getMultiaddrs()], [closed], closed]) {
         const steps: string[] = []
-        const { id } = await far.host.dial(addresses, { onProgress: ({ type }) => void steps.push(type) })
-        assert.ok(before.includes(id) && !steps.includes('dial-queue:add-to-dial-queue'))
+        const { id, direct } = await far.host.dial(addresses, {
+          onProgress: ({ type }) => void steps.push(type)
+        })
+        assert.ok(before.includes(id))
+        // The program may know a way around the relay.
+        const mayBeBetter = !direct && [addresses].flat().length === 1
+        assert.equal(steps.includes('dial-queue:add-to-dial-queue'), mayBeBetter)
       }
       const direct = far.host.dial(closed, directly(AbortSignal.timeout(60_000)))
       if (connection.direct) await direct

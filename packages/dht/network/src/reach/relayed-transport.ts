@@ -52,7 +52,7 @@ export function directly(signal: AbortSignal): DialOptions & { readonly [DIRECT]
 
 /**
  * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
- * of a peer behind NAT are. direct-upgrades.ts tries those already.
+ * of a peer behind NAT are. A dial that names no relay may know a route that the peer does not advertise, so it gets the relayed connection only if it fails.
  */
 export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
   const isConnected = (peer: PeerId): boolean =>
@@ -60,8 +60,13 @@ export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2
   return async (target, options = {}) => {
     const mayReuse = options.force !== true && !(DIRECT in options)
     const peer = mayReuse ? addressee(target) : undefined
+    if (peer === undefined) return open(target, options)
+    const namesRelay = [target].flat().some((address) => ENDS_AT_PEER.test(`${address}`))
     // For an id, libp2p returns the best connection that it has.
-    return open(peer !== undefined && isConnected(peer) ? peer : target, options)
+    if (namesRelay && isConnected(peer)) return open(peer, options)
+    return open(target, options).catch((error: unknown) =>
+      isConnected(peer) ? open(peer, options) : Promise.reject(error)
+    )
   }
 }
 
