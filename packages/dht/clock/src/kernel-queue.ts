@@ -38,9 +38,14 @@ export class KernelQueue {
     return since === undefined ? 0 : steadyMs() - since
   }
 
+  /** Connections or packets since the oldest run began. */
+  get acceptedInRun(): number {
+    return this.accepted - (this.#oldestRun?.acceptedBefore ?? this.accepted)
+  }
+
   /** Whether the kernel may have held all connections of the oldest run from its start. */
   get mayBeBurst(): boolean {
-    return this.#acceptedInRun <= BURST
+    return this.acceptedInRun <= BURST
   }
 
   watch(server: { on(event: 'connection', listener: () => void): unknown }): void {
@@ -66,10 +71,6 @@ export class KernelQueue {
     return this.#runs.values().next().value
   }
 
-  get #acceptedInRun(): number {
-    return this.accepted - (this.#oldestRun?.acceptedBefore ?? this.accepted)
-  }
-
   readonly #endRound = (): void => {
     for (const [socket, run] of this.#runs) {
       if (run.inThisRound < this.#fullRound) this.#runs.delete(socket)
@@ -78,7 +79,7 @@ export class KernelQueue {
     if (this.#runs.size === 0) return
     this.fullRounds++
     // A lone connection fills a round too, and should not wake the meter of an idle node.
-    if (this.#acceptedInRun > 1) this.#load?.wake()
+    if (this.acceptedInRun > 1) this.#load?.wake()
     setImmediate(this.#endRound)
   }
 }

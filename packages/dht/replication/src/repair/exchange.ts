@@ -45,6 +45,8 @@ export interface ExchangeEnd {
   readonly learned: number
   /** The exchange stopped at MAX_RPCS or MAX_KEYS, so differences may remain. */
   readonly hasMore: boolean
+  /** This node has ended it early, so it says nothing about the peer. */
+  readonly isCancelled?: boolean
 }
 
 export interface ExchangeInit extends BackgroundParts {
@@ -219,7 +221,8 @@ export class Exchange {
       hasDiffered: this.#hasDiffered,
       differing: this.#differing,
       learned: this.#learned,
-      hasMore: this.#isAtLimit && !this.#hasFailed
+      hasMore: this.#isAtLimit && !this.#hasFailed,
+      isCancelled: this.#isCancelled
     })
   }
 }

@@ -252,8 +252,7 @@ export class Exchanges {
     this.#current = undefined
     if (end.hasFailed) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
-    // An exchange that was cancelled says nothing about its peer.
-    if (this.#queue.includes(plan)) {
+    if (!end.isCancelled) {
       this.#queue.ended(plan, end, this.#init.now())
       if (end.hasMore && end.learned > 0) this.#queue.makeUrgent([plan])
     }
