@@ -14,7 +14,7 @@ const HEADER_BYTES = 8_192
 /** Open connections of one server, besides WebSockets. */
 const MAX_CONNECTIONS = 10_000
 /** Connections that may wait to be accepted: the default limit of Linux. Beyond it, clients repeat their handshake after 1, 3, 7 and 15 s. */
-const BACKLOG = 4_096
+export const BACKLOG = 4_096
 /** Time for a client to send all headers. */
 const HEADERS_MS = 10_000
 /** Time for a client to send the whole request. */

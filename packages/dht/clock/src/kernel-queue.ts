@@ -24,10 +24,13 @@ export class KernelQueue {
   fullRounds = 0
   readonly #load: LoadMeter | undefined
   readonly #fullRound: number
+  readonly #burst: number
   /** By socket, the oldest first. */
   readonly #runs = new Map<unknown, Run>()
 
-  constructor(load: LoadMeter | undefined, of: keyof typeof FULL_ROUND = 'connections') {
+  /** @param burst how many entries may have arrived at once */
+  constructor(load: LoadMeter | undefined, of: keyof typeof FULL_ROUND = 'connections', burst = BURST) {
+    this.#burst = burst
     this.#load = load
     this.#fullRound = FULL_ROUND[of]
   }
@@ -45,7 +48,7 @@ export class KernelQueue {
 
   /** Whether the kernel may have held all connections of the oldest run from its start. */
   get mayBeBurst(): boolean {
-    return this.acceptedInRun <= BURST
+    return this.acceptedInRun <= this.#burst
   }
 
   watch(server: { on(event: 'connection', listener: () => void): unknown }): void {

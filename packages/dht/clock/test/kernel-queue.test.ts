@@ -20,3 +20,11 @@ test('connections have waited only as long as one socket has had one in every ro
   assert.equal(await waitAfter([first, first, first, first]), 40)
   assert.equal(await waitAfter([first, second, first, second]), 10)
 })
+
+test('a run may be a burst until it has had more entries than the kernel holds', () => {
+  const queue = new KernelQueue(undefined, 'connections', 1_000)
+  for (let count = 0; count < 1_000; count++) queue.count()
+  assert.equal(queue.mayBeBurst, true)
+  queue.count()
+  assert.equal(queue.mayBeBurst, false)
+})

@@ -3,7 +3,7 @@ import type { Server } from 'node:http'
 import { every, KernelQueue, type LoadMeter, steadyMs } from '@halley/clock'
 import { showEndpoint } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
-import { resetWaiting } from '../http.ts'
+import { BACKLOG, resetWaiting } from '../http.ts'
 import { listenUdp } from '../udp.ts'
 import type { Load } from './backlog.ts'
 import { droppedAt } from './dropped-packets.ts'
@@ -12,6 +12,8 @@ import { BEHIND_MS, Intake } from './intake.ts'
 /** A gateway counts as overloaded for this long after it has refused a request for lack of CPU. */
 const OVERLOADED_MS = 1_000
 const DROPS_MS = 1_000
+/** As many announcements as a seedbox may send by DHT when it starts. */
+const BURST_PACKETS = 5_000
 /** The kernel's queue of a gateway that stays behind holds what it reads in this time. The usual 10,000 packets would take a slow one many seconds. */
 const QUEUED = { ms: 700, minPackets: 1_000 }
 
@@ -62,7 +64,7 @@ export class GatewayLoad implements Load {
 
   /** Returns the intake for the server's requests. Under overload, connections that have piled up are reset unread: a refusal by HTTP costs nearly as much as an answer. */
   watch(server: Server): Intake {
-    const queue = new KernelQueue(this.#meter)
+    const queue = new KernelQueue(this.#meter, 'connections', BACKLOG)
     const intake = new Intake(queue, this)
     this.#queues.push(queue)
     queue.watch(server)
@@ -84,7 +86,7 @@ export class GatewayLoad implements Load {
 
   /** The sockets of one protocol, with the intake for their requests. */
   udp(): WatchedUdp {
-    const queue = new KernelQueue(this.#meter, 'packets')
+    const queue = new KernelQueue(this.#meter, 'packets', BURST_PACKETS)
     this.#queues.push(queue)
     return {
       intake: new Intake(queue, this),
