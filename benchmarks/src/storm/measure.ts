@@ -19,6 +19,8 @@ const CREATION_MS = 20_000
 /** The backlog of the peak drains in this time, before the first event. */
 const LEAD_IN_MS = 3_000
 const AUDIT_MS = 10_000
+/** As a multiple of the warm-up of five nodes. */
+const LONGEST_WARM_UP = 3
 
 /** It is filled in step by step, so a row that fails keeps what it has measured. */
 export interface RowResult {
@@ -70,7 +72,8 @@ async function measureInto(
   }
   await createKeys(plan.keys, workload, clients)
   log(name, 'has its keys')
-  await closedLoopRate(plan.warmUpSeconds, request)
+  // V8 compiles in each process separately, and among many nodes each gets few requests.
+  await closedLoopRate(plan.warmUpSeconds * Math.min(LONGEST_WARM_UP, row.nodes / 5), request)
   for (const member of cluster.members) await pin(pidOf(member), cores?.nodes)
   const peak = await closedLoopRate(plan.peakSeconds, request)
   if (peak === 0) throw new Error('the cluster answers no requests')
