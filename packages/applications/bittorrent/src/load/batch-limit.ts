@@ -3,7 +3,7 @@
 import { FRESH_MS, OVERLOADED_WAIT_MS } from './backlog.ts'
 
 /** A round with fewer announcements is not slow because of them. */
-export const MIN_BATCH = 500
+const MIN_BATCH = 500
 
 export class BatchLimit {
   /** When the current series of large batches began, and when the last of them ended. */

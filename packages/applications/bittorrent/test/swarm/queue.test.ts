@@ -228,8 +228,9 @@ test('deferred peers are offered if their object cannot be reached, but not if i
 
 test('a gateway stays busy while puts are deferred, and reports one that fails', async (t) => {
   const gateway = writeBehind(t, [])
-  const { swarms, table, after, onFailure } = gateway
-  gateway.defer(1, 1)
+  const { swarms, keeper, table, after, onFailure } = gateway
+  t.mock.method(keeper, 'announce', () => Promise.reject(OVERLOADED), { times: 1 })
+  await swarms.announce(hash(1), atPort(1), DHT)
   await swarms.announce(hash(1), atPort(2), DHT)
   table.isFull = true
   await swarms.announce(hash(2), atPort(1), DHT)
@@ -238,7 +239,7 @@ test('a gateway stays busy while puts are deferred, and reports one that fails',
   assert.deepEqual(await after(TURN_MS), ['1:1,2'])
   assert.deepEqual(
     [table.announceBehind, table.expireBehind, onFailure].map(({ mock }) => mock.callCount()),
-    [1, 0, 1]
+    [2, 0, 2]
   )
 })
 
