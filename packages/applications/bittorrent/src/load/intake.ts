@@ -7,6 +7,7 @@ import type { KernelQueue } from '@halley/clock'
 import { type Holder, Shares } from '@halley/membership'
 import { holderOf } from '../addresses.ts'
 import { swarmName } from '../swarms.ts'
+import { MAX_WAIT_MS } from './backlog.ts'
 
 /** Requests are held back if the kernel's queue has not been empty for this long. */
 export const BEHIND_MS = 100
@@ -46,7 +47,9 @@ export class Intake {
   isFull(holders: readonly Holder[]): boolean {
     if (this.#inFlight.taken < MIN_WINDOW) return false
     const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS
-    if (!this.#load.isOverloaded) return isFlooded && !this.#queue.mayBeBurst
+    // A slow gateway would take many seconds to read as much as a burst may have.
+    const isBurst = this.#queue.mayBeBurst && this.#queue.waitMs < MAX_WAIT_MS
+    if (!this.#load.isOverloaded) return isFlooded && !isBurst
     return isFlooded || !this.#inFlight.hasRoomFor(holders)
   }
 
