@@ -25,7 +25,6 @@ import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
-import { linger } from './libp2p/linger.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
 import { Lanes } from './links/lanes.ts'
@@ -690,8 +689,7 @@ class Libp2pNetwork implements Network {
     this.#silence.stop()
     this.#idle.stop()
     this.#datagrams?.stop()
-    const lingering = this.#host.getConnections().map((connection) => linger(connection))
-    await Promise.all([this.#links.stop(), this.#udp.close(), ...lingering])
+    await Promise.all([this.#links.stop(), this.#udp.close()])
     // Relayed connections end first, because their last frames travel on the others.
     await closeAll(this.#host.getConnections().filter(({ direct }) => !direct))
     await closeAll(this.#host.getConnections())

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { hangUp } from '../src/faults.ts'
@@ -21,13 +20,6 @@ async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean
     return { bytes, hasFailed: false }
   } catch {
     return { bytes, hasFailed: true }
-  }
-}
-
-async function keepSending(stream: Stream): Promise<void> {
-  while (stream.status === 'open' && stream.remoteWriteStatus === 'writable') {
-    stream.send(Uint8Array.of(0))
-    await setImmediate()
   }
 }
 
@@ -54,7 +46,7 @@ async function connectOver(route: string) {
     await until(() => reader.readBufferLength > 250_000, 'a full window')
     return { writer, reader, hasFailed }
   }
-  return { near, far, connection, open, stall }
+  return { near, connection, open, stall }
 }
 
 for (const route of Object.keys(ROUTES))
@@ -81,59 +73,7 @@ for (const route of Object.keys(ROUTES))
       assert.deepEqual(await read(idle.reader), { bytes: 3, hasFailed: false })
       assert.deepEqual(await read(idle.writer), { bytes: 0, hasFailed: false })
     })
-
-    it("a stop of the reader's node fails a transfer and a paused stream, and not a chat", async () => {
-      const { far, open } = await connectOver(route)
-      const transfer = await open()
-      const paused = await open()
-      const chat = await open()
-      paused.reader.pause()
-      const received = read(transfer.reader)
-      const sending = keepSending(transfer.writer)
-      chat.writer.send(Uint8Array.of(4))
-      await Promise.all([far.network.stop(), sending])
-      assert.equal((await received).hasFailed, true)
-      assert.equal(paused.reader.status, 'reset')
-      assert.deepEqual(await read(chat.reader), { bytes: 4, hasFailed: false })
-    })
   })
-
-describe('a reader that closes its connection', { timeout: 120_000 }, () => {
-  afterEach(stopAll)
-
-  /** The reader's connection, and the transport of the writer, which answers no ping. */
-  async function withSilentWriter() {
-    const { far, connection, open } = await connectOver('TCP')
-    const { reader } = await open()
-    const transport = byTimeline.get(connection.timeline)!.below
-    transport.pause()
-    return { reader, transport, own: far.host.getConnections()[0]! }
-  }
-
-  it('gets an error if the peer does not confirm that all bytes have arrived', async () => {
-    const { reader, own } = await withSilentWriter()
-    await own.close()
-    assert.deepEqual(await read(reader), { bytes: 3, hasFailed: true })
-  })
-
-  it('gets none on an idle stream if its own signal cuts the check short', async () => {
-    const { reader, own, transport } = await withSilentWriter()
-    const caller = new AbortController()
-    const closing = own.close({ signal: caller.signal })
-    caller.abort()
-    transport.resume()
-    await closing
-    assert.deepEqual(await read(reader), { bytes: 3, hasFailed: false })
-  })
-
-  it('gets none on an idle stream whose route ends at the same time', async () => {
-    const { reader, own, transport } = await withSilentWriter()
-    const closing = own.close()
-    transport.abort(new Error('the relay stops too'))
-    await closing
-    assert.deepEqual(await read(reader), { bytes: 3, hasFailed: false })
-  })
-})
 
 it('a writer that waits to close its stream learns that the connection is dead', {
   timeout: 60_000

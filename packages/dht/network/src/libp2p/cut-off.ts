@@ -5,19 +5,15 @@
 import type { Stream, StreamMuxer } from '@libp2p/interface'
 import { AbstractStream } from '@libp2p/utils'
 
-/** The streams that have received nothing since this node set out to close their connection (linger.ts). */
-export const idleAtClose = new WeakSet<Stream>()
-
 /**
  * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it has unsent bytes, or if the peer has not
- * closed it. If this node closes the connection itself, as in a stop, linger.ts decides about the readers.
+ * closed it. A reader gets no error if this node has closed the connection itself, as in a stop.
  */
 export function resetCutOff({ streams, status }: StreamMuxer): void {
-  for (const stream of resettable(streams)) {
-    const isUnexpected = status === 'open' && !idleAtClose.has(stream)
+  const isUnexpected = status === 'open'
+  for (const stream of resettable(streams))
     if (stream.writeBufferLength > 0 || (isUnexpected && stream.remoteWriteStatus !== 'closed'))
       stream.onRemoteReset()
-  }
 }
 
 /** To be called before this node says goodbye. Yamux does not wait for a stream that was closing already, so the peer would miss its last bytes. */
@@ -33,6 +29,6 @@ export function resetClosing(streams: readonly Stream[]): void {
   for (const stream of resettable(streams)) if (stream.writeStatus === 'closing') stream.onRemoteReset()
 }
 
-export function resettable(streams: readonly Stream[]): AbstractStream[] {
+function resettable(streams: readonly Stream[]): AbstractStream[] {
   return streams.filter((stream) => stream instanceof AbstractStream)
 }

@@ -27,7 +27,6 @@ import { encrypter, NOISE_PROTOCOL } from './encrypter.ts'
 import { identifyServices } from './identify.ts'
 import { guardedMdns, withLastAddresses } from './interface-readers.ts'
 import { withLastPorts } from './last-ports.ts'
-import { lingerOnClose } from './linger.ts'
 import { findMovedPeers } from './moved-peers.ts'
 import { muxer } from './muxer.ts'
 import { proposing, withOptimisticStreams } from './optimistic.ts'
@@ -198,7 +197,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const expectTransientPeer = limitTransientPeers(host)
   findMovedPeers(host, (peer) => directory.has(peer))
   confirmNamedAddresses(host, settings.listen)
-  lingerOnClose(host)
   pushChanges(host)
   cancelAddressUpdate(host)
   return host
