@@ -249,7 +249,7 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'forgets the first answer of a read',
     caughtBy: 'a-delete-that-arrived-twice.txt',
-    file: 'dht/replication/src/coordinate/quorum-read.ts',
+    file: 'dht/replication/src/coordinate/read/answers.ts',
     find: 'merged = mergeToFit(merged, record)',
     replace: 'merged = record'
   },
