@@ -20,6 +20,11 @@ import { until } from '../support/wait.ts'
 /** The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a client ask again. */
 const SERVER_ERROR = 202
 
+/** The gateway's id in the DHT. */
+export async function idOf(gateway: string, from: string): Promise<Uint8Array> {
+  return (await ask(gateway, from, 'ping', {})).get('id') as Uint8Array
+}
+
 /** Announces a peer at this address, as a read-only DHT node (BEP 43). */
 export async function announce(gateway: string, infoHash: Buffer, ip: string, port: number): Promise<void> {
   const first = await ask(gateway, ip, 'get_peers', { info_hash: infoHash })

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { announce, isFound, trackedPeers } from './asking.ts'
+import { announce, idOf, isFound, trackedPeers } from './asking.ts'
 import { type Choice, LOG } from './clients.ts'
 import type { Network } from './gateways.ts'
 import { hostAt } from './namespace.ts'
@@ -52,11 +52,13 @@ async function runRow({ client, way }: Choice, network: Network, number: number)
   const [one, two, three] = network.dht as readonly [string, string, string]
   const tracker = network.trackers[2]!
   const url = way === 'http' ? `http://${tracker}/announce` : `udp://${tracker}/announce`
-  const torrent = makeTorrent(`${client.name}-${way}`, [three], way === 'dht' ? undefined : url)
+  const seederIp = hostAt(19)
+  // The clients of the other rows are DHT nodes too, and rtorrent announces itself only to the three nearest nodes. One has to be a gateway.
+  const near = way === 'dht' ? await idOf(three, seederIp) : undefined
+  const torrent = makeTorrent(`${client.name}-${way}`, [three], way === 'dht' ? undefined : url, near)
   const file = join(folder, `${torrent.name}.torrent`)
   writeFileSync(file, torrent.file)
   const ip = hostAt(number)
-  const seederIp = hostAt(19)
   const port = SEEDER_PORT + number
   const seeder = await startSeeder(torrent, seederIp, port)
   const isAtSecond = async (peer: { ip: string; port?: number }) =>
