@@ -6,6 +6,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { hangUp } from '../src/faults.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
+import { RELAY_PROTOCOL } from '../src/protocol.ts'
 import { BandwidthLimit } from '../src/reach/relay.ts'
 import { ROUTES } from './routes.ts'
 import { stopAll } from './world.ts'
@@ -46,7 +47,7 @@ async function connectOver(route: string) {
     await until(() => reader.readBufferLength > 250_000, 'a full window')
     return { writer, reader, hasFailed }
   }
-  return { near, connection, open, stall }
+  return { near, far, connection, open, stall }
 }
 
 for (const route of Object.keys(ROUTES))
@@ -73,6 +74,16 @@ for (const route of Object.keys(ROUTES))
       assert.deepEqual(await read(idle.reader), { bytes: 3, hasFailed: false })
       assert.deepEqual(await read(idle.writer), { bytes: 0, hasFailed: false })
     })
+
+    it("a stop of the reader's node fails a writer that has more to send", async () => {
+      const { far, open, stall } = await connectOver(route)
+      const stalled = await stall()
+      const feed = await open()
+      await Promise.all([once(feed.writer, 'close'), far.network.stop(), stalled.hasFailed])
+      assert.equal(stalled.writer.status, 'reset')
+      assert.throws(() => feed.writer.send(Uint8Array.of(4)), { name: 'StreamStateError' })
+      assert.deepEqual(await read(feed.reader), { bytes: 3, hasFailed: false })
+    })
   })
 
 it('a writer that waits to close its stream learns that the connection is dead', {
@@ -84,6 +95,15 @@ it('a writer that waits to close its stream learns that the connection is dead',
   hangUp(connection, 'silent')
   assert.equal(writer.status, 'reset')
   await hasFailed
+})
+
+it("a peer's stop does not reset a relay's stream", { timeout: 60_000 }, async (t) => {
+  t.after(stopAll)
+  const { far, stall } = await connectOver('TCP')
+  const { writer, hasFailed } = await stall()
+  writer.protocol = RELAY_PROTOCOL
+  await Promise.all([far.network.stop(), hasFailed])
+  assert.equal(writer.status, 'closed')
 })
 
 it('a relay passes on the bytes that it holds back when their sender stops', {

@@ -3,17 +3,33 @@
 //
 // A reset is used, and not an abort, because it leaves the reader the bytes that have arrived.
 import type { Stream, StreamMuxer } from '@libp2p/interface'
-import { AbstractStream } from '@libp2p/utils'
+import { AbstractStream, AbstractStreamMuxer } from '@libp2p/utils'
+import { isOwnProtocol } from '../protocol.ts'
 
 /**
  * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it has unsent bytes, or if the peer has not
- * closed it. A reader gets no error if this node has closed the connection itself, as in a stop.
+ * closed it. A reader gets no error if this node has closed the connection itself, as in a stop: it has cancelled its reads, and
+ * cannot tell a file from a feed that never ends.
  */
 export function resetCutOff({ streams, status }: StreamMuxer): void {
   const isUnexpected = status === 'open'
   for (const stream of resettable(streams))
     if (stream.writeBufferLength > 0 || (isUnexpected && stream.remoteWriteStatus !== 'closed'))
       stream.onRemoteReset()
+}
+
+/**
+ * Fails the program's streams that have unsent bytes when the peer says goodbye. Yamux then ends them at once, before the transport ends.
+ * Halley's own streams are left alone, because a relay would drop the peer's last bytes after a reset.
+ */
+export function resetUnsentAtPeersGoodbye(muxer: StreamMuxer): void {
+  if (!(muxer instanceof AbstractStreamMuxer)) return
+  const endStreams = muxer.onTransportClosed.bind(muxer)
+  muxer.onTransportClosed = (error) => {
+    for (const stream of resettable(muxer.streams))
+      if (stream.writeBufferLength > 0 && !isOwnProtocol(stream.protocol)) stream.onRemoteReset()
+    endStreams(error)
+  }
 }
 
 /** To be called before this node says goodbye. Yamux does not wait for a stream that was closing already, so the peer would miss its last bytes. */

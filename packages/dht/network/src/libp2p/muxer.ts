@@ -8,7 +8,7 @@
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { resetCutOff, resetUnsent } from './cut-off.ts'
+import { resetCutOff, resetUnsent, resetUnsentAtPeersGoodbye } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
 const HELD_BACK_BYTES = 32 * 1024
@@ -52,6 +52,7 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
       // Listeners run in their order, so this one comes before that of yamux.
       connection.addEventListener('close', () => resetCutOff(created))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
+      resetUnsentAtPeersGoodbye(created)
       const below = connection instanceof Layer ? connection.below : connection
       byTimeline.set(connection.timeline, { muxer: created, below })
       return created
