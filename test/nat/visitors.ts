@@ -1,6 +1,6 @@
 // Visiting nodes without `listen`, as the manual starts them, connect directly: across two routers, and behind the same one. Their server has
 // two addresses and is known by a name for the second, from which it has to tell them their own. Another program has one of its UDP ports.
-// Meanwhile a laptop in a network without relays fails to announce itself.
+// Meanwhile, in a network without relays, a laptop announces itself only if its neighbours can dial it.
 //
 //   npm run nat -- visitors [100ms]
 import assert from 'node:assert/strict'
@@ -37,7 +37,7 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
       bootstrap,
       visitor: true
     }).started()
-  const refused = announceWithoutRelay(internet, routers[1])
+  const withoutRelay = announceWithoutRelay(internet, routers[1])
   const [ann, ...others] = await Promise.all([
     visit('ann', routers[0], 10),
     visit('ben', routers[1], 11),
@@ -55,14 +55,23 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
     )
     assert.match(address, /^\/ip4\/[\d.]+\/udp\//)
   }
-  await refused
+  await withoutRelay
 }
 
 async function announceWithoutRelay(internet: Internet, router: Machine | undefined): Promise<void> {
   const machine = await internet.server('server without a relay', 20)
   const server = await new TestNode(internet, machine, { n: 1, r: 1, w: 1, relay: 0 }).started()
-  const home = await internet.home('joe', router, 20)
-  const joe = await new TestNode(internet, home, { bootstrap: server.addresses, visitor: true }).started()
-  await until(async () => (await joe.ask<Status>('status')).peers === 1, 'the server')
-  await assert.rejects(joe.ask('announce', { key: 'chat' }), /UNREACHABLE: others cannot dial/)
+  const visit = async (name: string, host: number, ip: string) => {
+    const options = { listen: [`/ip4/${ip}/tcp/4001`], bootstrap: server.addresses, visitor: true }
+    const node = await new TestNode(internet, await internet.home(name, router, host), options).started()
+    await until(async () => (await node.ask<Status>('status')).peers === 1, 'the server')
+    return node
+  }
+  const joe = await visit('joe', 20, '127.0.0.1')
+  const kim = await visit('kim', 21, '0.0.0.0')
+  await Promise.all([
+    assert.rejects(joe.ask('announce', { key: 'chat' }), /UNREACHABLE: others cannot dial/),
+    kim.ask('announce', { key: 'chat' })
+  ])
+  assert.match(await joe.ask<string>('dial', { addresses: kim.addresses }), /\.21\/tcp\/4001\//)
 }

@@ -119,7 +119,8 @@ describe('a node awaits an address', () => {
 
   for (const [what, settings, awaits, isUndialable] of [
     ['if its own may be behind a firewall', {}, true, false],
-    ['behind NAT', { seenAs: foreign }, true, true],
+    ['behind NAT, where its LAN can still dial it', { seenAs: foreign }, true, false],
+    ['if it does not listen', { listen: [] }, true, true],
     [
       'with a further transport',
       { seenAs: foreign, listen: [own, '/ip4/203.0.113.5/udp/1/quic-v1'] },
@@ -129,7 +130,12 @@ describe('a node awaits an address', () => {
     ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false, false],
     ['if it listens only on loopback', { listen: [own] }, true, true],
     ['but does not fail in a routed LAN', { listen: [own], peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
-    ['nor behind NAT within a LAN', { seenAs: foreign, peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
+    [
+      'nor behind NAT within a LAN',
+      { listen: [own], seenAs: foreign, peer: '/ip4/10.250.1.5/tcp/1' },
+      true,
+      false
+    ],
     ['nor in a VPN', { listen: [own], peer: '/ip4/100.101.1.5/tcp/1' }, true, false],
     ['unless its peers do so too', { listen: [own], peer: own }, false, false],
     ['unless there is nobody to ask', { listen: [own], protocols: [] }, false, false]

@@ -143,17 +143,22 @@ export class Reachability {
   }
 
   /**
-   * Whether peers on the internet have no way to dial this node. Within one machine or private network that is never claimed, not even behind
-   * NAT: the containers of one machine reach each other, and may meet through a server in their LAN.
+   * Whether this node has peers on the internet, and no other machine can dial it, not even a neighbour in its LAN. Within a private network
+   * that is never claimed, because the programs of one machine may meet through a server there.
    */
   get isUndialable(): boolean {
     const { spanNetworks, peers } = this.#eligible
-    return spanNetworks && this.#lacksRelay && !peers.every((one) => IN_LAN.test(farEndOf(one)))
+    const isOnInternet = spanNetworks && !peers.every((one) => IN_LAN.test(farEndOf(one)))
+    return isOnInternet && this.#lacksRelay && this.#hasOnlyLoopback
   }
 
   /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
   get isLocalOnly(): boolean {
-    return this.#eligible.spanMachines && (this.#lacksRelay || this.addresses.map(ipOf).every(isLoopbackIp))
+    return this.#eligible.spanMachines && (this.#lacksRelay || this.#hasOnlyLoopback)
+  }
+
+  get #hasOnlyLoopback(): boolean {
+    return this.addresses.map(ipOf).every(isLoopbackIp)
   }
 
   /** Whether this node needs a relay, and has neither that nor another transport. */

@@ -16,7 +16,7 @@ export interface Topics {
   /**
    * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
    * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes.
-   * @throws HalleyError as a put does, after retries, or UNREACHABLE if the node needs a relay and has found none. Nothing is renewed unless a call has succeeded
+   * @throws HalleyError as a put does, after retries, or UNREACHABLE if the node has peers on the internet, only loopback addresses, and no relay. Nothing is renewed unless a call has succeeded
    */
   announce(topic: string | Uint8Array): Promise<void>
   /**
@@ -81,11 +81,11 @@ const ADDRESS_MS = 15_000
 const ADDRESS_CHECK_MS = 25
 
 const UNDIALABLE =
-  'others cannot dial this node, and no node relays for it: forward the port of `listen`, or let a reachable node relay'
+  'others cannot dial this node, and no node relays for it: add /ip4/0.0.0.0/tcp/4001 to `listen` and forward that port, or let a reachable node relay'
 
-/** This is no error, because programs on one machine may meet through servers in their LAN. */
+/** This is no error, because the topic's peers may all be on this machine or in its LAN. */
 const LOCAL_ONLY =
-  'topics.announce: other machines cannot dial this node, and no node relays for it: add /ip4/0.0.0.0/tcp/0 to `listen` and open its port, or let a reachable node relay'
+  'topics.announce: the connected peers on other machines cannot dial this node, and none relays for it: listen on 0.0.0.0 and open or forward the port, or let a reachable node relay'
 
 /** A stop gives up after this long without a successful withdrawal. */
 const STOP_MS = 5_000
