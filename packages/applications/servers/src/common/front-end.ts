@@ -3,6 +3,8 @@
 import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { retry } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 import {
   type HalleyError,
   type HalleyNode,
@@ -19,6 +21,7 @@ const READY_WITHIN_MS = 20_000
 
 /** About 40 s in total. A dead node is replaced within 20 s. */
 const ATTEMPTS = 15
+const FIRST_PAUSE_MS = 200
 const LONGEST_PAUSE_MS = 4_000
 /** A retry at the same node cannot help after these errors: the node stops, the handler has run, or the client has had its share. */
 const FINAL_HERE = ['STOPPING', 'CLOSED', 'NO_REPLY', 'TOO_MANY_INSTANCES']
@@ -131,19 +134,19 @@ export function isTransient(error: HalleyError): boolean {
 }
 
 /** Retries transient errors. @param also another error code to retry */
-export async function retried<T>(act: () => Promise<T>, also?: string): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await act()
-    } catch (error) {
+export function retried<T>(act: () => Promise<T>, also?: string): Promise<T> {
+  let attempts = 0
+  return retry(act, {
+    sleep: delay,
+    pauseAfter(error) {
       const { code } = error as HalleyError
-      // An attempt that ends with NO_MAJORITY has already waited for 8 s.
-      if (code === 'NO_MAJORITY') attempt += 4
+      // An attempt that ends with NO_MAJORITY has already waited for 8 s, so it counts as five.
+      attempts += code === 'NO_MAJORITY' ? 5 : 1
       const isRetryable = isTransient(error as HalleyError) || (also !== undefined && code === also)
-      if (attempt >= ATTEMPTS || !isRetryable) throw error
-      await delay(Math.min(100 * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2))
+      if (attempts >= ATTEMPTS || !isRetryable) return 'give up'
+      return backoffMs(attempts - 1, FIRST_PAUSE_MS, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2)
     }
-  }
+  })
 }
 
 /** Ends the program. */

@@ -14,6 +14,7 @@
 // A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment later. A late one costs every request its
 // timeout.
 import { type Cancel, Counts, type Deadline, Deadlines, type Millis, type NodeId } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import { LIVENESS_COUNTS } from '../counts.ts'
 
 export interface LivenessOptions {
@@ -35,8 +36,8 @@ export type LivenessEffect =
 /** A peer that counts as down. */
 interface Down {
   readonly since: Millis
-  /** The time from the last probe, or from the suspicion, to the next probe. */
-  waitMs: number
+  /** The probes since the suspicion. Each one doubles the wait for the next. */
+  probes: number
   /** The peer was missed since the last probe. A suspicion counts, because it comes from an operation that needed the peer. */
   missed: boolean
   /** No probe is planned. */
@@ -67,9 +68,8 @@ export class Liveness {
     const [first] = this.#down.keys()
     if (first !== undefined && this.#down.size >= this.#options.downAtMost) this.#forget(first)
     this.counts.add('suspicions')
-    const waitMs = this.#options.probeAfterMs
-    const cancel = this.#probeAt(peer, now + waitMs)
-    this.#down.set(peer, { since: now, waitMs, missed: true, dormant: false, cancel })
+    const cancel = this.#probeAt(peer, now + this.#options.probeAfterMs)
+    this.#down.set(peer, { since: now, probes: 0, missed: true, dormant: false, cancel })
     this.#emit({ type: 'down', peer })
   }
 
@@ -122,8 +122,9 @@ export class Liveness {
   #probe(peer: NodeId, down: Down, now: Millis): void {
     down.missed = false
     down.dormant = false
-    down.waitMs = Math.min(2 * down.waitMs, this.#options.probeAtMostMs)
-    down.cancel = this.#probeAt(peer, now + down.waitMs)
+    down.probes++
+    const { probeAfterMs, probeAtMostMs } = this.#options
+    down.cancel = this.#probeAt(peer, now + backoffMs(down.probes, probeAfterMs, probeAtMostMs))
     this.counts.add('probes')
     this.#emit({ type: 'probe', peer })
   }

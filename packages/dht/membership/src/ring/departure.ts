@@ -11,6 +11,7 @@
 // An operator starts this, here or at another node. It also starts when a node finds on its disk that it was leaving, or has left and still
 // holds copies, because it crashed while leaving.
 import type { Deadline, Failure, Millis } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'
 
@@ -34,7 +35,8 @@ export class Departure {
   /** Requests of operators that are answered when the node is gone. */
   readonly #requests: number[] = []
   #recheckAt: Millis | undefined
-  #recheckMs = RECHECK_MS
+  /** How many checks in a row have found no progress. */
+  #stuckChecks = 0
 
   constructor(emit: (effect: DepartureEffect) => void) {
     this.#emit = emit
@@ -67,7 +69,7 @@ export class Departure {
   /** This many copies, and hints of copies, are still here. */
   vacated(left: number): void {
     const isStuck = left === this.left
-    this.#recheckMs = isStuck ? Math.min(2 * this.#recheckMs, MAX_RECHECK_MS) : RECHECK_MS
+    this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0
     this.left = left
     if (this.phase !== 'moving' || left > 0) return
     this.phase = 'gone'
@@ -84,7 +86,7 @@ export class Departure {
 
   tick(now: Millis): void {
     if (this.#recheckAt === undefined || now < this.#recheckAt) return
-    this.#recheckAt = now + this.#recheckMs
+    this.#recheckAt = now + backoffMs(this.#stuckChecks, RECHECK_MS, MAX_RECHECK_MS)
     this.#emit({ type: 'vacate' })
   }
 }

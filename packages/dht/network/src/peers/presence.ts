@@ -15,6 +15,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { KnownPeer, Roster } from '@halley/membership'
 import { getOrInsert, showDuration } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -354,12 +355,11 @@ export class Presence {
   /** Tries until it works or the connection is gone, with the same backoff as between dials. */
   async #retry<T>(connection: Connection, attempt: () => Promise<T>): Promise<T | undefined> {
     const { redialFirstMs, redialMaxMs } = this.#tuning
-    for (let pauseMs = redialFirstMs; connection.status === 'open' && !this.#stopped; ) {
+    for (let retries = 0; connection.status === 'open' && !this.#stopped; retries++) {
       try {
         return await attempt()
       } catch {
-        await pause(pauseMs, undefined, { ref: false })
-        pauseMs = Math.min(pauseMs * 2, redialMaxMs)
+        await pause(backoffMs(retries, redialFirstMs, redialMaxMs), undefined, { ref: false })
       }
     }
     return undefined

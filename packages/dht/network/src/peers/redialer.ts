@@ -7,6 +7,7 @@
 // Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
 // that restarts is not dialled by all others at the same moment.
 import { steadyMs } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 import type { NetworkTuning } from '../options.ts'
 import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
 
@@ -18,7 +19,7 @@ interface Target {
   /** Frees the slot of a target that is not permanent. */
   readonly release: () => void
   dueMs: number
-  pauseMs: number
+  retries: number
   dialling: boolean
 }
 
@@ -54,13 +55,12 @@ export class Redialer {
     const release = permanent ? () => {} : this.#shares.tryTake([source])
     if (release === undefined) return
     const now = steadyMs()
-    const pauseMs = this.#timing.redialFirstMs
     this.#targets.set(target, {
       permanent,
       release,
       sinceMs: now,
       dueMs: now + delayMs,
-      pauseMs,
+      retries: 0,
       dialling: false
     })
     this.#schedule()
@@ -81,7 +81,7 @@ export class Redialer {
     const now = steadyMs()
     for (const target of this.#targets.values()) {
       target.dueMs = now
-      target.pauseMs = this.#timing.redialFirstMs
+      target.retries = 0
     }
     this.#schedule()
   }
@@ -101,8 +101,9 @@ export class Redialer {
       // Whatever the reason is, the target is dialled again later.
       const now = steadyMs()
       target.dialling = false
-      target.dueMs = now + target.pauseMs * (0.75 + Math.random() / 2)
-      target.pauseMs = Math.min(target.pauseMs * 2, this.#timing.redialMaxMs)
+      const pauseMs = backoffMs(target.retries, this.#timing.redialFirstMs, this.#timing.redialMaxMs)
+      target.dueMs = now + pauseMs * (0.75 + Math.random() / 2)
+      target.retries++
       const isOver = now - target.sinceMs >= this.#timing.abandonAfterMs
       if (isOver && !target.permanent && !this.#isAlone() && this.#targets.get(name) === target)
         this.found(name)

@@ -13,6 +13,7 @@ import {
   type Region,
   regionOf
 } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 
 const MAX_FRUITLESS = 3
@@ -126,9 +127,11 @@ export class ExchangeQueue {
       return
     }
     const fruitless = (this.#backoffs.get(peer)?.fruitless ?? 0) + 1
-    const periods =
-      fruitless < MAX_FRUITLESS ? 0 : Math.min(MAX_BACKOFF_PERIODS, 2 ** (fruitless - MAX_FRUITLESS + 1))
-    this.#backoffs.set(peer, { fruitless, until: now + periods * this.#periodMs })
+    const waitMs =
+      fruitless < MAX_FRUITLESS
+        ? 0
+        : backoffMs(fruitless - MAX_FRUITLESS, 2 * this.#periodMs, MAX_BACKOFF_PERIODS * this.#periodMs)
+    this.#backoffs.set(peer, { fruitless, until: now + waitMs })
   }
 
   #nextUrgent(): ExchangePlan | undefined {

@@ -423,23 +423,24 @@ export class Indexes {
 
   async #finishReplacing(name: string): Promise<void> {
     const { sleep, warn } = this.#parts
-    const longer = (ms: number): number => Math.min(2 * ms, 60 * CHECK_MS)
+    let failures = 0
     this.#replacing.add(name)
-    for (let pauseMs = CHECK_MS; this.#isReplacing(name); await sleep(pauseMs)) {
+    while (this.#isReplacing(name)) {
       const record = this.#catalog.records.get(name) as ClassRecord
       const { version } = latestOf(record)
       try {
         const all = await this.statusOf(name, record)
         // On an open network, this is left to a node that may ask all groups. While upgrades fail, the earlier code needs its index.
-        if (all.some(({ silent, blocked }) => silent ?? blocked)) pauseMs = longer(pauseMs)
+        if (all.some(({ silent, blocked }) => silent ?? blocked)) failures++
         else if (all.every(({ state }) => state !== 'building'))
           await this.#catalog.update(name, (now) => now && withIndexed(now, version))
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
-        pauseMs = longer(pauseMs)
+        failures++
         if (this.#isReplacing(name))
           warn(`the class ${name} keeps its replaced indexes for now: ${error.message}`)
       }
+      await sleep(backoffMs(failures, CHECK_MS, 60 * CHECK_MS))
     }
     this.#replacing.delete(name)
   }

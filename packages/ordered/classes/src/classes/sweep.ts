@@ -10,6 +10,7 @@
 
 import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import { hasMigrations } from '@halley/objects'
 import type { FailedUpgrade, Migrating } from './api.ts'
 import type { Catalog } from './catalog.ts'
@@ -108,7 +109,8 @@ export class Sweeps {
   /** Takes this node's turns at a sweep until it ends. Each turn tries for the lease and makes a pass, or waits for an import or for other nodes. */
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
-    let pauseMs = PAUSE_MS.first
+    let failures = 0
+    const pauseMs = (): number => backoffMs(failures, PAUSE_MS.first, PAUSE_MS.longest)
     // Whether a change of the catalog ended the last pause; the rollout whose import has had its one wait; the round whose sources were checked.
     let isWoken = false
     let awaitedImport: string | undefined
@@ -129,15 +131,15 @@ export class Sweeps {
         if (record.isImporting && takesCalls(record) && awaitedImport !== rolloutOf(record))
           awaitedImport = rolloutOf(record)
         // A node that has had its turn leaves the lease to the others, which the same change has woken.
-        else if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs
+        else if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs()
         else if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
         else await this.#catalog.read()
         this.#stalls.delete(name)
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
         if (this.#recordToSweep(name) === undefined) break
-        waitMs = pauseMs
-        pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
+        waitMs = pauseMs()
+        failures++
         this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
         await this.#report(name, { rollout: rolloutOf(record), reason: shortened(error.message) })
       }

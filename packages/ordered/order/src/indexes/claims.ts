@@ -20,6 +20,7 @@
 // - A node reads the catalog before it runs an unknown version with a unique index, so that the event's own leader knows the index.
 // - Responses come from the index and pass no mailbox, so two events cannot wait for each other.
 import { type Cancel, CountMap, Deadlines, type Failure, type Millis } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
 import type { GroupParts } from '../shared-parts.ts'
 import type { IndexAnswer, RivalsQuestion } from './format.ts'
 
@@ -41,7 +42,7 @@ export interface Claim {
   /** The claimed keys, each after the id of its index. */
   readonly names: ReadonlySet<string>
   isAnnounced: boolean
-  pauseMs: Millis
+  retries: number
   /** What has last delayed the claim, for the message if it times out. */
   obstacle: string
   /** Why the event must not commit, once that is known. */
@@ -74,7 +75,7 @@ export class Claims {
   /** `decided` is called in a later step. The event may then commit, unless the claim has a `failure`. `release` has to follow. */
   make(indexes: readonly NewKeys[], decided: () => void): Claim {
     const names = new Set(namesOf(indexes))
-    const claim: Claim = { indexes, names, isAnnounced: false, pauseMs: PAUSE_MS.first, obstacle: SILENT }
+    const claim: Claim = { indexes, names, isAnnounced: false, retries: 0, obstacle: SILENT }
     // A claim that finds others waiting does not announce itself yet. Otherwise new claims could keep the lowest group from ever winning.
     if (!names.values().some((name) => this.#wanted.of(name) > 0)) this.#announce(claim)
     for (const name of names) this.#wanted.add(name, 1)
@@ -123,8 +124,8 @@ export class Claims {
     if (obstacle === undefined && this.#announce(claim)) return this.#ask(claim)
     if (answers.some((answer) => 'all' in answer && (answer.rival ?? group) < group)) this.#withdraw(claim)
     claim.obstacle = obstacle ?? CONTESTED
-    this.#later(claim.pauseMs, () => this.#ask(claim))
-    claim.pauseMs = Math.min(2 * claim.pauseMs, PAUSE_MS.longest)
+    this.#later(backoffMs(claim.retries, PAUSE_MS.first, PAUSE_MS.longest), () => this.#ask(claim))
+    claim.retries++
   }
 
   /** Returns false if another claim of this group has announced one of the keys. */

@@ -26,6 +26,7 @@ import {
   withQuery
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
+import { backoffMs } from '@halley/model/retries'
 
 interface WatchCommand extends NodesOptions {
   readonly payload?: OptionValue
@@ -88,17 +89,18 @@ export async function* changesAt(
   // Whether any address has proved right: by an event, or by an error that a wrong address would not cause.
   let hasAnswered = false
   let hasWarned = false
-  let silenceMs = FIRST_STATE_MS
+  let timeouts = 0
   for (let turn = 0; ; turn++) {
     const node = nodes[turn % nodes.length] as string
     const isLastNode = (turn + 1) % nodes.length === 0
+    const silenceMs = backoffMs(timeouts, FIRST_STATE_MS, LONGEST_FIRST_STATE_MS)
     const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, pin }
     try {
       const stream = download({ node, ...credentials }, 'text/event-stream', apiRequest)
       for await (const { id, data } of events(stream)) {
         hasAnswered = true
         hasWarned = false
-        silenceMs = FIRST_STATE_MS
+        timeouts = 0
         if (data === undefined) continue
         lastEvent = id ?? lastEvent
         const change: Change = JSON.parse(data)
@@ -114,7 +116,7 @@ export async function* changesAt(
       const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
       if (!hasWarned)
         terminal.err(explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json))
-      if (isTimeout(error) && hasWarned) silenceMs = Math.min(2 * silenceMs, LONGEST_FIRST_STATE_MS)
+      if (isTimeout(error) && hasWarned) timeouts++
       hasWarned = true
       if (isTimeout(error)) continue
     }
