@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it, type TestContext } from 'node:test'
+import type { KernelQueue } from '@halley/clock'
+import { fastify } from 'fastify'
 import { eventually, until } from '../../../../test/support/wait.ts'
+import { Listener } from '../src/connections/listener.ts'
 import { GOT } from './fake-node.ts'
-import { served } from './served.ts'
+import { ask as askAt, served } from './served.ts'
 
-function socketsAt(port: number): number {
-  const listening = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000 0A`
+function socketsAt(port: number, hostInHex = '0100007F'): number {
+  const listening = `${hostInHex}:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000 0A`
   return readFileSync('/proc/net/tcp', 'utf8').split(listening).length - 1
 }
 
@@ -45,5 +48,41 @@ describe('a gateway that has been late to accept', { skip: process.platform !== 
       assert.equal((await answer).status, 200)
     }
     assert.equal(await stopped, 0)
+  })
+})
+
+describe('a listener at a given port', { skip: process.platform !== 'linux' }, () => {
+  function lateListener(t: TestContext) {
+    const app = fastify()
+    const listener = new Listener(app, { count: () => {}, waitMs: 1_000 } as unknown as KernelQueue)
+    t.after(() => listener.close())
+    return { app, listener }
+  }
+
+  /** The port stays bound at 127.0.0.1, so that no other test is given it. */
+  async function freeAddress(t: TestContext) {
+    const { gateway } = await served(t)
+    return { host: '127.0.0.77', port: Number(new URL(gateway.url).port) }
+  }
+
+  it('fails if another takes the port just after it was found free', async (t) => {
+    const address = await freeAddress(t)
+    const { app, listener } = lateListener(t)
+    const listen = app.listen.bind(app)
+    t.mock.method(app, 'listen', async (options: object) => {
+      await assert.doesNotReject(lateListener(t).listener.listen(address))
+      return listen(options)
+    })
+    await assert.rejects(listener.listen(address), { code: 'PORT_IN_USE' })
+  })
+
+  it('can open more sockets, also after a restart', async (t) => {
+    const address = await freeAddress(t)
+    const earlier = lateListener(t).listener
+    await earlier.listen(address)
+    await earlier.close()
+    await lateListener(t).listener.listen(address)
+    await askAt(`http://${address.host}:${address.port}`, 'GET', '/')
+    await until(() => socketsAt(address.port, '4D00007F') === 16)
   })
 })

@@ -52,8 +52,7 @@ export class Listener {
       // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
       const [first, ...others] = address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
       const own = { host: first?.address ?? address.host, port: address.port }
-      const options = this.#canSpread ? { ...(await checkFree(own)), reusePort: true } : own
-      await this.#app.listen(options)
+      await this.#bind(own)
       // A failure is ignored: `localhost` may resolve to ::1 without IPv6.
       await Promise.allSettled(others.map(({ address: host }) => once(this.#open({ host }), 'listening')))
     } catch (error) {
@@ -66,6 +65,26 @@ export class Listener {
     this.#canSpread = false
     const closed = this.#others.map((other) => new Promise((resolve) => other.close(resolve)))
     await Promise.all([this.#app.close(), ...closed])
+  }
+
+  /**
+   * With SO_REUSEPORT, a second node would share the port of the first without an error. So a node checks that the port is free, and holds a lock from
+   * that check until it listens. A node that cannot get the lock does without SO_REUSEPORT, and the kernel then refuses one of the two.
+   */
+  async #bind(address: Address): Promise<unknown> {
+    if (!this.#canSpread) return this.#app.listen(address)
+    // The kernel never picks a port that is in use.
+    if (address.port === 0) return this.#app.listen(reusing(address))
+    const lock = await tryLock(address.port)
+    if (lock === undefined) {
+      this.#canSpread = false
+      return this.#app.listen(address)
+    }
+    try {
+      return await this.#app.listen(reusing(await checkFree(address)))
+    } finally {
+      lock.close()
+    }
   }
 
   #count(socket: Socket, queue: KernelQueue): void {
@@ -97,7 +116,22 @@ export class Listener {
   }
 }
 
-/** With SO_REUSEPORT, a second node would share the port of the first without an error. So the address is first bound without it, for an instant. */
+function reusing(address: Address): Address & { reusePort: true } {
+  return { ...address, reusePort: true }
+}
+
+/** The lock is an abstract Unix socket. Like a port, it belongs to the network namespace, and is released when its process ends. */
+async function tryLock(port: number): Promise<Server | undefined> {
+  const lock = createServer((socket) => socket.destroy())
+  try {
+    await once(lock.listen(`\0halley-http-${port}`), 'listening')
+    return lock
+  } catch {
+    return undefined
+  }
+}
+
+/** Binds the address without SO_REUSEPORT for an instant, and returns it with its host resolved. */
 async function checkFree(address: Address): Promise<Address> {
   const probe = createServer().listen(address)
   await once(probe, 'listening')
