@@ -1,6 +1,7 @@
 // Proxies in front of the gateway: whom the handlers see as the client, and which host names and pages are accepted.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { namedProxies } from '../src/admission/proxies.ts'
 import { served } from './served.ts'
 
 /** The address of the client that the node was told. */
@@ -67,4 +68,9 @@ test('without tokens, a named proxy does not open the node to DNS rebinding', as
       (await ask('GET', '/v1/objects/k', { headers: { host, origin: `http://${host}` } })).status,
       200
     )
+})
+
+test('a range may have white space around the length of its prefix', () => {
+  for (const range of ['10.0.0.0/8\r', '10.0.0.0/8 ', '10.0.0.0/ 8'])
+    assert.deepEqual(['10.1.2.3', '11.1.2.3'].map(namedProxies([range])), [true, false])
 })

@@ -8,9 +8,15 @@ export type { IsProxy }
 /** @param named addresses, and ranges such as 10.0.0.0/8 */
 export function namedProxies(named: readonly string[]): IsProxy {
   return listedProxies(
-    named,
+    named.map(withPlainPrefix),
     (text) => new RangeError(`the proxy "${text}" is neither an address nor a range`)
   )
+}
+
+/** The gateway reads the length of a prefix as `Number` does. So a range may end in white space, as a line of a file does. */
+function withPlainPrefix(range: string): string {
+  const [address, bits] = range.split('/')
+  return bits === undefined ? range : `${address}/${Number(bits)}`
 }
 
 /**
