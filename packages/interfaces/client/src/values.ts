@@ -117,7 +117,9 @@ export function fromJson(json: unknown): Value {
   return readJson(json, LENIENT)
 }
 
+/** Other programs may have written the signed entries of owned keys, and those have to stay readable. */
 const LENIENT: JsonReader = {
+  isStrict: false,
   bigint: (text) => BigInt(text as string),
   bytes: (text) => fromBase64(text as string),
   number: Number,

@@ -34,3 +34,19 @@ test('what cannot be stored is named', () => {
     assert.throws(() => toJson(value, 'the value'), { code: 'VALUE_INVALID', message })
   assert.deepEqual(toJson({ a: undefined, b: Object.create(null) }, 'the value'), { b: {} })
 })
+
+test('a client reads loose forms and deep nesting, which a node refuses', () => {
+  for (const [$object, value] of [
+    [5, {}],
+    [['Set'], new Set()],
+    [['Set', [1], 'more'], new Set([1])],
+    [['Map', [[1, 2, 3]]], new Map([[1, 2]])]
+  ]) {
+    assert.deepEqual(fromJson({ $object }), value)
+    assert.throws(() => read({ $object }), { code: 'VALUE_INVALID' })
+  }
+  assert.throws(() => fromJson({ $object: ['List', []] }), TypeError)
+  const deep = '['.repeat(1_010) + ']'.repeat(1_010)
+  assert.equal(JSON.stringify(fromJson(JSON.parse(deep))), deep)
+  assert.throws(() => read(JSON.parse(deep)), { code: 'VALUE_INVALID' })
+})

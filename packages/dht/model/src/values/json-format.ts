@@ -57,6 +57,8 @@ export function setOwn<T>(object: Record<string, T>, name: string, value: T): vo
 
 /** Decodes the contents of the forms. A function that checks its input throws `MalformedForm`. */
 export interface JsonReader {
+  /** Whether to refuse deep nesting, and an `$object` with missing or surplus parts. */
+  readonly isStrict: boolean
   bigint(text: unknown): bigint
   bytes(text: unknown): Uint8Array
   number(text: unknown): number
@@ -94,7 +96,7 @@ function readPart(json: unknown, step: string | number, depth: number, reader: J
 }
 
 function read(json: unknown, depth: number, reader: JsonReader): Value {
-  if (depth > 1_000) throw reader.invalid('the JSON is nested deeper than 1,000 levels')
+  if (depth > 1_000 && reader.isStrict) throw reader.invalid('the JSON is nested deeper than 1,000 levels')
   if (Array.isArray(json)) return json.map((part, at) => readPart(part, at, depth, reader))
   if (!isPlainObject(json)) return json as Value
   const names = Object.keys(json)
@@ -112,8 +114,7 @@ function read(json: unknown, depth: number, reader: JsonReader): Value {
   }
 }
 
-function properties(json: unknown, depth: number, reader: JsonReader): Value {
-  if (!isPlainObject(json)) throw new MalformedForm(OBJECT_FORMS)
+function properties(json: Record<string, unknown>, depth: number, reader: JsonReader): Value {
   const object: Record<string, Value> = {}
   for (const name of Object.keys(json)) setOwn(object, name, readPart(json[name], name, depth, reader))
   return object
@@ -121,18 +122,23 @@ function properties(json: unknown, depth: number, reader: JsonReader): Value {
 
 /** Reads the content of `$object`. */
 function objectOf(inner: unknown, depth: number, reader: JsonReader): Value {
-  return Array.isArray(inner) ? builtInOf(inner, depth, reader) : properties(inner, depth, reader)
+  if (reader.isStrict && !isWellFormed(inner)) throw new MalformedForm(OBJECT_FORMS)
+  if (!Array.isArray(inner)) return properties(inner as Record<string, unknown>, depth, reader)
+  const [type, content] = inner
+  if (type === 'Date') return reader.date(content)
+  if (type !== 'Map' && type !== 'Set') throw new MalformedForm(OBJECT_FORMS)
+  return reader.collection(read(content, depth, reader) as Value[], type === 'Map')
 }
 
 const OBJECT_FORMS =
   '$object must be an object, ["Date", text], ["Map", [[key, value], …]] or ["Set", [member, …]]'
 
-function builtInOf([type, content, ...others]: unknown[], depth: number, reader: JsonReader): Value {
-  if (others.length === 0 && type === 'Date') return reader.date(content)
-  const isMap = type === 'Map' && Array.isArray(content) && content.every(isPair)
-  if (others.length > 0 || !(isMap || (type === 'Set' && Array.isArray(content))))
-    throw new MalformedForm(OBJECT_FORMS)
-  return reader.collection(read(content, depth, reader) as Value[], isMap)
+function isWellFormed(inner: unknown): boolean {
+  if (!Array.isArray(inner)) return isPlainObject(inner)
+  if (inner.length > 2) return false
+  const [type, content] = inner
+  if (type === 'Date') return true
+  return Array.isArray(content) && (type !== 'Map' || content.every(isPair))
 }
 
 function isPair(json: unknown): boolean {

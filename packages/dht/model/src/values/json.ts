@@ -22,6 +22,7 @@ const TAGGED: JsonWriter = { base64: base64Of }
 const PLAIN: JsonWriter = { base64: base64Of, builtIn: plain }
 
 const STRICT: JsonReader = {
+  isStrict: true,
   bigint: bigintOf,
   bytes: bytesOf,
   number: numberOf,
