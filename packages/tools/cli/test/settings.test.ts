@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { Command, parseSettings } from '@halley/cli-kit'
+import { Command, parseSettings, settingsSchema } from '@halley/cli-kit'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { selfSigned } from '../src/cluster/certificate.ts'
@@ -39,6 +39,17 @@ test('settings pass through the parsers of their flags, and flags and variables 
 test('the DHT of BitTorrent takes a list of addresses', async (t) => {
   const { options } = await optionsOf(t, JSON.stringify({ bittorrent: ['127.0.0.1:6881', '[::1]:6881'] }))
   assert.deepEqual(options.bittorrent, ['127.0.0.1:6881', '[::1]:6881'])
+})
+
+test('a setting takes a list whatever its help says', () => {
+  const command = withStartFlags(new Command())
+  for (const flag of command.options) flag.description = ''
+  const { properties } = JSON.parse(settingsSchema(command))
+  const takesList = (name: string): boolean => properties[name].anyOf?.[0].type === 'array'
+  const lists = `secret-file listen announce bootstrap allow-export allow-query operator-key revoke jwt-audience
+    http-host http-proxy allow-origin bittorrent bittorrent-bootstrap tracker tracker-proxy`
+  for (const name of lists.split(/\s+/)) assert.ok(takesList(name), name)
+  assert.ok(!takesList('http'))
 })
 
 test('a file may be saved on Windows, and have comments', async (t) => {

@@ -18,7 +18,7 @@ import {
   trimPasted,
   type Value
 } from '@halley/model'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, type Option } from 'commander'
 import { parseOr } from '../errors.ts'
 
 export function keyArgument(text: string): string {
@@ -154,14 +154,32 @@ export function hostPortArgument(text: string): HostPort {
   return { host, port }
 }
 
-/** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
-export function collectValues(text: string, before: readonly string[] = []): string[] {
-  return [...before, ...trimPasted(text).split(/[\s,;]+/)]
+const REPEATABLE = new WeakSet<object>()
+
+/** Marks a parser that adds each use of its option to a list. A settings file may then give the option a list too. */
+export function repeatable<Parser extends (text: string, before: never) => unknown[]>(
+  parser: Parser
+): Parser {
+  REPEATABLE.add(parser)
+  return parser
 }
+
+export function isRepeatable({ parseArg }: Option): boolean {
+  return parseArg !== undefined && REPEATABLE.has(parseArg)
+}
+
+/** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
+export const collectValues = repeatable((text: string, before: readonly string[] = []): string[] => [
+  ...before,
+  ...trimPasted(text).split(/[\s,;]+/)
+])
 
 /** Like `collectValues`, with a parser for each value. */
 export function eachArgument<T>(parse: (text: string) => T) {
-  return (text: string, before: readonly T[] = []): T[] => [...before, ...collectValues(text).map(parse)]
+  return repeatable((text: string, before: readonly T[] = []): T[] => [
+    ...before,
+    ...collectValues(text).map(parse)
+  ])
 }
 
 /** The values of a repeatable option that names proxies: addresses, and ranges of them. */

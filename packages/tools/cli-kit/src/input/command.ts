@@ -11,7 +11,14 @@ import { findOwnerKey, OWNER_FILE } from '../gateway/owner.ts'
 import { FittedHelp } from '../output/help.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { withSettings } from '../settings/settings.ts'
-import { integerArgument, jsonArgument, nodeArgument, ownerArgument, tokenArgument } from './arguments.ts'
+import {
+  integerArgument,
+  jsonArgument,
+  nodeArgument,
+  ownerArgument,
+  repeatable,
+  tokenArgument
+} from './arguments.ts'
 import { flagOf } from './flags.ts'
 
 export const DEFAULT_NODE = 'http://127.0.0.1:7070'
@@ -113,7 +120,7 @@ export class Command extends BaseCommand {
   withNodes(unset: Nodes = []): this {
     const node = new Option('--node <url>', 'HTTP address of a node to connect to; repeatable')
     const collect = (text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)]
-    return this.#withTarget(node.argParser(collect).default(unset, DEFAULT_NODE))
+    return this.#withTarget(node.argParser(repeatable(collect)).default(unset, DEFAULT_NODE))
   }
 
   /** Adds the given `--node`, and `--token`, `--ca`, `--config` and `--json`. An empty token, as from a variable that is not set, counts as absent. */

@@ -7,6 +7,7 @@ import { dirname, resolve } from 'node:path'
 import { nearestName } from '@halley/model/spelling'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CliError } from '../errors.ts'
+import { isRepeatable } from '../input/arguments.ts'
 import { readText } from '../input/files.ts'
 import { printableLine } from '../output/print.ts'
 
@@ -96,11 +97,6 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
   }
   if (isRepeatable(flag) || items.length < 2) return items.reduce(parse, undefined)
   return items.map((item) => parse(undefined, item))
-}
-
-/** Commander does not know which flags may be repeated, so the wording of their help texts decides. */
-function isRepeatable({ description }: Option): boolean {
-  return /; repeatable|; may be given once for/.test(description)
 }
 
 /** The value, with a path in it resolved against the folder of the file. The flag's placeholder, such as `<file>`, says whether it takes a path. */

@@ -16,6 +16,7 @@ import {
   readLimits,
   readSecret,
   readWebhooks,
+  repeatable,
   stopRequest,
   type Terminal,
   variableWarnings,
@@ -139,7 +140,7 @@ export function withStartFlags(command: Command): Command {
         '--secret-file <file>',
         'file with the cluster secret, which every node must know; repeatable, so that you can rotate the secret (default: none)'
       )
-        .argParser(listed)
+        .argParser(repeatable(listed))
         .env('HALLEY_SECRET_FILE')
     )
     .withFlags(NODE_OPTIONS)
