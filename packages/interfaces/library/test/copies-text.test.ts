@@ -104,3 +104,18 @@ test('many nodes that serve requests spread their counts after a failure, and re
   assert.deepEqual([counted(4, 100).isResting(24_999), counted(4, 100).isResting(25_000)], [true, false])
   assert.equal(counted(4, 5_000).isResting(50_000), false)
 })
+
+test('among few nodes, the loss of one interrupts the rest for one count', () => {
+  for (const peers of [5, 6]) {
+    const times = new CountTimes(() => 0.5)
+    const count = (now: number): void => {
+      times.begun(0)
+      times.ended({ short: [], unknown: 0 }, now, peers, 200)
+    }
+    count(0)
+    times.changed(0, true)
+    assert.equal(times.isResting(2_000), peers === 6)
+    count(2_000)
+    assert.ok(times.isResting(4_000))
+  }
+})

@@ -127,6 +127,8 @@ export class CountTimes {
   #holdsUntil: Millis = 0
   /** A node that serves requests does not count before this time. */
   #restsUntil: Millis = 0
+  /** Whether a node has come or gone since the last count began. */
+  #isOutdated = false
   #peers = 0
   #hasBegun = false
   readonly #jitter: () => number
@@ -142,6 +144,7 @@ export class CountTimes {
   changed(now: Millis, isWorking = false): void {
     const spreadMs = isWorking && this.#peers > FEW_PEERS ? turnOf(this.#peers, COUNT_SPACING_MS) : 0
     this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS + spreadMs * this.#jitter())
+    this.#isOutdated = true
     this.#holdsUntil = 0
   }
 
@@ -165,11 +168,14 @@ export class CountTimes {
 
   /** Whether a node that serves requests has to wait, so that counting takes only a small part of its time. */
   isResting(now: Millis): boolean {
+    // Among few nodes one more count costs little, and the metrics would otherwise show no shortage although a node is gone.
+    if (this.#isOutdated && this.#peers <= FEW_PEERS) return false
     return now < this.#restsUntil
   }
 
   begun(writes: number): void {
     this.#hasBegun = true
+    this.#isOutdated = false
     this.#writes = writes
     this.#nextAt = Number.POSITIVE_INFINITY
   }
