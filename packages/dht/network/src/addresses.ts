@@ -155,11 +155,16 @@ export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
   })
 }
 
-/** Like `peerAddresses`, from bytes to text. A lookup meets hundreds of addresses, so the usual kind, /ip4/…/tcp/…, is read without libp2p's parser. */
+/** The code of /udp, as a multiaddr has it. */
+export const UDP_VARINT = 0x9102
+
+/** Like `peerAddresses`, from bytes to text. A lookup meets hundreds of addresses, so the usual kind, IPv4 with a port, is read without libp2p's parser. */
 export function peerAddressText(bytes: Uint8Array): string | undefined {
-  if (bytes.length !== 8 || bytes[0] !== CODE_IP4 || bytes[5] !== CODE_TCP)
-    return peerAddresses([bytes])[0]?.toString()
-  return `/ip4/${bytes[1]}.${bytes[2]}.${bytes[3]}.${bytes[4]}/tcp/${256 * bytes[6]! + bytes[7]!}`
+  const wordAt = (at: number): number => 256 * bytes[at]! + bytes[at + 1]!
+  const isTcp = bytes.length === 8 && bytes[5] === CODE_TCP
+  const isUdp = bytes.length === 9 && wordAt(5) === UDP_VARINT
+  if (bytes[0] !== CODE_IP4 || !(isTcp || isUdp)) return peerAddresses([bytes])[0]?.toString()
+  return `/ip4/${bytes[1]}.${bytes[2]}.${bytes[3]}.${bytes[4]}/${isTcp ? 'tcp' : 'udp'}/${wordAt(bytes.length - 2)}`
 }
 
 const usableText = memoize(64, (text: string): Multiaddr | undefined => {

@@ -101,7 +101,11 @@ test('the shortcut for plain addresses reads what libp2p reads', () => {
     '/ip6/::1/tcp/1',
     '/ip4/10.0.0.1/tcp/1/ws',
     '/dns/abc/tcp/1',
-    '/ip4/10.0.0.1/dccp/1'
+    '/ip4/10.0.0.1/dccp/1',
+    '/ip4/10.0.0.1/udp/4001',
+    '/ip4/10.0.0.1/udp/4001/quic-v1',
+    '/ip4/10.0.0.1/sctp/4001',
+    '/dns/abc/udp/4001'
   ])
     assert.equal(peerAddressText(multiaddr(address).bytes), address)
 })

@@ -5,7 +5,7 @@
 //     ◄───── e, ee ──       only that node can have written the answer
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519, so a peer id is all that an asker needs.
-import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
+import { createHmac, createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
 import { getOrInsert } from '@halley/model'
 import { invert, mod } from '@noble/curves/abstract/modular.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
@@ -83,8 +83,18 @@ function read(before: State, secret: KeyObject, message: Uint8Array) {
 
 /** The token `e`, and the Diffie-Hellman result that follows it in both messages. */
 function mixKeys(before: State, ephemeralKey: Uint8Array, shared: Uint8Array) {
-  const [ck, key] = channelCrypto.getHKDF(channelCrypto.getHKDF(before.ck, ephemeralKey)[0], shared)
-  return { ck, key, h: mixHash(before.h, ephemeralKey) }
+  const { ck, secret } = chain(chain(before.ck, ephemeralKey).ck, shared)
+  return { ck, key: hmac(secret, Uint8Array.of(...ck, 2)), h: mixHash(before.h, ephemeralKey) }
+}
+
+/** Noise's HKDF as far as its first output, the next chaining key. `getHKDF` derives all three, of which a message uses half. */
+function chain(ck: Uint8Array, material: Uint8Array) {
+  const secret = hmac(ck, material)
+  return { ck: hmac(secret, Uint8Array.of(1)), secret }
+}
+
+function hmac(key: Uint8Array, data: Uint8Array): Uint8Array {
+  return createHmac('sha256', key).update(data).digest()
 }
 
 /** The private key stays a key object, because importing it again would take as long as generating it. Node's types lack this form. */

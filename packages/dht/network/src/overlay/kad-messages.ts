@@ -18,6 +18,13 @@ export interface NamedPeer {
   readonly addresses: readonly Buffer[]
 }
 
+interface Field {
+  readonly number: number
+  /** The field's integer, or the length of its bytes. */
+  readonly value: number
+  readonly bytes: Buffer | undefined
+}
+
 /** @param peers results of `encodePeer` */
 export function encodeMessage(type: number, key?: Uint8Array, peers: readonly Uint8Array[] = []): Buffer {
   const head = Uint8Array.of(FIELDS.type * 8 + WIRE.number, type)
@@ -32,19 +39,23 @@ export function encodePeer(id: Uint8Array, addresses: readonly Uint8Array[]): Ui
 
 /** @throws NetworkError PROTOCOL_VIOLATED */
 export function decodeRequest(message: Uint8Array): { type: number; key: Buffer | undefined } {
-  const { numbers, bytes } = fieldsOf(message)
-  return { type: numbers.get(FIELDS.type) ?? TYPES.putValue, key: bytes(FIELDS.key).at(-1) }
+  const fields = fieldsOf(bufferOf(message))
+  const type = fields.findLast(({ number, bytes }) => number === FIELDS.type && bytes === undefined)
+  return { type: type?.value ?? TYPES.putValue, key: bytesIn(fields, FIELDS.key).at(-1) }
 }
 
 /** @throws NetworkError PROTOCOL_VIOLATED */
 export function decodeResponse(message: Uint8Array): NamedPeer[] {
-  const { bytes } = fieldsOf(message)
-  const [nearer, providers] = [bytes(FIELDS.nearer), bytes(FIELDS.providers)]
+  const fields = fieldsOf(bufferOf(message))
+  const [nearer, providers] = [bytesIn(fields, FIELDS.nearer), bytesIn(fields, FIELDS.providers)]
   if (nearer.length > RESPONSE_PEERS || providers.length > 0)
     throw violation(`the answer names ${nearer.length} peers and ${providers.length} providers`)
   return nearer.map((peer) => {
-    const { bytes } = fieldsOf(peer)
-    return { id: bytes(FIELDS.id).at(-1) ?? Buffer.alloc(0), addresses: bytes(FIELDS.address) }
+    const fields = fieldsOf(peer)
+    return {
+      id: bytesIn(fields, FIELDS.id).at(-1) ?? Buffer.alloc(0),
+      addresses: bytesIn(fields, FIELDS.address)
+    }
   })
 }
 
@@ -60,10 +71,8 @@ export function withLength(value: Uint8Array, head: number[] = []): Uint8Array[]
 }
 
 /** Splits a protobuf message into its fields. Each begins with a tag, which is 8 × its number + its wire type. A varint follows: the value, or its length. */
-function fieldsOf({ buffer, byteOffset, byteLength }: Uint8Array) {
-  const message = Buffer.from(buffer, byteOffset, byteLength)
-  const numbers = new Map<number, number>()
-  const values: [number, Buffer][] = []
+function fieldsOf(message: Buffer): Field[] {
+  const fields: Field[] = []
   const damaged = () => violation('a message of the overlay is damaged')
   let at = 0
   const readNumber = (): number => {
@@ -77,15 +86,22 @@ function fieldsOf({ buffer, byteOffset, byteLength }: Uint8Array) {
   while (at < message.length) {
     const [tag, value] = [readNumber(), readNumber()]
     const number = Math.floor(tag / 8)
-    if (tag % 8 === WIRE.number) numbers.set(number, value)
+    if (tag % 8 === WIRE.number) fields.push({ number, value, bytes: undefined })
     else if (tag % 8 !== WIRE.bytes || at + value > message.length) throw damaged()
     else {
-      values.push([number, message.subarray(at, at + value)])
+      fields.push({ number, value, bytes: message.subarray(at, at + value) })
       at += value
     }
   }
-  return {
-    numbers,
-    bytes: (wanted: number) => values.flatMap(([number, value]) => (number === wanted ? [value] : []))
-  }
+  return fields
+}
+
+function bytesIn(fields: readonly Field[], wanted: number): Buffer[] {
+  const found: Buffer[] = []
+  for (const { number, bytes } of fields) if (number === wanted && bytes !== undefined) found.push(bytes)
+  return found
+}
+
+function bufferOf({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength)
 }

@@ -4,15 +4,12 @@ import { LruMap } from '@halley/model'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CODE_IP4, CODE_IP6, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { PEER_ADDRESSES, peerAddresses, peerAddressText, withinLimit } from '../addresses.ts'
+import { PEER_ADDRESSES, peerAddressText, UDP_VARINT, withinLimit } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { NamedPeer } from './kad-messages.ts'
 
 /** Enough for the responses of several lookups in a row. A node with one address takes about 300 bytes. */
 const MAX_NODES = 2_048
-
-/** The code of /udp, as a multiaddr has it. */
-const UDP_VARINT = 0x9102
 
 /** Bytes are kept as Latin-1 text, because a view would keep its whole message alive. */
 interface Named {
@@ -22,6 +19,8 @@ interface Named {
   /** Where it has answered a datagram of the last node that said so. */
   udpAddress?: string | undefined
 }
+
+const latin1 = (bytes: Buffer): string => bytes.toString('latin1')
 
 /** The bytes of /ip4/…/udp/… or /ip6/…/udp/…, with nothing after the port. */
 function isUdpAddress(bytes: Buffer): boolean {
@@ -35,13 +34,12 @@ export class NamedNodes {
 
   /** Returns the id of the node, or undefined if it has no usable address. @throws Error if the id is invalid */
   add(peer: NamedPeer): NodeId | undefined {
-    const key = peer.id.toString('latin1')
+    const key = latin1(peer.id)
     const named: Named = this.#nodes.get(key) ?? { id: peerIdOf(peer.id).toString(), addresses: [] }
-    const added = withinLimit(peer.addresses.filter((bytes) => !isUdpAddress(bytes))).flatMap((bytes) => {
-      const text = bytes.toString('latin1')
-      return named.addresses.includes(text) || peerAddressText(bytes) === undefined ? [] : text
-    })
-    named.addresses = [...named.addresses, ...added].slice(-2 * PEER_ADDRESSES)
+    const added = withinLimit(peer.addresses.filter((bytes) => !isUdpAddress(bytes)))
+      .filter((bytes) => !named.addresses.includes(latin1(bytes)) && peerAddressText(bytes) !== undefined)
+      .map(latin1)
+    if (added.length > 0) named.addresses = [...named.addresses, ...added].slice(-2 * PEER_ADDRESSES)
     if (named.addresses.length === 0) return undefined
     named.udpAddress = peer.addresses.findLast(isUdpAddress)?.toString('latin1') ?? named.udpAddress
     this.#nodes.set(key, named)
@@ -54,7 +52,7 @@ export class NamedNodes {
 
   udpAddressOf(peer: PeerId): string | undefined {
     const text = this.#of(peer)?.udpAddress
-    return text && peerAddresses([Buffer.from(text, 'latin1')])[0]?.toString()
+    return text && peerAddressText(Buffer.from(text, 'latin1'))
   }
 
   #of(peer: PeerId): Named | undefined {
