@@ -222,6 +222,8 @@ export class ObjectChooser implements Chooser {
     })
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
     const answer = readReply(outcome.reply, client)
+    // Objects that were written for 0.7.0 expect no run for a client that wants no peers, so it must not use up their turns or quotas.
+    if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)
     return answer
   }

@@ -41,11 +41,14 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
         const what = isRefusal(verdict) ? LEAVES : announcementOf(interval)
         return { verdict, stored: storeAtOnce(table, infoHash, peer, what) }
       }
-      // The object is not asked for a client that wants no peers. But its departure must not overtake its arrival.
-      const decided =
-        want.max === 0
-          ? Promise.allSettled([pending.get(name)]).then(() => apply([]))
-          : object.decide(infoHash, clientOf(peer, want), 0, draw, apply)
+      // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused one is neither stored nor renewed.
+      const applyQuietly = (verdict: Verdict) =>
+        isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
+      const needsVerdict = want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
+      // A client's departure must not overtake its arrival.
+      const decided = needsVerdict
+        ? object.decide(infoHash, clientOf(peer, want), 0, draw, want.max > 0 ? apply : applyQuietly)
+        : Promise.allSettled([pending.get(name)]).then(() => apply([]))
       pending.set(name, decided)
       const { verdict, stored } = await decided.finally(() => {
         if (pending.get(name) === decided) pending.delete(name)

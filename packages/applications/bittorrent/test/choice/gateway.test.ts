@@ -11,7 +11,7 @@ import { rawClient } from '../mainline/clients.ts'
 import { loneNode, proxiedGateway } from '../proxied.ts'
 import { code } from '../swarm/keepers.ts'
 import { range } from '../swarm/stub-node.ts'
-import { percent, UdpClient } from '../tracker/client.ts'
+import { browser, percent, UdpClient } from '../tracker/client.ts'
 
 const choosing = (answer: string, perClient = 'true') =>
   `export default { perClient: ${perClient}, onGet: ({ payload: { client, peers } }) => ${answer} }`
@@ -96,6 +96,27 @@ test('a gateway', async (t) => {
     assert.partialDeepStrictEqual(await announce(hash, '192.0.2.3', 3), { failure: 'refused', interval: 300 })
     assert.deepEqual([(await scrape(hash)).incomplete, notices.splice(0).length], [3, 1])
   })
+
+  await t.test(
+    'stores no refused client that wants no peers, and leaves the object’s state alone',
+    async (t) => {
+      await admin.deploy(`export default { perClient: true, runs: 0, onGet({ payload: { client, peers } }) {
+      this.runs++
+      return client.port === 2 || client.seed ? { refuse: 'no' } : { peers, interval: this.runs } } }`)
+      const hash = randomBytes(20)
+      for (const [port, more] of [
+        [1, '&left=1'],
+        [2, '&left=1'],
+        [3, '&left=1'],
+        [3, '&left=0&event=stopped']
+      ] as const)
+        assert.equal((await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure, undefined)
+      // Nor does a WebSocket lead into the swarm of the other clients.
+      await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
+      const { offered, interval } = await announce(hash, '192.0.2.9', 0)
+      assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
+    }
+  )
 
   await t.test(
     'deploys no object that is too large, has forgotten perClient, or would fail at 0.6.0',
