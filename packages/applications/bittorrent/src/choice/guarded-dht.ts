@@ -4,6 +4,7 @@ import { steadyMs } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
 import { BittorrentError, isOutage, isRefusal } from '../errors.ts'
+import { OVERLOADED } from '../load/backlog.ts'
 import { MAX_ADDRESSES, TOKEN_SECRET_MS } from '../mainline/limits.ts'
 import { type Announcement, type Swarms, swarmName } from '../swarms.ts'
 import { PEERS_DEFAULT } from '../tracker/limits.ts'
@@ -18,7 +19,7 @@ export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Sw
     try {
       await chosen.peers(infoHash, peer, want)
     } catch (error) {
-      if (!isOutage(error) || error.code === 'SWARM_BUSY') throw error
+      if (!isOutage(error) || error === OVERLOADED) throw error
       // Clients are stored during an outage too, although their swarm cannot be read.
       await chooser.choose(infoHash, clientOf(peer, want), [])
     }

@@ -1,7 +1,7 @@
 // The queue of the clients that wait for a chooser. Swarms take turns, so a swarm with a costly policy delays mostly itself. One client is served at a
 // time, so that each run sees the state and the peers that the last one left.
 import { type Holder, Shares } from '@halley/membership'
-import { Backlog, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
+import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 
 /** A client takes a slot, and one more for every 50 candidates that wait with it. One swarm may have two thirds. */
 export const SLOTS = 32_000
@@ -11,9 +11,28 @@ export class Turns {
   readonly #slots = new Shares(SLOTS)
   readonly #backlog: Backlog
   readonly #pending = new Set<Promise<unknown>>()
+  readonly #load: Load
+  /** When the current run began, if there is one. */
+  #runningSince: number | undefined
+  /** The stalls of all earlier runs. */
+  #stalledMs = 0
 
   constructor(load = UNHURRIED) {
-    this.#backlog = new Backlog(1, load)
+    this.#load = load
+    this.#backlog = new Backlog(1, {
+      now: () => load.now() - this.#stalledMs - this.#stallMs,
+      include: (waitMs) => load.include(waitMs),
+      refused: () => load.refused()
+    })
+  }
+
+  /**
+   * No policy runs for FRESH_MS, so a run that takes longer has stalled: the sandbox is starting, or the process gets no CPU. That time does not count
+   * towards the wait of the other clients, or a gateway with only two of them would refuse one.
+   */
+  get #stallMs(): number {
+    if (this.#runningSince === undefined) return 0
+    return Math.max(0, this.#load.now() - this.#runningSince - FRESH_MS)
   }
 
   /** @throws BittorrentError SWARM_BUSY */
@@ -29,11 +48,16 @@ export class Turns {
     }
     promise.then(leave, leave)
     this.#pending.add(promise)
-    // Short runs take place in the node's thread, so the event loop gets a round after each.
-    const start = (ended: () => void) =>
-      task()
-        .then(resolve, reject)
-        .then(() => setImmediate(ended))
+    const start = async (ended: () => void) => {
+      this.#runningSince = this.#load.now()
+      await task().then(resolve, reject)
+      // Short runs take place in the node's thread, so the event loop gets a round after each.
+      setImmediate(() => {
+        this.#stalledMs += this.#stallMs
+        this.#runningSince = undefined
+        ended()
+      })
+    }
     this.#backlog.add({ group: swarm, start, refuse: reject })
     return promise
   }

@@ -15,7 +15,7 @@ export const FRESH_MS = 500
 export const MAX_WAIT_MS = 3_000
 /** The limit under lasting overload. Some clients of the DHT give up after two seconds. */
 export const OVERLOADED_WAIT_MS = 1_500
-/** The interval at which waiting jobs are aged. While requests lie unread, it is also the time between two starts. */
+/** The interval at which waiting jobs are aged. */
 const TICK_MS = 20
 
 /** It is made once, because a stack trace would be most of a refusal's cost. */
@@ -23,7 +23,7 @@ export const OVERLOADED = new BittorrentError('SWARM_BUSY', 'requests arrive fas
 
 /** What a queue knows of the gateway's load, and reports to it (gateway-load.ts). */
 export interface Load {
-  /** Whether requests have lain unread in the kernel for a while. They can be neither answered nor refused there, so reading them comes first. */
+  /** Whether requests have lain unread in the kernel for a while. Optional work is left out then. */
   readonly isBehind: boolean
   /** Whether requests have lately been refused for lack of CPU. */
   readonly isOverloaded?: boolean
@@ -35,6 +35,8 @@ export interface Load {
 
 /** For work that no client waits for. Its clock stands still, so no job is ever late. */
 export const UNHURRIED: Load = { isBehind: false, now: () => 0, include: () => () => {}, refused() {} }
+
+type QueueLoad = Pick<Load, 'now' | 'include' | 'refused'>
 
 export interface Job {
   readonly group?: string | undefined
@@ -52,7 +54,7 @@ interface Waiting {
 
 export class Backlog {
   readonly #running: Shares
-  readonly #load: Load
+  readonly #load: QueueLoad
   readonly #fresh = new Groups()
   readonly #late = new Groups()
   /** Set while jobs wait. */
@@ -60,7 +62,7 @@ export class Backlog {
   #maxWaitMs = MAX_WAIT_MS
   #startedAt = Number.NEGATIVE_INFINITY
 
-  constructor(maxRunning: number, load = UNHURRIED) {
+  constructor(maxRunning: number, load: QueueLoad = UNHURRIED) {
     this.#running = new Shares(maxRunning)
     this.#load = load
   }
@@ -123,14 +125,9 @@ export class Backlog {
     }
   }
 
-  get #mayStart(): boolean {
-    const isYielding = this.#load.isBehind && this.#load.now() - this.#startedAt < TICK_MS
-    return !isYielding && this.#running.hasRoomFor([])
-  }
-
   #startFrom(groups: Groups): void {
     for (const waiting of groups.heads()) {
-      if (!this.#mayStart) return
+      if (!this.#running.hasRoomFor([])) return
       const { job } = waiting
       const release = this.#running.tryTake(job.holders ?? [])
       if (release === undefined) continue

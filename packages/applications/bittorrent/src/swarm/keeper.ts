@@ -342,8 +342,11 @@ export class SwarmKeeper implements Swarms {
     const writes = [...batch.peers.values()]
     try {
       await whileBusy(() => this.#send(object, batch))
-      swarm.isPublic ||= writes.some(({ retryUntil }) => retryUntil !== undefined)
+      const isOfDht = writes.some(({ retryUntil }) => retryUntil !== undefined)
+      swarm.isPublic ||= isOfDht
       batch.done.resolve()
+      // A tracker's client needs a get after its put, but a busy node prefers puts. Unless the next put waits, all clients are stored and none is answered.
+      if (!isOfDht) await this.#reads.settleRetries()
     } catch (error) {
       const isFull =
         hasCode(error, 'REFUSED') &&

@@ -7,7 +7,7 @@ import { Shares } from '@halley/membership'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
-import { BittorrentError, isOutage, type swarmError } from '../errors.ts'
+import { BittorrentError, hasCode, isOutage, type swarmError } from '../errors.ts'
 import { Backlog, type Load } from '../load/backlog.ts'
 import { ownCopy, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
@@ -36,6 +36,8 @@ export class ObjectReads {
   readonly #parts: ReadsParts
   readonly #inFlight = new Shares(MAX_READS)
   readonly #backlog: Backlog
+  /** The gets in progress that the node has refused as BUSY. */
+  readonly #refused = new Set<Promise<unknown>>()
 
   constructor(parts: ReadsParts) {
     this.#parts = parts
@@ -131,7 +133,7 @@ export class ObjectReads {
     const holders = ip === undefined ? [] : [holderOf(ip)]
     const release = this.#inFlight.tryTake(holders)
     if (release === undefined) throw TOO_MANY
-    const get = () => whileBusy(() => this.#parts.node.get(object.key, { payload }))
+    const get = () => this.#get(object.key, payload)
     try {
       return viewOf(object, await this.#backlog.run(get, { group: holders[0], holders }))
     } catch (error) {
@@ -139,6 +141,20 @@ export class ObjectReads {
     } finally {
       release()
     }
+  }
+
+  /** Resolves when the gets that are being retried now have ended. */
+  async settleRetries(): Promise<void> {
+    await Promise.allSettled(this.#refused)
+  }
+
+  #get(key: string, payload: Value): Promise<GetResult> {
+    const noteRefusal = (error: unknown) => {
+      if (hasCode(error, 'BUSY')) this.#refused.add(got)
+      throw error
+    }
+    const got: Promise<GetResult> = whileBusy(() => this.#parts.node.get(key, { payload }).catch(noteRefusal))
+    return got.finally(() => this.#refused.delete(got))
   }
 }
 

@@ -8,7 +8,7 @@
 //
 // Deferred objects take turns at CALM_RATE. An announcement that a client waits for ends its object's deferral.
 
-import { BittorrentError } from '../errors.ts'
+import { BittorrentError, isOutage } from '../errors.ts'
 import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 import {
   BATCH_PEERS,
@@ -173,8 +173,7 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
       this.#turnMs = CALM_RATE.everyMs
     } catch (error) {
       batch.done.reject(error)
-      const isUnreachable = error instanceof BittorrentError && error.code === 'SWARM_UNREACHABLE'
-      if (isUnreachable || (error === OVERLOADED && !isAwaited(batch))) this.#retry(to, batch)
+      if (isTransient(error)) this.#retry(to, batch)
     }
     this.#release(batch.peers.size)
     outbox.putting = false
@@ -197,6 +196,12 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     this.#pending -= count
     if (this.#pending === 0) for (const resolve of this.#settling.splice(0)) resolve()
   }
+}
+
+/** Whether a put has failed because of the network or a lack of CPU. An object that is over its budget gets no retries, which would keep it so. */
+function isTransient(error: unknown): boolean {
+  if (!isOutage(error)) return false
+  return error.code === 'SWARM_UNREACHABLE' || error === OVERLOADED || error.details.cause === 'BUSY'
 }
 
 function isAwaited({ awaitedSince }: Batch): boolean {

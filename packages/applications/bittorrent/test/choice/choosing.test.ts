@@ -1,5 +1,5 @@
 // What a tracker object is told, what its answers mean, how its states are kept, and how its clients wait.
-import { MAX_WAIT_MS, UNHURRIED } from '../../src/load/backlog.ts'
+import { FRESH_MS, MAX_WAIT_MS, OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -8,9 +8,11 @@ import type { Value } from 'halley'
 import { withoutSpares } from '../../src/address-limit.ts'
 import { type Chooser, chosenSwarms } from '../../src/choice/chooser.ts'
 import { peersFor, readReply } from '../../src/choice/exchange.ts'
+import { guardedDht } from '../../src/choice/guarded-dht.ts'
 import { NEAR_PEERS, nearPeers } from '../../src/choice/near-peers.ts'
 import { checkTrackerCode, ObjectChooser } from '../../src/choice/tracker-object.ts'
 import { SLOTS, Turns } from '../../src/choice/turns.ts'
+import { BittorrentError } from '../../src/errors.ts'
 import { PROXIMITY } from '../../src/mainline/limits.ts'
 import type { PeerQuery, SwarmPeer, Swarms } from '../../src/swarms.ts'
 import { atPort, hash, idle, portsOf, range, WANT } from '../swarm/stub-node.ts'
@@ -212,17 +214,40 @@ test('an object’s lines are logged, and one that is replaced serves only the c
 test('a client that has waited too long for a slow policy is refused, and costs no run', async () => {
   let now = 0
   const turns = new Turns({ ...UNHURRIED, now: () => now })
-  const ask = () => turns.run('a', 'address 1', 0, async () => idle().then(() => (now += MAX_WAIT_MS / 2)))
+  const ask = () => turns.run('a', 'address 1', 0, async () => idle().then(() => (now += FRESH_MS)))
   const outcomes = await Promise.all(
-    range(5).map(() =>
+    range(9).map(() =>
       ask().then(
         () => 'served',
         ({ code }) => code
       )
     )
   )
-  assert.deepEqual(outcomes, ['served', 'served', 'served', 'SWARM_BUSY', 'SWARM_BUSY'])
-  assert.equal(await ask(), 2 * MAX_WAIT_MS)
+  assert.deepEqual(outcomes, [...range(7).map(() => 'served'), 'SWARM_BUSY', 'SWARM_BUSY'])
+  assert.equal(await ask(), 8 * FRESH_MS)
+})
+
+test('a run that stalls, as when the sandbox starts on a slow machine, gets no other client refused', async () => {
+  let now = 0
+  const turns = new Turns({ ...UNHURRIED, now: () => now })
+  const stall = Promise.withResolvers<void>()
+  const ask = () => turns.run('a', 'address 1', 0, () => stall.promise)
+  const asked = [ask(), ask()]
+  now += 2 * MAX_WAIT_MS
+  asked.push(ask())
+  stall.resolve()
+  await assert.doesNotReject(Promise.all(asked))
+})
+
+test('a client of the DHT is stored although a busy node does not read its swarm, but not under overload', async (t) => {
+  const announce = t.mock.fn(async () => {})
+  const announceDespite = (error: Error) => {
+    const store = { announce, peers: () => Promise.reject(error) } as unknown as Swarms
+    return guardedDht(store, { choose: () => [] }).announce(hash(1), CLIENT, {})
+  }
+  await announceDespite(new BittorrentError('SWARM_BUSY', 'planted', { cause: 'BUSY' }))
+  await assert.rejects(announceDespite(OVERLOADED), OVERLOADED)
+  assert.equal(announce.mock.callCount(), 1)
 })
 
 test('swarms take turns, and a crowded swarm or address leaves room for the others', async () => {

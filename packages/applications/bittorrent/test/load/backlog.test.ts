@@ -1,11 +1,12 @@
 // The queues in front of costly work, under a clock that the test sets.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { until } from '../../../../../test/support/wait.ts'
 import { inTime } from '../../src/busy.ts'
 import { Backlog, FRESH_MS, MAX_WAIT_MS, OVERLOADED, OVERLOADED_WAIT_MS } from '../../src/load/backlog.ts'
 import { droppedIn } from '../../src/load/dropped-packets.ts'
 import { BATCH_PEERS, MAX_CONCURRENT_GETS, MAX_CONCURRENT_PUTS } from '../../src/swarm/limits.ts'
-import { atPort, CLIENT, hash, idle, range, stubbedKeeper, WANT } from '../swarm/stub-node.ts'
+import { atPort, CLIENT, fail, hash, idle, range, stubbedKeeper, view, WANT } from '../swarm/stub-node.ts'
 import { coreOver } from '../tracker/recorded.ts'
 
 function loaded(t: TestContext) {
@@ -76,14 +77,6 @@ test('jobs behind one that hangs are refused, and count as no lack of CPU', (t) 
   assert.deepEqual([refused.length, load.refused.mock.callCount()], [2, 0])
 })
 
-test('jobs slow down while requests lie unread, but do not stop', (t) => {
-  const { load, served, add, endAfter } = loaded(t)
-  load.isBehind = true
-  range(3).forEach(add)
-  for (const _ of range(40)) endAfter(1)
-  assert.deepEqual(served, [0, 20, 40])
-})
-
 test('gets and puts that have waited too long are refused, and cost no request', async (t) => {
   const stub = stubbedKeeper({ load: loaded(t).load })
   const { keeper } = stub
@@ -102,6 +95,39 @@ test('gets and puts that have waited too long are refused, and cost no request',
   await idle()
   assert.deepEqual(errors, [OVERLOADED, OVERLOADED, OVERLOADED])
   assert.deepEqual([stub.puts.length, stub.gets.length], [MAX_CONCURRENT_PUTS, MAX_CONCURRENT_GETS])
+})
+
+test('an announcement by DHT whose put got no turn is put later', async (t) => {
+  const stub = stubbedKeeper({ load: loaded(t).load })
+  const stall = Promise.withResolvers<void>()
+  stub.onPut = () => stall.promise
+  for (const at of range(MAX_CONCURRENT_PUTS)) void stub.keeper.announce(hash(at), atPort(1), {})
+  const late = stub.keeper.announce(hash(100), CLIENT, { isPublic: true })
+  t.mock.timers.tick(MAX_WAIT_MS + 20)
+  await assert.rejects(late, OVERLOADED)
+  stall.resolve()
+  t.mock.timers.reset()
+  await until(() => stub.puts.some(({ swarm }) => swarm === 100), 'the put')
+})
+
+test('the puts of trackers wait for a get that the node has refused, and those of the DHT do not', async () => {
+  for (const [isPublic, puts] of [
+    [false, MAX_CONCURRENT_PUTS],
+    [true, MAX_CONCURRENT_PUTS + 1]
+  ] as const) {
+    const stub = stubbedKeeper()
+    const retried = Promise.withResolvers<ReturnType<typeof view>>()
+    stub.onGet = () => (stub.gets.length === 1 ? fail('BUSY') : retried.promise)
+    const lookup = stub.keeper.peers(hash(100), CLIENT, WANT)
+    await idle()
+    const announced = range(MAX_CONCURRENT_PUTS + 1).map((at) =>
+      stub.keeper.announce(hash(at), CLIENT, { isPublic })
+    )
+    await idle()
+    assert.equal(stub.puts.length, puts)
+    retried.resolve(view([]))
+    await Promise.all([lookup, ...announced])
+  }
 })
 
 test('a client waits less than five seconds for an object', async (t) => {

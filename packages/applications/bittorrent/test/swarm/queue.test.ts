@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { BittorrentError } from '../../src/errors.ts'
 import { OVERLOADED } from '../../src/load/backlog.ts'
 import type { KeeperOptions } from '../../src/swarm/keeper.ts'
 import { BATCH_PEERS, CALM_RATE, DEFERRED, OUTAGE_MS, SILENT_MS } from '../../src/swarm/limits.ts'
@@ -44,6 +45,16 @@ test('deferred swarms take turns, each with one put, unless a client waits for o
   assert.deepEqual([await after(0), await after(TURN_MS)], [['4:1,2'], []])
   defer(5, 1)
   assert.deepEqual(await after(TURN_MS), ['5:1'])
+})
+
+test('an announcement is put again if the node stayed busy, but not if the object is over its budget', async (t) => {
+  const gateway = queue(t)
+  for (const [swarm, cause] of ['BUDGET_EXCEEDED', 'BUSY'].entries()) {
+    gateway.onPut = () => Promise.reject(new BittorrentError('SWARM_BUSY', 'planted', { cause }))
+    await gateway.announce(swarm, 1)
+  }
+  gateway.onPut = () => {}
+  assert.deepEqual(await gateway.after(OUTAGE_MS), ['0:1', '1:1', '1:1'])
 })
 
 test('only a peer’s latest deferred announcement is kept, and is told of its put', async (t) => {
