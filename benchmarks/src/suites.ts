@@ -257,7 +257,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   swarms: {
     what: 'what one and three BitTorrent gateways answer at twice their peak, and how soon they recover',
-    takes: '4 min',
+    takes: '7 min',
     input: 'rows, of one,three and plain,policy and udp,http,dht; a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'An overloaded gateway',

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { Program } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { count, figure, percent, tableOfRecords } from '../figures.ts'
+import { count, figure, percent, sum, tableOfRecords } from '../figures.ts'
 import { ALONE, ask, temporaryFolder } from '../nodes.ts'
 import { divide, ownAffinity, pin } from '../storm/cores.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
@@ -15,7 +15,7 @@ const FLAGS = ['--bittorrent', '127.0.0.1:0', '--tracker', '127.0.0.1:0', '--ann
 const POLICY = `export default { perClient: { sample: 30 }, onGet: ({ payload }) => [...payload.peers, { ip: '127.0.0.1', port: 2 }] }`
 const CHOICES = { size: ['one', 'three'], policy: ['plain', 'policy'], way: ['udp', 'http', 'dht'] } as const
 const PHASES_MS = {
-  full: { warmUp: 3_500, peak: 1_500, overload: 6_000 },
+  full: { warmUp: 7_000, peak: 3_000, overload: 10_000 },
   short: { warmUp: 1_000, peak: 1_000, overload: 4_000 }
 }
 const PROMPT_MS = 2_000
@@ -24,8 +24,8 @@ const RECOVERY_MS = 3_000
 const POOLS = { batched: [1_000, 2_000], other: [100, 300] } as const
 /** How long a refused client of a pool waits, so that refusals do not lower the peak. */
 const RETRY_MS = 200
-/** Time for the last clients of a pool to be served. */
-const DRAIN_MS = 500
+/** A new gateway discards its compiled code in its first quiet second after the third. That has to happen before the warm-up. */
+const SETTLE_MS = 5_000
 /** Clients that start in one round of this process's event loop, which reads 32 packets of a socket. More would overflow its own buffer. */
 const STARTS_IN_A_ROW = 16
 
@@ -33,7 +33,8 @@ type Join = Clients['join']
 
 interface Row extends Awaited<ReturnType<typeof overload>> {
   readonly name: string
-  readonly peak: number
+  /** Clients a second, before and after the overload. */
+  readonly peaks: readonly [number, number]
   /** Of the clients that came RECOVERY_MS after the load. Null if one was not served promptly. */
   readonly slowestAfterMs: number | null
 }
@@ -73,11 +74,9 @@ async function measure(
     let turn = 0
     const join: Join = (done) => clients[turn++ % size]!.join(done)
     const pools = POOLS[way === 'udp' && !hasPolicy ? 'batched' : 'other']
-    const pool = new Pool(join)
-    pool.resize(size * pools[0])
-    // The first clients meet cold code, and a gateway that takes no shortcuts yet.
-    await until(() => pool.served > 4 * size * pools[0], 'the warm-up')
-    await setTimeout(phasesMs.warmUp)
+    // The first clients meet a cold sandbox, and a gateway that takes no shortcuts yet.
+    await until(async () => (await rateOfPool(join, size * pools[0], 0)) > 0, 'the first answer')
+    await rateOfPool(join, size * pools[1], phasesMs.warmUp)
     await using row = new AsyncDisposableStack()
     row.defer(() => move(cores?.all, cores?.all))
     await move(cores?.nodes, cores?.clients)
@@ -87,12 +86,14 @@ async function measure(
       const spinner = new Program('taskset', ['-c', cores.nodes, 'sh', '-c', 'while :; do :; done'])
       row.defer(async () => void (await spinner.stop()))
     }
-    let peak = 0
-    for (const clients of pools) peak = Math.max(peak, await pool.rateWith(size * clients, phasesMs.peak))
-    await pool.rateWith(0, DRAIN_MS)
-    const loaded = await overload(join, 2 * peak, phasesMs.overload)
+    const rates: number[] = []
+    for (const clients of pools) rates.push(await rateOfPool(join, size * clients, phasesMs.peak))
+    const before = Math.max(...rates)
+    const loaded = await overload(join, 2 * before, phasesMs.overload)
+    const slowestAfterMs = await slowestOfFew(join)
+    const after = await rateOfPool(join, size * pools[rates.indexOf(before)]!, phasesMs.peak)
     const name = `${size}, ${way.toUpperCase()}${hasPolicy ? ', tracker object' : ''}${isHalved ? ', half a core' : ''}`
-    rows.push({ name, peak, ...loaded, slowestAfterMs: await slowestOfFew(join) })
+    rows.push({ name, peaks: [before, after], ...loaded, slowestAfterMs })
     process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
   }
   return rows
@@ -114,6 +115,7 @@ async function startGateways(
   while (all.length < size)
     all.push(stack.use(await startHalley(`${path}/${all.length}`, all[0]?.addresses ?? [], flags)))
   for (const { http } of all) await eventually(() => ask(`${http}/v1/tracker`))
+  await setTimeout(SETTLE_MS)
   return all
 }
 
@@ -123,40 +125,27 @@ async function clientsOf({ bittorrent }: HalleyProgram, way: string, hasPolicy: 
   return way === 'udp' ? udpClients(port) : httpClients(port)
 }
 
-/** Clients of which each answer starts the next, so that they keep a gateway busy without overloading it. */
-class Pool {
-  served = 0
-  readonly #join: Join
-  #size = 0
-  #inFlight = 0
-
-  constructor(join: Join) {
-    this.#join = join
+/** The rate at which a pool is served. Each answer starts the next client, which keeps a gateway busy without overloading it. */
+async function rateOfPool(join: Join, size: number, ms: number): Promise<number> {
+  const begun = performance.now()
+  let served = 0
+  let lastServedAt = Number.POSITIVE_INFINITY
+  const keepJoining = async () => {
+    do {
+      if ((await new Promise<Outcome>(join)) === 'refused') await setTimeout(RETRY_MS)
+      else {
+        served++
+        lastServedAt = performance.now()
+      }
+    } while (performance.now() - begun < ms)
   }
-
-  resize(size: number): void {
-    this.#size = size
-    for (; this.#inFlight < size; this.#inFlight++) this.#join(this.#answered)
-  }
-
-  /** Clients a second. */
-  async rateWith(size: number, ms: number): Promise<number> {
-    this.resize(size)
-    const before = this.served
-    const begun = performance.now()
-    await setTimeout(ms)
-    return figure((1_000 * (this.served - before)) / (performance.now() - begun))
-  }
-
-  readonly #answered = async (outcome: Outcome): Promise<void> => {
-    if (outcome === 'served') this.served++
-    else await setTimeout(RETRY_MS)
-    this.#inFlight--
-    this.resize(this.#size)
-  }
+  // The time runs until the last answer, because answers come in batches. A client whose packet was lost never ends.
+  const all = Promise.all(Array.from({ length: size }, keepJoining))
+  await Promise.race([all, setTimeout(ms + PROMPT_MS, undefined, { ref: false })])
+  return figure((1_000 * served) / (lastServedAt - begun))
 }
 
-/** Resolves RECOVERY_MS after the load. `prompt` is the rate of the second half, when the queues have filled, and leaves out what is served after the end. */
+/** Resolves RECOVERY_MS after the load. `prompt` includes the onset, and leaves out what is served after the end. */
 async function overload(join: Join, rate: number, ms: number) {
   const counts = { sent: 0, prompt: 0, served: 0, refused: 0 }
   let slowestMs = 0
@@ -171,7 +160,7 @@ async function overload(join: Join, rate: number, ms: number) {
         const now = elapsed()
         counts[outcome]++
         slowestMs = Math.max(slowestMs, now - sentAt)
-        if (outcome === 'served' && now - sentAt <= PROMPT_MS && now >= ms / 2 && now < ms) counts.prompt++
+        if (outcome === 'served' && now - sentAt <= PROMPT_MS && now < ms) counts.prompt++
       })
     }
     await (due > STARTS_IN_A_ROW ? setImmediate() : setTimeout(1))
@@ -180,7 +169,7 @@ async function overload(join: Join, rate: number, ms: number) {
   const { sent, prompt, served, refused } = counts
   return {
     offered: figure((1_000 * sent) / ms),
-    prompt: figure((1_000 * prompt) / (ms / 2)),
+    prompt: figure((1_000 * prompt) / ms),
     refusedShare: figure(refused / sent),
     lostShare: figure((sent - served - refused) / sent),
     slowestMs: figure(slowestMs)
@@ -195,18 +184,20 @@ async function slowestOfFew(join: Join): Promise<number | null> {
 }
 
 export function show(rows: readonly Row[]): string {
+  const ofPeak = (rate: number, { peaks }: Row) => percent(rate / (sum(peaks) / peaks.length))
   const records = rows.map((row) => ({
     gateways: row.name,
-    'peak, a second': count(row.peak),
-    offered: percent(row.offered / row.peak),
-    'served within 2 s': percent(row.prompt / row.peak),
+    'peak before': count(row.peaks[0]),
+    'peak after': count(row.peaks[1]),
+    offered: ofPeak(row.offered, row),
+    'served within 2 s': ofPeak(row.prompt, row),
     refused: percent(row.refusedShare),
     lost: percent(row.lostShare),
     'slowest, ms': count(row.slowestMs),
     '3 s later, ms': row.slowestAfterMs === null ? 'failed' : count(row.slowestAfterMs)
   }))
   return [
-    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. The gateways share one core, and the clients have another. The peak is the rate of warm gateways with the better of two pools of clients that wait for their answers. Clients then [arrive at twice the peak](bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as their core allows. "Offered" and "served" are shares of the peak, the latter in the second half of that time. "Refused" and "lost" are shares of the clients.`,
+    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. The gateways share one core, and the clients have another. The peak is the number of clients a second that warm gateways serve in ${PHASES_MS.full.peak / 1_000} s, with the better of two pools of clients that wait for their answers. Clients then [arrive at twice the peak](bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as their core allows, and the peak is measured again. "Offered" and "served" cover the whole overload, as shares of the mean of both peaks. "Refused" and "lost" are shares of the clients. Each row is a single run.`,
     tableOfRecords(records)
   ].join('\n\n')
 }
