@@ -10,9 +10,19 @@
 // A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes. A node that has just
 // started may do so with any clock, in the requests that it coordinates before a peer has told it the time.
 //
+// On an open network, an outranked rival ends with the object that has outranked it (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
+//
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. It is also excused if
 // some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object.
-import type { Dot, Millis, VersionVector } from '@halley/model'
+import {
+  activeSiblings,
+  type Dot,
+  type Key,
+  type Millis,
+  outrankedIn,
+  sameDot,
+  type VersionVector
+} from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { everHeld, lostHolders } from './holders.ts'
@@ -55,6 +65,16 @@ function ranOnUncheckedClock({ starts, only, clocks }: Story, operation: Operati
   )
 }
 
+/** Whether a disk has held the version as the outranked rival of an object that was deleted or had expired. */
+function hasEndedAsRival({ stores, clocks }: Story, key: Key, dot: Dot): boolean {
+  return stores.some((store) => {
+    const { record, at } = store
+    const version = store.key === key ? record.siblings.find((one) => sameDot(one.dot, dot)) : undefined
+    if (version === undefined || !outrankedIn(record).has(version.born)) return false
+    return activeSiblings(record, clocks.latestTrusted(at)).length === 0
+  })
+}
+
 /** Returns a function that finds out whether a write is safe: it can be read, has expired, or was superseded by a safe write. */
 function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Operation, dot: Dot) => boolean {
   const lateAttempts = overtaken(story)
@@ -73,6 +93,7 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     const safe =
       tags.isReadable(key, tag) ||
       hasLivedOut(operation, tag) ||
+      hasEndedAsRival(story, key, dot) ||
       (byKey.get(key) ?? []).some((by) => supersedes(by, operation, dot))
     verdicts.set(name, safe)
     return safe
