@@ -2,6 +2,7 @@
 //
 // The window shrinks only if two signs agree: work waits for the CPU, and requests take longer than usual. The first alone may be due to other programs,
 // and the second alone to a disk or a distant node. Running fewer requests would help in neither case, so the window then grows.
+// The latency is the median, because a lack of CPU delays all requests, whereas a failed peer delays only those for its keys.
 import type { Millis } from './time.ts'
 
 /** The lag of the event loop, and the latency beyond the usual one, at which the window keeps its size. */
@@ -32,10 +33,8 @@ export class RequestWindow {
   endedLately = 0
   #period: Period = { since: 0, running: 0 }
   #lastPeriod: Period = { since: 0, running: 0 }
-  /** The requests that have ended since the last sample. */
-  #ended = 0
-  /** The sum of their latencies. */
-  #endedMs = 0
+  /** The latencies of the requests that have ended since the last sample. */
+  #latencies: Millis[] = []
   #latencyMs = 0
   #usualMs: number | undefined
   /** Above 1, too many requests are running. */
@@ -57,8 +56,7 @@ export class RequestWindow {
     return (now) => {
       period.running--
       this.running--
-      this.#ended++
-      this.#endedMs += Math.min(now - startedAt, 2 * PERIOD_MS)
+      this.#latencies.push(Math.min(now - startedAt, 2 * PERIOD_MS))
     }
   }
 
@@ -67,10 +65,11 @@ export class RequestWindow {
       this.#lastPeriod = this.#period
       this.#period = { since: now, running: 0 }
     }
-    if (this.#ended > 0) this.#noteLatency(this.#endedMs / this.#ended)
-    this.endedLately = ENDED_DECAY * this.endedLately + this.#ended
-    this.#ended = 0
-    this.#endedMs = 0
+    const sorted = Float64Array.from(this.#latencies).sort()
+    this.#latencies = []
+    const median = sorted[Math.floor(sorted.length / 2)]
+    if (median !== undefined) this.#noteLatency(median)
+    this.endedLately = ENDED_DECAY * this.endedLately + sorted.length
     const delayMs = Math.max(0, this.#latencyMs - (this.#usualMs ?? 0))
     this.#pressure = Math.min(lagMs / TARGET_LAG_MS, delayMs / TARGET_DELAY_MS)
   }

@@ -191,6 +191,13 @@ test('requests are not held back because a disk gets slower', () => {
   )
 })
 
+test('requests are not held back because a minority waits for a new leader', () => {
+  assertNoneWaits(
+    (now) => (now > 3_000 && now % 30 === 0 ? now / 3 : 20),
+    () => 50
+  )
+})
+
 test('a backlog that has grown while the CPU was idle does not make a moment of lag a surge', () => {
   assertNoneWaits(
     (now) => now / 5,
