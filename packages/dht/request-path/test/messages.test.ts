@@ -23,9 +23,9 @@ const set =
 /** The coordinator, another home, and a node that is no home. */
 const ORIGINS = ['A', 'B', 'E']
 
-function messagesOf(request: Request, origin: NodeId, isRepeated: boolean): number {
+function newCluster(): Cluster {
   let runs = 0
-  const cluster = new Cluster('ABCDE', {
+  return new Cluster('ABCDE', {
     handlers: ({ event }) => ({
       handlers: ['onGet', 'onUpdate'],
       reply: encodeValue(0),
@@ -36,9 +36,17 @@ function messagesOf(request: Request, origin: NodeId, isRepeated: boolean): numb
       })
     })
   })
+}
+
+function messagesOf(request: Request, origin: NodeId, isRepeated: boolean): number {
+  const cluster = newCluster()
   cluster.put('A', 'value', 0)
   cluster.put('A', 'object', {}, { code: sourceOf('get') })
   if (isRepeated) request(cluster, origin)
+  return count(cluster, request, origin)
+}
+
+function count(cluster: Cluster, request: Request, origin: NodeId): number {
   cluster.settle()
   cluster.traffic.length = 0
   assert.equal(request(cluster, origin).ok, true)
@@ -59,4 +67,38 @@ describe('the messages of', () => {
       const counts = (isRepeated: boolean) => ORIGINS.map((origin) => messagesOf(request, origin, isRepeated))
       assert.deepEqual({ first: counts(false), repeated: counts(true) }, { first, repeated })
     })
+})
+
+describe('an origin that has met only objects with code', () => {
+  /** Makes one request for each of 64 new keys. Returns the median of their messages, and how many the origin has sent to the coordinator. */
+  function visit(cluster: Cluster, kind: 'object' | 'value', request: typeof get, origin: NodeId) {
+    let forwarded = 0
+    const messages = Array.from({ length: 64 }, (_, at) => {
+      const key = `${kind} ${at}`
+      cluster.put('A', key, {}, kind === 'object' ? { code: sourceOf('get') } : {})
+      const sent = count(cluster, request(key), origin)
+      if (cluster.traffic.some((line) => line.includes('request'))) forwarded++
+      return sent
+    })
+    return { messages: messages.sort((a, b) => a - b)[32], forwarded }
+  }
+
+  it('sends the first get of a further key straight to its coordinator, until a sample meets a value', () => {
+    const cluster = newCluster()
+    assert.deepEqual(visit(cluster, 'object', get, 'E'), { messages: 4, forwarded: 64 })
+    assert.deepEqual(visit(cluster, 'value', get, 'E'), { messages: 4, forwarded: 15 })
+  })
+
+  it('still answers gets for the keys of which it is a home', () => {
+    const cluster = newCluster()
+    visit(cluster, 'object', get, 'E')
+    cluster.list = [...'AEBCD']
+    assert.deepEqual(visit(cluster, 'value', get, 'E'), { messages: 2, forwarded: 0 })
+  })
+
+  it('treats updates in the same way, and apart from gets', () => {
+    const cluster = newCluster()
+    assert.deepEqual(visit(cluster, 'object', put, 'B'), { messages: 8, forwarded: 64 })
+    assert.deepEqual(visit(cluster, 'value', get, 'B'), { messages: 2, forwarded: 0 })
+  })
 })

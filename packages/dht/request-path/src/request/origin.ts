@@ -41,6 +41,7 @@ import { effectOf } from '@halley/model/retries'
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
+import { DeclineStreaks } from './decline-streaks.ts'
 import { type Decision, Failover } from './failover.ts'
 import { type OriginView, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
@@ -110,6 +111,7 @@ export class Origin {
   readonly #deadlines = new Deadlines<Due>()
   readonly #failover: Failover
   readonly #checks: CheckedReads
+  readonly #streaks: DeclineStreaks
   /** What plan.ts knows of this node. `checkable` counts the gets that could be `checked`; one in 16 is forwarded instead, for read repair. */
   readonly #view: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
@@ -122,6 +124,7 @@ export class Origin {
     this.#init = init
     this.#failover = new Failover(init)
     this.#checks = new CheckedReads(init)
+    this.#streaks = new DeclineStreaks(self, options.quorum.n)
     this.#view = {
       self,
       quorum: options.quorum,
@@ -180,6 +183,10 @@ export class Origin {
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
     if (after !== undefined) route.list = replication.shared.preferences.latest(request.key) ?? route.list
     const delivery = plan(route, this.#view, redirect)
+    if (delivery?.via === 'direct' && this.#streaks.predict(route) === 'skip') {
+      route.triedDirect = true
+      return this.#tryNext(route, after, redirect)
+    }
     // After a decline, nodes that are down are not tried. The client gets the refusal instead.
     const isHopeless =
       route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
@@ -394,6 +401,7 @@ export class Origin {
   answered(id: number, by: NodeId, response: ClientResponse): void {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
+    if (route.state === 'direct') this.#streaks.record(route, response)
     if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
     this.#follow(route, this.#failover.failed(route, by, response.failure))
   }

@@ -39,7 +39,8 @@
 //                own node.                                if that changes nothing.
 //
 // `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
-// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). In a network that is open to
+// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). It also skips `direct`
+// if that was declined for many keys in a row (decline-streaks.ts). In a network that is open to
 // strangers only homes may read copies, so an origin that is not a home takes neither. Nor does it if it would have to dial a home: a
 // connection costs far more than they save. A visiting node of the overlay looks up only the homes, which is not enough for `direct`.
 //
