@@ -17,6 +17,7 @@ function waitOf(backMs: number, wait: number, every?: number): number {
 
 it('a repeating timer ticks at once after the clocks were set back, and then in its usual interval', () => {
   assert.equal(waitOf(8 * HOUR, 1_000, 1_000), 0)
+  assert.equal(waitOf(8 * HOUR, -5_000, 1_000), 0, 'its tick was late')
   // As a tick leaves it that did not change the state: the version still seems to come from the future.
   const versions = record('{a1} a1=x').siblings.map((one) => ({
     ...one,
@@ -31,4 +32,10 @@ it('other timers are not changed', () => {
   assert.equal(waitOf(30_000, 1_000, 1_000), 31_000, 'clocks may differ by a minute')
   assert.equal(waitOf(8 * HOUR, HOUR, 1_000), 9 * HOUR, 'the first tick was to come after an hour')
   assert.equal(waitOf(8 * HOUR, HOUR), 9 * HOUR, 'it runs once')
+})
+
+it('a write by a node whose clock is ahead brings no timer forward that was set before', () => {
+  assert.equal(waitOf(8 * HOUR, -7 * HOUR), HOUR)
+  assert.equal(waitOf(HOUR, -1_000), HOUR - 1_000, 'by the wrong clock, it has just become due')
+  assert.equal(waitOf(8 * HOUR, -7 * HOUR, 1_000), HOUR, 'the first tick of a repeating timer')
 })

@@ -55,8 +55,10 @@ function merged(earlier: Timer, later: Timer): Timer {
 
 /**
  * Corrects timers after the clocks were set back. Versions from before that seem to come from the future, and their repeating timers would
- * not tick until the clocks have caught up. So if the next tick of such a timer is further away than its interval, it becomes due now. The
- * exception is a timer whose first tick was already that far away when the version was written.
+ * not tick until the clocks have caught up. So if the next tick of such a timer is further away than its interval, it becomes due now.
+ *
+ * That holds only for a timer that was ticking by the writer's clock. Any other waits for a time that its object has chosen, and must not run early
+ * because a node with a fast clock has written the object since.
  */
 export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
   if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCK_SKEW_MS))
@@ -64,10 +66,12 @@ export function correctForClockRollback(versions: readonly Sibling[], now: Milli
   return versions.map((version) => {
     const { writtenAt, timers } = version
     if (timers === undefined || writtenAt <= now + CLOCK_SKEW_MS) return version
-    const isTooFarAway = ({ due, every = 0, on }: Timer): boolean => {
+    const isTooFarAway = ({ due, every, on }: Timer): boolean => {
+      if (every === undefined || on !== 'primary') return false
       // The interval, plus the largest jitter (timer.ts).
       const longest = every + every / 10
-      return on === 'primary' && due - now > longest && due - writtenAt <= longest
+      const wasTicking = due >= writtenAt - CLOCK_SKEW_MS && due <= writtenAt + longest
+      return wasTicking && due - now > longest
     }
     return {
       ...version,
