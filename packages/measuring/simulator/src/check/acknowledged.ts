@@ -28,7 +28,15 @@ import { COLLECTING } from '../world/programs.ts'
 import { everHeld, lostHolders } from './holders.ts'
 import { missesReceipt, overtaken } from './once.ts'
 import { Absences } from './sleepers.ts'
-import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
+import {
+  type Checker,
+  endOf,
+  hasComparedClock,
+  type Operation,
+  type Story,
+  successOf,
+  type Violation
+} from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
 import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 
@@ -54,15 +62,11 @@ export const acknowledged: Checker = (story, plan) => {
 }
 
 /** Whether the coordinator's clock had reached `time`, and no pong had shown it another clock since its start. */
-function ranOnUncheckedClock({ starts, only, clocks }: Story, operation: Operation, time: Millis): boolean {
+function ranOnUncheckedClock(story: Story, operation: Operation, time: Millis): boolean {
   const coordinator = successOf(operation)?.coordinator
   const endedAt = endOf(operation)
-  if (coordinator === undefined || clocks.earliest(coordinator, endedAt, endedAt) < time) return false
-  const startedAt = starts.findLast(({ node, at }) => node === coordinator && at <= endedAt)?.at ?? 0
-  return !only('received').some(
-    ({ node, message, at }) =>
-      node === coordinator && message.type === 'pong' && startedAt <= at && at < operation.askedAt
-  )
+  if (coordinator === undefined || story.clocks.earliest(coordinator, endedAt, endedAt) < time) return false
+  return !hasComparedClock(story, coordinator, operation.askedAt, endedAt)
 }
 
 /** Whether a disk has held the version as the outranked rival of an object that was deleted or had expired. */

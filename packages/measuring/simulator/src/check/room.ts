@@ -94,7 +94,7 @@ export const room: Checker = function* ({ only, authors }, plan) {
 }
 
 /** While homes are full, a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
-export const full: Checker = ({ operations }, plan) => {
+export const full: Checker = ({ operations, stores }, plan) => {
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()
   for (const operation of operations) {
@@ -103,6 +103,10 @@ export const full: Checker = ({ operations }, plan) => {
     if (success?.op === 'get' && operation.phase === 'last look')
       for (const { dot } of success.replies) lasting.set(nameOf(key, dot), { key, dot })
   }
+  // The final read may find a superseded version that has come back. A get is right to lack that one.
+  if (mayResurrect(plan))
+    for (const [name, { key, dot }] of lasting)
+      if (stores.some((store) => store.key === key && supersedes(store.record, dot))) lasting.delete(name)
   return operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     if (success === undefined || operation.phase !== 'full look') return []

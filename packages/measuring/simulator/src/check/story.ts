@@ -194,3 +194,12 @@ export function successOf({ answers }: Operation): (ClientResponse & { ok: true 
   const [first] = answers
   return first?.response.ok === true ? first.response : undefined
 }
+
+/** Whether a pong has shown the node another clock before `from`, and the node has not restarted between that and `until`. */
+export function hasComparedClock({ starts, only }: Story, node: NodeId, from: Millis, until = from): boolean {
+  const startedAt = starts.findLast((start) => start.node === node && start.at <= until)?.at ?? 0
+  return only('received').some(
+    ({ node: receiver, message, at }) =>
+      receiver === node && message.type === 'pong' && startedAt <= at && at < from
+  )
+}

@@ -6,6 +6,9 @@
 import {
   decodeValue,
   type EncodedValue,
+  type Key,
+  type Millis,
+  ownQuorum,
   type Sibling,
   unpackLocal,
   type Value,
@@ -13,8 +16,8 @@ import {
 } from '@halley/model'
 import { isCalm, isScarce, lacksRoom, type Plan, quorumOf } from '../plan/plan.ts'
 import { BEATS, programOf, TICKING } from '../world/programs.ts'
-import type { Checker, Story, Violation } from './story.ts'
-import { EVER_MS, hasClockJump, mayResurrect } from './versions.ts'
+import { type Checker, hasComparedClock, type Story, type Violation } from './story.ts'
+import { EVER_MS, hasClockJump, mayResurrect, nameOf } from './versions.ts'
 
 const check = 'timers'
 
@@ -69,22 +72,34 @@ function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   for (const node of story.live) {
     const late = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
     for (const [key, copies] of story.held) {
-      const { n, r, w } = quorumOf(plan, key)
+      const copy = copies.get(node)
+      if (copy === undefined) continue
+      // A handler may have changed the quorum.
+      const { n, r, w } = ownQuorum(copy) ?? quorumOf(plan, key)
       if (story.damages.has(`${node} ${key}`) || story.live.length < Math.max(r, w)) continue
       // Only homes run timers, and one with a wrong clock runs none.
       if (n === 1 && hasClockJump(plan)) continue
       // An outranked rival runs no timers.
-      const copy = copies.get(node)
-      const timers = (copy && withoutOutranked(copy).siblings.at(-1)?.timers) ?? []
+      const timers = withoutOutranked(copy).siblings.at(-1)?.timers ?? []
       for (const { name, due, on } of timers) {
         if (on !== 'primary') continue
-        if (due > trusted + EVER_MS / 2)
+        if (due > trusted + EVER_MS / 2 && !wasSetInIsolation(story, key, due))
           yield { check, message: `"${name}" of ${key} was set by a wrong clock` }
         if (due > late) continue
         yield { check, message: `${node} knows that "${name}" of ${key} has been due since ${due}` }
       }
     }
   }
+}
+
+/** Whether the node that set a timer had heard no peer's time since it started. It could not tell that its clock was wrong. */
+function wasSetInIsolation(story: Story, key: Key, due: Millis): boolean {
+  const hasTimer = ({ timers = [] }: Sibling): boolean => timers.some((timer) => timer.due === due)
+  const first = story.stores.find((store) => store.key === key && store.record.siblings.some(hasTimer))
+  const version = first?.record.siblings.find(hasTimer)
+  if (first === undefined || version === undefined) return false
+  const author = story.authors.get(nameOf(key, version.dot))
+  return author !== undefined && !hasComparedClock(story, author, first.askedAt)
 }
 
 /** Versions of the test object `clock` (world/programs.ts) that lost their timer before it had run BEATS times. */
