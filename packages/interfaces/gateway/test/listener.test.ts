@@ -20,15 +20,16 @@ async function afterStall(t: TestContext) {
   assert.equal(socketsAt(port), 1)
   const answered = ask('GET', '/healthz')
   await new Promise((resolve) => process.nextTick(resolve))
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700)
+  // The meter sees a stall only from its next sample on, which at rest is up to 750 ms away.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
   await answered
+  await eventually(async () => assert.equal(socketsAt(port), 16))
   return { node, gateway, ask, port }
 }
 
 describe('a gateway that has been late to accept', { skip: process.platform !== 'linux' }, () => {
   it('listens with more sockets, and still shares its port with no other gateway', async (t) => {
     const { port } = await afterStall(t)
-    await eventually(async () => assert.equal(socketsAt(port), 16))
     await assert.rejects(served(t, {}, { port }), { code: 'PORT_IN_USE' })
   })
 

@@ -14,7 +14,9 @@ let log = ''
 before(async () => {
   processes = await Processes.create()
   const alone = ['--n', '1', '--r', '1', '--w', '1']
-  node = await processes.start('a', undefined, alone, { onError: (text) => (log += text) })
+  // If the node stalls for four seconds during the surge, the default number of connections runs out, and clients get 503.
+  const flags = [...alone, '--http-connections', '8192']
+  node = await processes.start('a', undefined, flags, { onError: (text) => (log += text) })
   await put('plain', { value: 1 })
 })
 after(() => processes.close())
@@ -23,11 +25,14 @@ const put = (key: string, body: object) =>
   ask(node.http, 'PUT', `/v1/objects/${key}`, { headers: JSON_BODY, body: JSON.stringify(body) })
 const getOf = (key: string): string => `GET /v1/objects/${key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`
 
-async function whilePaused<T>(act: () => T): Promise<T> {
+/** A node is behind after 250 ms, counted from the next sample of its meter. At rest, that is up to 750 ms away. */
+const NOTICED_PAUSE_MS = 1_100
+
+async function whilePaused<T>(act: () => T, ms = 900): Promise<T> {
   node.process.kill('SIGSTOP')
   try {
     const result = await act()
-    await setTimeout(900)
+    await setTimeout(ms)
     return result
   } finally {
     node.process.kill('SIGCONT')
@@ -55,7 +60,7 @@ test('no get runs for a client that has left while the node was paused, on an ol
   for (const connect of [() => old, clients]) {
     await whilePaused(async () => {
       for (const { socket } of await connect()) socket.write(getOf('counter'), () => socket.destroy())
-    })
+    }, NOTICED_PAUSE_MS)
     if (connect !== clients) await Promise.all([setTimeout(100), ...old.map(({ closed }) => closed)])
   }
   assert.equal((await ask(node.http, 'GET', '/v1/objects/counter')).json.value, 0)
@@ -104,7 +109,8 @@ test('a lasting surge gets BUSY, and the operator sees it while it lasts', async
   const problems = async (): Promise<string[]> =>
     (await ask(node.http, 'GET', '/v1/health')).json.problems.map(({ kind }: { kind: string }) => kind)
   await until(() => /short of CPU/.test(log) && statuses.has(429), 'a refusal, and the line in the log')
-  assert.ok((await problems()).includes('overloaded'))
+  // An earlier test may have caused that line. The problem then appears only at the node's next health check.
+  await until(async () => (await problems()).includes('overloaded'), 'the problem')
   assert.ok((await metric('halley_busy_clients_total')) > 0)
   assert.ok((await metric('halley_cpu_wait_seconds')) > 0)
   assert.equal((await ask(node.http, 'GET', '/readyz')).status, 200)
