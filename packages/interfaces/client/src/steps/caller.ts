@@ -1,7 +1,6 @@
 // `halley-dht/steps`: lets a workflow call functions in the author's own process (docs/build/steps.md). This file becomes part of the
 // workflow's bundle. Each attempt is a `fetch`, so the node records it, signs it, and repeats it while no response comes.
 import { Refusal } from '@halley/aso'
-import { backoffMs } from '@halley/model/retries'
 import { StepError } from './errors.ts'
 import { pack, type StepAnswer, type StepCall, type StepFailure, unpack } from './protocol.ts'
 
@@ -83,7 +82,8 @@ async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown
     if (outcome !== 'threw' || attempt === server.attempts)
       throw Object.assign(new (outcome === 'refused' ? Refusal : StepError)(code, message), { stack })
     // Jitter keeps runs that have failed together from retrying together.
-    const pauseMs = backoffMs(attempt - 1, BACKOFF.firstMs, BACKOFF.longestMs) * (1 + Math.random() / 5)
+    const pauseMs =
+      Math.min(BACKOFF.firstMs * 2 ** (attempt - 1), BACKOFF.longestMs) * (1 + Math.random() / 5)
     await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
