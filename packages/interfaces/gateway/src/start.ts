@@ -21,7 +21,7 @@ import { Sockets } from './adapters/sockets.ts'
 import { parseCertificate } from './admission/certificate.ts'
 import { pageChecker } from './admission/foreign-pages.ts'
 import { limited } from './admission/limited.ts'
-import { LOAD_METRICS, Overload } from './admission/overload.ts'
+import { isAbandoned, LOAD_METRICS, Overload } from './admission/overload.ts'
 import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
@@ -133,7 +133,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   )
   const failed = (error: unknown) => {
     const answer = errorAnswer(error, onFault)
-    metrics.failed(kindOf(answer.body.error))
+    if (!isAbandoned(error)) metrics.failed(kindOf(answer.body.error))
     return answer
   }
 

@@ -64,6 +64,7 @@ test('no get runs for a client that has left while the node was paused, on an ol
     if (connect !== clients) await Promise.all([setTimeout(100), ...old.map(({ closed }) => closed)])
   }
   assert.equal((await ask(node.http, 'GET', '/v1/objects/counter')).json.value, 0)
+  assert.doesNotMatch((await ask(node.http, 'GET', '/metrics')).text, /errors_total\{code="BUSY"\} [1-9]/)
 })
 
 test('a burst beyond the limit on requests in flight succeeds, and a health check overtakes it', async () => {

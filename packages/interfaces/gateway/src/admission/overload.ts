@@ -29,6 +29,11 @@ const ERRORS = {
   gone: new HalleyError('BUSY', 'the client left while its request waited; nothing was done')
 }
 
+/** Whether the request was dropped because its client had left. That is no sign of overload. */
+export function isAbandoned(error: unknown): boolean {
+  return error === ERRORS.gone
+}
+
 export const LOAD_METRICS: MetricTable<LoadMeter> = {
   halley_cpu_wait_seconds: {
     help: 'How long work waits for the CPU of this node, including queued requests and connections that it has yet to accept.',
