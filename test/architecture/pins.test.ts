@@ -23,7 +23,12 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     'test/libp2p/plain-peers.test.ts'
   ],
   '@libp2p/mdns': ['test/descriptors/descriptors.test.ts'],
-  '@libp2p/yamux': [`${NETWORK}/muxer.test.ts`, `${NETWORK}/heartbeats.test.ts`, `${NETWORK}/routes.test.ts`],
+  '@libp2p/yamux': [
+    `${NETWORK}/muxer.test.ts`,
+    `${NETWORK}/heartbeats.test.ts`,
+    `${NETWORK}/routes.test.ts`,
+    `${NETWORK}/cut-off.test.ts`
+  ],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
   lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
   'web-streams-polyfill': ['sandbox/test/http.test.ts', 'sandbox/test/streams.test.ts'],

@@ -229,7 +229,8 @@ export const HTTP_OPTIONS = {
 
 function limit(name: keyof ObjectLimits, flag: string, text: string) {
   const range: Bounds = [1, HIGHEST_OBJECT_LIMITS[name]]
-  const deployed = name === 'codeBytes' ? '' : '; deployed code has the maximum unless this is set'
+  const deployed =
+    name === 'codeBytes' ? '' : '; if this is not set, deployed code gets the highest allowed value'
   return { flag, type: 'number', range, default: OBJECT_LIMITS[name], text: text + deployed } as const
 }
 
@@ -238,17 +239,17 @@ export const LIMIT_OPTIONS = {
   instructions: limit(
     'instructions',
     '--max-instructions <count>',
-    'maximum number of instructions that a handler may run per event; if this is not set, deployed code gets the highest allowed value'
+    'maximum number of instructions that a handler may run per event'
   ),
   memoryBytes: limit(
     'memoryBytes',
     '--max-memory <bytes>',
-    'maximum memory that a handler may allocate per event; if this is not set, deployed code gets the highest allowed value'
+    'maximum memory that a handler may allocate per event'
   ),
   stateBytes: limit(
     'stateBytes',
     '--max-state <bytes>',
-    'maximum size of an active object’s state, and of its `local`; if this is not set, deployed code gets the highest allowed value'
+    'maximum size of an active object’s state, and of its `local`'
   ),
   codeBytes: limit('codeBytes', '--max-code <bytes>', 'maximum size of an object’s code')
 } satisfies Record<keyof ObjectLimits, OptionRow>
