@@ -301,6 +301,33 @@ describe('after a partition', () => {
       })
     })
 
+  test("a deploy rolls back the other side's only if it changes the source", async () => {
+    for (const [code, winner] of [
+      [v1, 'v2'],
+      [`${v1} // again`, 'v1']
+    ] as const) {
+      await using all = await split(v1)
+      await all.right.deploy('k', { code: v2, ...asAnn })
+      await all.network.advance('1s')
+      await all.left.deploy('k', { code, ...asAnn })
+      await all.heal()
+      assert.deepEqual(await answers(all.left), [winner])
+    }
+  })
+
+  test('a deploy upgrades an object that has survived beside the one that was created in its place', async () => {
+    for (const open of [true, false]) {
+      await using all = await split(v1, open)
+      const { left, right } = all
+      await right.put('k', { value: { text: 'concurrent' } })
+      await left.delete('k')
+      await left.deploy('k', { code: v2, ...asAnn })
+      await all.heal()
+      await left.deploy('k', { code: v2, ...asAnn })
+      assert.deepEqual(await answers(right), ['v2', 'v2'])
+    }
+  })
+
   test('replaced code neither passes a pin nor is given as the source', async () => {
     const shown = (name: string) => version(name, `source: 'public'`)
     await using all = await split(shown('v1'))
