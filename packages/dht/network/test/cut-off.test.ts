@@ -26,8 +26,14 @@ async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean
 
 async function connectOver(route: string) {
   const [near, far] = await ROUTES[route]![0]()
-  await until(() => near.events.connected.has(far.network.self), 'the meeting')
+  await until(
+    () => near.events.connected.has(far.network.self) && far.events.connected.has(near.network.self),
+    'the meeting'
+  )
   const connection = near.host.getConnections(far.host.peerId)[0] as Connection
+  // Yamux widens its windows once it knows the round trip, and the first heartbeat comes at a random time. BEYOND_WINDOW would then fit.
+  for (const { timeline } of far.host.getConnections())
+    Object.assign(byTimeline.get(timeline)!.muxer, { getRTT: () => -1 })
   const accepted: Stream[] = []
   await far.host.handle(PROTOCOL, (stream) => void accepted.push(stream))
   /** A stream that has delivered three bytes, which nobody has read yet. */
