@@ -1,9 +1,18 @@
 // A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
 // cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy
 // if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
-import { type Dot, getOrInsert, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+import {
+  clientTimeOf,
+  type Dot,
+  getOrInsert,
+  type Key,
+  type Millis,
+  type NodeId,
+  type ObjectRecord
+} from '@halley/model'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
+import type { EventOf } from '../world/trace.ts'
 import type { Story } from './story.ts'
 import { AHEAD, knows } from './versions.ts'
 
@@ -114,17 +123,23 @@ const ABOUT_COPIES: ReadonlySet<string> = new Set(['write', 'stored', 'sums'])
 
 /** Whether the sleeper holds a version, and for each of these homes has either kept a hint, or had no contact between the write and its sleep. */
 export function wasUnconfirmed(
-  { only, stores }: Story,
+  { only, stores, clocks }: Story,
   { world }: Plan,
   { node, key, dot, homes }: { node: NodeId; key: Key; dot: Dot; homes: readonly NodeId[] }
 ): boolean {
   const holding = stores.filter((store) => store.key === key && knows(store.record.context, dot))
   if (!holding.some((store) => store.node === node)) return false
   const writtenAt = holding[0]!.at
+  // The sleeper has to compare its own clock with the writer's, unless the message itself brings a version that is as late.
+  const stampedAt = Math.max(...holding[0]!.record.siblings.map(clientTimeOf))
+  const seemsLater = ({ at, message }: EventOf<'received'>): boolean =>
+    clocks.earliest(node, at, at) >= stampedAt ||
+    (message.type === 'write' && message.record.siblings.some((version) => version.writtenAt >= stampedAt))
   const [heard, hinted] = [new Set<NodeId>(), new Set<NodeId>()]
   for (const event of only('received', 'stored')) {
     if (event.node !== node || event.at < writtenAt || event.at > writtenAt + world.node.graceMs) continue
-    if (event.type === 'received' && ABOUT_COPIES.has(event.message.type)) heard.add(event.from)
+    if (event.type === 'received' && ABOUT_COPIES.has(event.message.type) && seemsLater(event))
+      heard.add(event.from)
     if (event.type !== 'stored' || event.key !== key) continue
     for (const home of event.hints) hinted.add(home)
     for (const home of event.unhints) hinted.delete(home)
