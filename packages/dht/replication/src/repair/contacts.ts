@@ -58,6 +58,13 @@ export class Contacts {
     return this.#firstUsedAt
   }
 
+  /** A node that was up when this one stopped counts as heard at the restart, or as late as a version that it sent by a clock that is ahead. */
+  #heardBeforeStart(node: NodeId): Millis {
+    const storedAt = this.#init.stored?.nodes.find((contact) => contact.node === node)?.heardAt ?? 0
+    const isPlausible = storedAt < this.#startedAt + CLOCK_SKEW_MS
+    return isPlausible ? Math.max(storedAt, this.#startedAt) : this.#startedAt
+  }
+
   get #since(): Millis {
     return this.#init.stored?.since ?? this.#startedAt
   }
@@ -89,7 +96,7 @@ export class Contacts {
     const contact = this.#contacts.peek(node)
     if (contact === undefined || contact.isDown) return
     contact.isDown = true
-    contact.heardAt ??= this.#startedAt
+    contact.heardAt ??= this.#heardBeforeStart(node)
     this.#init.changed()
   }
 
@@ -105,7 +112,7 @@ export class Contacts {
   #silenceOf(node: NodeId): Silence | undefined {
     const now = this.#init.wall()
     const contact = this.#contacts.peek(node)
-    const heardAt = contact === undefined ? this.#since : (contact.heardAt ?? this.#startedAt)
+    const heardAt = contact === undefined ? this.#since : (contact.heardAt ?? this.#heardBeforeStart(node))
     return now - heardAt > LONG_SHARE * this.#init.graceMs ? [heardAt, now] : contact?.silence
   }
 }
