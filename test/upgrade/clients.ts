@@ -16,7 +16,7 @@ const REST_MS = 45_000
 const READERS = 16
 
 export interface Asked {
-  readonly method: 'GET' | 'PUT' | 'DELETE'
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** The key, perhaps with a query. */
   readonly path: string
   readonly body?: object

@@ -66,6 +66,54 @@ const alarms: Worker = async (clients, name, pace) => {
   }
 }
 
+/** Each step brings its own timer forward, and sets that of the next step to a time after the test. */
+const plannerCode = (edition: number): string => `export default {
+  steps: [],
+  ticks: [],
+  onUpgrade(previous) { Object.assign(this, previous) },
+  onGet({ payload: step }) {
+    if (step && !this.steps.includes(step)) {
+      this.steps.push(step)
+      comet.setTimer('step-' + step, { after: 3000 })
+      comet.setTimer('step-' + (step + 1), { after: '8h' })
+    }
+    return { edition: ${edition}, steps: this.steps, ticks: this.ticks }
+  },
+  onTimer({ name }) { this.ticks.push(name) },
+  onMerge(siblings) {
+    for (const list of ['steps', 'ticks'])
+      this[list] = [...new Set(siblings.flatMap(({ state }) => state[list]))].sort()
+  }
+}`
+
+interface Planner {
+  readonly edition: number
+  readonly steps: readonly number[]
+  readonly ticks: readonly string[]
+}
+
+/** An object has room for the timers of this many steps, even if none of them has run yet. */
+const STEPS_PER_PLANNER = 12
+
+/** Objects whose code, state and timers all keep changing, so that each release continues versions that the other has written. */
+const planners: Worker = async (clients, name, pace) => {
+  for (let step = 1; !pace.isOver; step++) {
+    const key = `planner-${name}-${Math.ceil(step / STEPS_PER_PLANNER)}`
+    const promise = (what: string, holds: (planner: Planner) => boolean): void =>
+      clients.promise(key, what, (seen) => (seen as readonly Planner[]).some(holds))
+    const body = { code: padded(plannerCode(step)) }
+    const deployed = await clients.ask({ method: 'POST', path: `${key}/code`, body })
+    if (deployed !== undefined) promise(`edition ${step}`, ({ edition }) => edition >= step)
+    const planned = await clients.ask({ method: 'GET', path: `${key}?payload=${step}` })
+    if (planned !== undefined)
+      promise(
+        `step ${step} and its tick`,
+        ({ steps, ticks }) => steps.includes(step) && ticks.includes(`step-${step}`)
+      )
+    await pace.pause(500)
+  }
+}
+
 /** Objects with lifetimes: some expire at once, and others outlive the test. */
 const lifetimes: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
@@ -133,7 +181,15 @@ const claims: Worker = async (clients, name, pace) => {
   }
 }
 
-const WORKERS: Readonly<Record<string, Worker>> = { values, counters, alarms, lifetimes, deletions, claims }
+const WORKERS: Readonly<Record<string, Worker>> = {
+  values,
+  counters,
+  alarms,
+  lifetimes,
+  deletions,
+  claims,
+  planners
+}
 
 /** Runs all workers until `pace` ends. @param names unused client names */
 export async function load(clients: Clients, names: readonly string[], pace: Pace): Promise<void> {
