@@ -71,6 +71,14 @@ for (const route of Object.keys(ROUTES))
       assert.deepEqual(await read(complete.reader), { bytes: 3, hasFailed: false })
     })
 
+    it('a stream is complete if its writer exits right after closing it', async () => {
+      const { connection, open } = await connectOver(route)
+      const { writer, reader } = await open()
+      await writer.close()
+      await byTimeline.get(connection.timeline)!.below.close()
+      assert.deepEqual(await read(reader), { bytes: 3, hasFailed: false })
+    })
+
     it('a stop fails only the streams that have not delivered every byte', async () => {
       const { near, open, stall } = await connectOver(route)
       const stalled = await stall()

@@ -7,6 +7,7 @@ import { multiaddrConnectionPair } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
 import { until } from '../../../../test/support/wait.ts'
 import { muxer, withFewerUpdates } from '../src/libp2p/muxer.ts'
+import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 
 /** A frame without data, as the specification of yamux gives it. */
 function update(stream: number, room: number, flags = 0): Buffer {
@@ -89,6 +90,9 @@ it('one write opens a stream and carries its first data, and the last frames pre
   assert.equal(writes.mock.callCount(), 1)
   sender.send(Uint8Array.of(3))
   assert.equal(writes.mock.callCount(), 2, 'the data of an open stream does not wait')
+  sender.protocol = HALLEY_PROTOCOL
+  await sender.close()
+  assert.equal(writes.mock.callCount(), 2, "the end of one of Halley's own streams waits")
   const last = await near.createStream()
   last.send(Uint8Array.of(4))
   await near.close()

@@ -8,6 +8,7 @@
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { isOwnProtocol } from '../protocol.ts'
 import { resetCutOff, resetUnsent, resetUnsentAtPeersGoodbye } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
@@ -22,6 +23,8 @@ const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4, roomAt: 8 }
 const JOINED_BYTES = 4_096
 /** The second byte of the frame that ends a connection. */
 const GO_AWAY = 3
+/** The flag, in the fourth byte of a frame, that closes a stream for writing. */
+const FIN = 4
 
 interface Multiplexed {
   /** Yamux has pings, which libp2p's type of a multiplexer lacks. */
@@ -48,7 +51,7 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
-      connection.send = withFewerUpdates(withJoinedFrames(connection, () => resetUnsent(created.streams)))
+      connection.send = withFewerUpdates(withJoinedFrames(connection, () => created))
       // Listeners run in their order, so this one comes before that of yamux.
       connection.addEventListener('close', () => resetCutOff(created))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
@@ -63,9 +66,9 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
 /**
  * A frame without data waits for the end of this turn of the event loop, and takes along the frames that follow it. So one encrypted
  * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
- * @param beforeLast called before the frame that ends the connection, and may send others
+ * Nor does the end of a program's stream: the program may exit right after `close()`, and the reader would take the stream for cut off.
  */
-function withJoinedFrames(connection: MessageStream, beforeLast: () => void): MessageStream['send'] {
+function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer): MessageStream['send'] {
   const send = connection.send.bind(connection)
   let waiting: Uint8ArrayList | undefined
   const flush = (): boolean => {
@@ -82,15 +85,25 @@ function withJoinedFrames(connection: MessageStream, beforeLast: () => void): Me
   }
   return (frame) => {
     const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
-    if (isLast) beforeLast()
+    if (isLast) resetUnsent(muxerOf().streams)
     if (waiting === undefined) {
       if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
       setImmediate(flushLater)
     }
     waiting.append(frame)
-    return isLast || waiting.byteLength >= JOINED_BYTES ? flush() : !connection.writableNeedsDrain
+    const isDue = isLast || waiting.byteLength >= JOINED_BYTES || endsProgramStream(frame, muxerOf())
+    return isDue ? flush() : !connection.writableNeedsDrain
   }
+}
+
+/** False while the connection is closing, because its last frame then takes all others along. */
+function endsProgramStream(frame: Uint8Array | Uint8ArrayList, { status, streams }: StreamMuxer): boolean {
+  if (frame.byteLength !== UPDATE.bytes || status !== 'open') return false
+  const header = Buffer.from(frame.subarray())
+  if ((header[3]! & FIN) === 0) return false
+  const id = String(header.readUint32BE(UPDATE.streamAt))
+  return streams.some((stream) => stream.id === id && !isOwnProtocol(stream.protocol))
 }
 
 /** Holds back window updates, as described at the top. Other frames pass at once. @param send takes one frame of yamux at a time */
