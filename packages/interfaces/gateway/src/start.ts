@@ -22,7 +22,7 @@ import { parseCertificate } from './admission/certificate.ts'
 import { pageChecker } from './admission/foreign-pages.ts'
 import { limited } from './admission/limited.ts'
 import { isAbandoned, LOAD_METRICS, Overload } from './admission/overload.ts'
-import { namedProxies } from './admission/proxies.ts'
+import { namedProxies, proxyWarnings } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
 import { parseTokens } from './admission/tokens.ts'
@@ -108,6 +108,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   for (const warning of checkOptions(options, OPTION_NAMES)) onNotice(warning)
   const { tokens, certificate, pageOptions } = await readFiles(options, onNotice)
   const isProxy = namedProxies(options.proxies ?? [])
+  for (const warning of proxyWarnings(options.proxies ?? [])) onNotice(warning)
   const hour = new LastHour(node)
   const metrics = new Metrics(node, hour)
   let isStopping = false

@@ -74,3 +74,10 @@ test('a range may have white space around the length of its prefix', () => {
   for (const range of ['10.0.0.0/8\r', '10.0.0.0/8 ', '10.0.0.0/ 8'])
     assert.deepEqual(['10.1.2.3', '11.1.2.3'].map(namedProxies([range])), [true, false])
 })
+
+test('a range without a length trusts everybody, with a warning', async (t) => {
+  const behind = await served(t, {}, { proxies: ['10.0.0.0/', '10.0.0.0/8', '10.0.0.2'] })
+  assert.equal(await addressSeen(behind, '203.0.113.9'), '203.0.113.9')
+  assert.equal(behind.notices.length, 1)
+  assert.match(behind.notices[0]!, /"10.0.0.0\/" has no prefix length/)
+})

@@ -13,6 +13,16 @@ export function namedProxies(named: readonly string[]): IsProxy {
   )
 }
 
+/** A range without a length counts as `/0`, which is hardly what its author meant. */
+export function proxyWarnings(named: readonly string[]): string[] {
+  return named
+    .filter((range) => range.split('/')[1]?.trim() === '')
+    .map(
+      (range) =>
+        `the proxy range "${range.trim()}" has no prefix length, so every client counts as a proxy and can claim any address; add one, as in 10.0.0.0/8`
+    )
+}
+
 /** The gateway reads the length of a prefix as `Number` does. So a range may end in white space, as a line of a file does. */
 function withPlainPrefix(range: string): string {
   const [address, bits] = range.split('/')
