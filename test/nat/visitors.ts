@@ -1,6 +1,6 @@
 // Visiting nodes without `listen`, as the manual starts them, connect directly: across two routers, and behind the same one. Their server has
 // two addresses and is known by a name for the second, from which it has to tell them their own. Another program has one of its UDP ports.
-// Meanwhile, in a network without relays, a laptop announces itself only if its neighbours can dial it.
+// Meanwhile, in a network without relays, laptops still announce themselves, for peers on their machines and in their LAN.
 //
 //   npm run nat -- visitors [100ms]
 import assert from 'node:assert/strict'
@@ -69,9 +69,6 @@ async function announceWithoutRelay(internet: Internet, router: Machine | undefi
   }
   const joe = await visit('joe', 20, '127.0.0.1')
   const kim = await visit('kim', 21, '0.0.0.0')
-  await Promise.all([
-    assert.rejects(joe.ask('announce', { key: 'chat' }), /UNREACHABLE: others cannot dial/),
-    kim.ask('announce', { key: 'chat' })
-  ])
+  await Promise.all([joe.ask('announce', { key: 'chat' }), kim.ask('announce', { key: 'chat' })])
   assert.match(await joe.ask<string>('dial', { addresses: kim.addresses }), /\.21\/tcp\/4001\//)
 }

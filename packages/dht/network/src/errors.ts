@@ -54,8 +54,7 @@ export const NETWORK_ERRORS = {
     advice: 'Nothing: the node closes that connection.'
   },
   UNREACHABLE: {
-    means:
-      'no address of another node answers, or none is known. From `topics.announce`: others cannot dial this node, and no node relays for it',
+    means: 'no address of another node answers, or none is known',
     advice: '`halley peers` shows which nodes are connected.',
     retry: true
   },

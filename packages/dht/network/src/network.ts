@@ -633,10 +633,6 @@ class Libp2pNetwork implements Network {
     return this.#reachability.awaitsAddress || this.unmet === Number.POSITIVE_INFINITY
   }
 
-  get isUndialable(): boolean {
-    return this.#reachability.isUndialable
-  }
-
   get isLocalOnly(): boolean {
     return this.#reachability.isLocalOnly
   }

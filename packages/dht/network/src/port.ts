@@ -89,8 +89,6 @@ export interface Network {
   readonly cutOffFrom?: IpFamily | undefined
   /** Whether this node has yet to get an address that others can dial, as right after a start behind NAT. */
   readonly awaitsAddress?: boolean
-  /** Whether this node has peers on the internet, but neither a relay nor an address beyond loopback. */
-  readonly isUndialable?: boolean
   /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
   readonly isLocalOnly?: boolean
   /** A UDP port at which the lookups of other nodes should arrive, and do not. */

@@ -112,40 +112,21 @@ describe('a node awaits an address', () => {
     return reachability
   }
 
-  function meeting(t: TestContext, settings: Parameters<typeof afterMeeting>[1]) {
-    const reachability = afterMeeting(t, settings)
-    return { awaits: reachability.awaitsAddress, isUndialable: reachability.isUndialable }
-  }
+  for (const [what, settings, awaits] of [
+    ['if its own may be behind a firewall', {}, true],
+    ['behind NAT', { seenAs: foreign }, true],
+    ['if it does not listen', { listen: [] }, true],
+    ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false],
+    ['if it listens only on loopback', { listen: [own] }, true],
+    ['unless its peers do so too', { listen: [own], peer: own }, false],
+    ['unless there is nobody to ask', { listen: [own], protocols: [] }, false]
+  ] satisfies [string, Parameters<typeof afterMeeting>[1], boolean][])
+    it(what, (t) => assert.equal(afterMeeting(t, settings).awaitsAddress, awaits))
 
-  for (const [what, settings, awaits, isUndialable] of [
-    ['if its own may be behind a firewall', {}, true, false],
-    ['behind NAT, where its LAN can still dial it', { seenAs: foreign }, true, false],
-    ['if it does not listen', { listen: [] }, true, true],
-    [
-      'with a further transport',
-      { seenAs: foreign, listen: [own, '/ip4/203.0.113.5/udp/1/quic-v1'] },
-      true,
-      false
-    ],
-    ['unless its operator has named one', { seenAs: foreign, announced: [foreign] }, false, false],
-    ['if it listens only on loopback', { listen: [own] }, true, true],
-    ['but does not fail in a routed LAN', { listen: [own], peer: '/ip4/10.250.1.5/tcp/1' }, true, false],
-    [
-      'nor behind NAT within a LAN',
-      { listen: [own], seenAs: foreign, peer: '/ip4/10.250.1.5/tcp/1' },
-      true,
-      false
-    ],
-    ['nor in a VPN', { listen: [own], peer: '/ip4/100.101.1.5/tcp/1' }, true, false],
-    ['unless its peers do so too', { listen: [own], peer: own }, false, false],
-    ['unless there is nobody to ask', { listen: [own], protocols: [] }, false, false]
-  ] satisfies [string, Parameters<typeof meeting>[1], boolean, boolean][])
-    it(what, (t) => assert.deepEqual(meeting(t, settings), { awaits, isUndialable }))
-
-  it('in a LAN only if it listens on loopback, and never counts as undialable there', (t) => {
+  it('in a LAN only if it listens on loopback', (t) => {
     t.mock.method(OwnNetworks.prototype, 'isNear', () => true)
-    assert.deepEqual(meeting(t, {}), { awaits: false, isUndialable: false })
-    assert.deepEqual(meeting(t, { listen: [own] }), { awaits: true, isUndialable: false })
+    assert.equal(afterMeeting(t, {}).awaitsAddress, false)
+    assert.equal(afterMeeting(t, { listen: [own] }).awaitsAddress, true)
   })
 
   it('and knows if it has none for its peers on other machines', (t) => {
@@ -154,6 +135,8 @@ describe('a node awaits an address', () => {
     assert.equal(afterMeeting(t, { listen: [] }).isLocalOnly, true)
     assert.equal(afterMeeting(t, { listen: [own, `${foreign}/p2p-circuit`] }).isLocalOnly, false)
     assert.equal(afterMeeting(t, { listen: [own], peer: own }).isLocalOnly, false)
+    const withQuic = [own, '/ip4/203.0.113.5/udp/1/quic-v1']
+    assert.equal(afterMeeting(t, { seenAs: foreign, listen: withQuic }).isLocalOnly, false)
   })
 
   it('until a bootstrap node has answered', async (t) => {

@@ -37,10 +37,6 @@ const RETRY_MS = 5_000
 /** A direct address of TCP or WebSocket. Dial-backs say nothing about other transports. */
 const TESTABLE = /^\/\w+\/[^/]+\/tcp\/\d+(\/ws)?(\/p2p\/\w+)?$/
 
-/** The private ranges of RFC 1918 and RFC 4193, and the shared one of RFC 6598, which VPNs use. */
-const IN_LAN =
-  /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\.|^\/ip6\/f[cd]\w\w:/
-
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
   readonly isOpen: boolean
@@ -142,16 +138,6 @@ export class Reachability {
     )
   }
 
-  /**
-   * Whether this node has peers on the internet, and no other machine can dial it, not even a neighbour in its LAN. Within a private network
-   * that is never claimed, because the programs of one machine may meet through a server there.
-   */
-  get isUndialable(): boolean {
-    const { spanNetworks, peers } = this.#eligible
-    const isOnInternet = spanNetworks && !peers.every((one) => IN_LAN.test(farEndOf(one)))
-    return isOnInternet && this.#lacksRelay && this.#hasOnlyLoopback
-  }
-
   /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
   get isLocalOnly(): boolean {
     return this.#eligible.spanMachines && (this.#lacksRelay || this.#hasOnlyLoopback)
@@ -173,7 +159,7 @@ export class Reachability {
   /** Whether this node is not known to have an address that others can dial, and may yet get one. */
   get awaitsAddress(): boolean {
     if (this.#relays.size > 0 || this.#announced.length > 0) return false
-    if (this.isClosed) return this.#isAsking || this.#isSeekingRelays || this.isUndialable
+    if (this.isClosed) return this.#isAsking || this.#isSeekingRelays
     // A public address may be behind a firewall.
     return this.#isAsking && this.isOpen === undefined && this.#eligible.spanNetworks
   }

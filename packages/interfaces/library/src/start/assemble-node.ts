@@ -115,7 +115,6 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     client: clients.client,
     addresses: () => network.addresses(),
     awaitsAddress: () => network.awaitsAddress === true,
-    isUndialable: () => network.isUndialable === true,
     isLocalOnly: () => network.isLocalOnly === true,
     coordinates: () => node.peers.coordinates.own,
     now: () => wallMs() + node.topicClockAhead(steadyNow(), wallMs()),

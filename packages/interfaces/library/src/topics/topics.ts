@@ -15,8 +15,9 @@ import { pathOf, rootOf, Tree, type TreeParts } from './tree.ts'
 export interface Topics {
   /**
    * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
-   * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes.
-   * @throws HalleyError as a put does, after retries, or UNREACHABLE if the node has peers on the internet, only loopback addresses, and no relay. Nothing is renewed unless a call has succeeded
+   * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes. A node that needs a relay and finds none
+   * is announced with a warning.
+   * @throws HalleyError as a put does, after retries. Nothing is renewed unless a call has succeeded
    */
   announce(topic: string | Uint8Array): Promise<void>
   /**
@@ -59,8 +60,6 @@ export interface TopicParts extends TreeParts {
   readonly addresses: () => readonly string[]
   /** Whether the node has yet to get an address that others can dial. Default: no. */
   readonly awaitsAddress?: () => boolean
-  /** Whether the node is known to have no such address. Default: no. */
-  readonly isUndialable?: () => boolean
   /** Whether the node has peers on other machines, and they cannot dial it. Default: no. */
   readonly isLocalOnly?: () => boolean
   readonly coordinates: () => Coordinate | undefined
@@ -79,9 +78,6 @@ const CHECK_MS = 2_000
 /** How long an announcement waits for an address that others can dial, and how often it looks. */
 const ADDRESS_MS = 15_000
 const ADDRESS_CHECK_MS = 25
-
-const UNDIALABLE =
-  'others cannot dial this node, and no node relays for it: add /ip4/0.0.0.0/tcp/4001 to `listen` and forward that port, or let a reachable node relay'
 
 /** This is no error, because the topic's peers may all be on this machine or in its LAN. */
 const LOCAL_ONLY =
@@ -125,7 +121,6 @@ export class NodeTopics implements Topics {
     const announced = this.#queue.run(root, 'call', async () => {
       await this.#untilDialable()
       check()
-      if (this.#parts.isUndialable?.()) throw new HalleyError('UNREACHABLE', UNDIALABLE)
       if (this.#parts.isLocalOnly?.()) warn([LOCAL_ONLY])
       const announcement = this.#announcementOf(root)
       await announcement.store(this.#contact())

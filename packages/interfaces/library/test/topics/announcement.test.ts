@@ -133,16 +133,6 @@ test('a node that gets no such address waits once, and not beyond its stop', asy
   assert.deepEqual(await world.outcome(Promise.all([announcing, ben.stop()])), ['STOPPING', 24])
 })
 
-test('a node that nobody can dial announces nothing, and says so after the wait', async () => {
-  const world = new World()
-  let hasRelay = false
-  const ann = await world.peer('ann', { awaitsAddress: () => !hasRelay, isUndialable: () => !hasRelay })
-  assert.deepEqual(await world.outcome(ann.announce('chat')), ['UNREACHABLE', 15 * SECOND])
-  assert.deepEqual(world.takePuts('ann'), [])
-  hasRelay = true
-  assert.deepEqual(await world.outcome(ann.announce('chat')), ['done', 0])
-})
-
 test('a node that only its own machine can dial is announced, with one warning', async (t) => {
   const warn = t.mock.method(console, 'warn', () => {})
   const world = new World()
