@@ -394,3 +394,18 @@ it('reads a damaged date that still has a meaning, and warns of it', (t) => {
   read('node,start,end\na,2004-03-13 01:00,0001-01-01 00:00')
   assert.deepEqual(warnings, [])
 })
+
+it('skips the rows of a trace or a matrix that a failed formula has destroyed', (t) => {
+  for (const row of ['#REF!,#REF!,#REF!', '#NAME?,1,2']) {
+    const warnings: string[] = []
+    const read = reader(t, (path) => readTrace(path, (text) => warnings.push(text)))
+    assert.deepEqual(read(`node,start,end\na,0,\n${row}\nb,1800,5400`), SESSIONS)
+    assert.match(warnings.join(), /spreadsheet error .*line 3/)
+    assert.equal(reader(t, readMatrix)(`from,to,rtt\na,b,3\na,c,4\nb,c,5\n${row}`).size, 3)
+  }
+})
+
+it('ignores ditto marks and stray numbers in a column of notes', (t) => {
+  assert.deepEqual(reader(t, readTrace)('node,start,end,note\na,0,,"\nb,1800,5400,"'), SESSIONS)
+  assert.equal(reader(t, readMatrix)('from;to;rtt;note\na;b;3,5;+1.5\na;c;4;.5\nb;c;5;').rtt[1], 3.5)
+})

@@ -65,8 +65,8 @@ function evidenceIn(lines: readonly Line[]): Evidence {
 
 function kindOf(cell: string): keyof Evidence | undefined {
   const digits = separatedDigitsIn(cell)
-  // No time is negative. Programs write -1.0 for a missing one, whatever the other cells have.
-  if (digits === undefined || digits.startsWith('-')) return undefined
+  // Programs write -1.0 for a missing time, and people write +1.5 or .5 in a note, whatever the other cells have.
+  if (digits === undefined || /^[-+.]/.test(digits)) return undefined
   const withPoint = plainNumber(digits, 'point')
   const withComma = plainNumber(digits, 'comma')
   if (withPoint === withComma) return undefined

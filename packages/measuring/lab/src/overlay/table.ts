@@ -2,7 +2,15 @@
 // UTF-8, UTF-16 or Windows-1252, separated by tabs, semicolons, commas, bars or spaces, with a title, comments, totals and empty rows.
 import { readFileSync } from 'node:fs'
 import { decodeText } from '@halley/model'
-import { cellsOf, isComment, isDelimiterHint, type Row, rowsOf, unquoted } from '../spreadsheet/cells.ts'
+import {
+  beginsWithError,
+  cellsOf,
+  isComment,
+  isDelimiterHint,
+  type Row,
+  rowsOf,
+  unquoted
+} from '../spreadsheet/cells.ts'
 import { plainText } from '../spreadsheet/numbers.ts'
 
 export interface Line {
@@ -28,13 +36,15 @@ const SAMPLED_LINES = 20
 /** A comma comes last, because it may be a decimal comma. */
 const SEPARATORS = ['\t', ';', '|', ',']
 
-/** @throws RangeError */
-export function readTable(path: string): Table {
+/** @param errorRows what becomes of the rows that begin with a spreadsheet error, such as `#REF!` @throws RangeError */
+export function readTable(path: string, errorRows: 'keep' | 'skip' = 'skip'): Table {
   const bytes = readFileSync(path)
   const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'
   if (text.includes('\0')) throw new RangeError(`${path} is not a text file: save it as CSV in UTF-8`)
   const all = rowsOf(text.normalize('NFKC'))
-  const written = all.filter(({ text }) => text.trim() !== '' && !isRemark(text) && !isDelimiterHint(text))
+  const written = all
+    .filter(({ text }) => errorRows === 'keep' || !beginsWithError(text))
+    .filter(({ text }) => text.trim() !== '' && !isRemark(text) && !isDelimiterHint(text))
   const separator = separatorOf(written.map(({ text }) => text))
   const lineOf = ({ number, text }: Row): Line => ({ number, cells: split(text, separator) })
   const lines = written.map(lineOf).filter(({ cells }) => cells.some((cell) => cell !== ''))

@@ -4,6 +4,7 @@
 // Recognizing a header or a unit in a comment is a guess. So the file is also read without its comments and unknown columns, and a difference is a warning.
 import { isDeepStrictEqual } from 'node:util'
 import { readTime } from '../experiment/quantities.ts'
+import { beginsWithError } from '../spreadsheet/cells.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
 import { CRAWLED, originOfTrace, withoutPauses } from './crawled-trace.ts'
 import { isDamagedDate, isDate, orderOf, readClock, readDate } from './dates.ts'
@@ -91,7 +92,7 @@ interface Body {
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const { sessions, names, continued, hidden, rounded, damaged } = chooseReading(readTable(path), path, warn)
+  const { sessions, names, continued, hidden, rounded, damaged } = readDespiteErrors(path, warn)
   if (hidden[0] !== undefined)
     warn?.(
       `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].number}). To replay them, remove the # or move its column to the right.`
@@ -116,6 +117,20 @@ export function readTrace(path: string, warn?: (text: string) => void): Session[
       `In the trace ${path}, '${similar[0]}' and '${similar[1]}' count as two nodes. If they are one, spell them alike.`
     )
   return sessions
+}
+
+/** A spreadsheet error in an unused first column does no harm. If one has replaced a node or a time, the rows that begin with one are skipped. */
+function readDespiteErrors(path: string, warn?: (text: string) => void) {
+  const table = readTable(path, 'keep')
+  const faulty = table.lines.filter(({ cells }) => beginsWithError(cells[0] ?? ''))
+  if (faulty[0] === undefined) return chooseReading(table, path, warn)
+  const trial = orRefusal(() => chooseReading(table, path))
+  const isHarmless = !(trial instanceof RangeError) && !trial.names.some(beginsWithError)
+  if (isHarmless) return chooseReading(table, path, warn)
+  warn?.(
+    `In the trace ${path}, rows that begin with a spreadsheet error are skipped (${faulty.length}, the first in line ${faulty[0].number}).`
+  )
+  return chooseReading(readTable(path, 'skip'), path, warn)
 }
 
 function chooseReading(table: Table, path: string, warn?: (text: string) => void) {

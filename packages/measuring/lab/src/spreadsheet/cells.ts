@@ -18,9 +18,15 @@ export interface Row {
 }
 
 /** Spreadsheets write the result of a failed formula as `#N/A`, `#DIV/0!` or `#NAME?`, which is no comment. */
-const COMMENT = /^[^\S\n]*#(?!N\/A|(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)[^\n]*/
+const FORMULA_ERROR = /#(?:(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)/
+const COMMENT = new RegExp(`^[^\\S\\n]*(?!#N/A|${FORMULA_ERROR.source})#[^\\n]*`)
+/** Two lone quotes in the last column mean "as above", and do not enclose the rows of numbers between them. */
+const DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *$/
 const QUOTED_CELL = /"(?<=(?:^|[,;\t|]) *")[^"]*(?:""[^"]*)*"(?= *(?:[,;\t|]|$))/
-const ROW = new RegExp(`(?:${COMMENT.source}|(?:${QUOTED_CELL.source}|[^\\n"]+|")*)\\n`, 'gm')
+const ROW = new RegExp(
+  `(?:${COMMENT.source}|(?:(?!${DITTO_MARKS.source})${QUOTED_CELL.source}|[^\\n"]+|")*)\\n`,
+  'gm'
+)
 
 /** A row ends at a line break that is not inside a quoted cell. So a stray quote, or one in a comment, affects only its own line. */
 export function rowsOf(text: string): Row[] {
@@ -35,6 +41,11 @@ export function rowsOf(text: string): Row[] {
 
 export function isComment(text: string): boolean {
   return COMMENT.test(text)
+}
+
+/** `#N/A` does not count, because it stands for a missing value. */
+export function beginsWithError(text: string): boolean {
+  return text.trimStart().search(FORMULA_ERROR) === 0
 }
 
 /** Excel takes the delimiter from a first line such as `sep=;`. */
