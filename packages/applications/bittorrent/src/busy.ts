@@ -29,12 +29,12 @@ function repeat<T>(request: () => Promise<T>, codes: readonly string[]): Promise
   })
 }
 
-/** How long a client waits for an object: longer than for a round of the ledger, and less than the 5 s after which some give up. */
+/** How long a client of the DHT waits for an object: longer than for a round of the ledger, and less than the 5 s after which some give up. */
 const OBJECT_WAIT_MS = 4_500
 
 /** Limits a client's wait for a result, unless that is there already. @throws BittorrentError SWARM_UNREACHABLE */
-export function inTime<T>(result: T): T {
-  return result instanceof Promise ? (within(OBJECT_WAIT_MS, result) as T) : result
+export function inTime<T>(result: T, limitMs = OBJECT_WAIT_MS): T {
+  return result instanceof Promise ? (within(limitMs, result) as T) : result
 }
 
 /** A timeout is counted in steps of this length, so that a pause of this process does not use it up. */

@@ -11,8 +11,8 @@ import { BittorrentError } from '../errors.ts'
 
 /** A request may pass two queues, and should still be answered within two seconds. */
 export const FRESH_MS = 500
-/** Some clients of trackers give up after five seconds. */
-export const MAX_WAIT_MS = 3_000
+/** The limit for a burst. A refused client may not return for minutes, whereas one that waits retries only after 15 s (BEP 15). */
+export const MAX_WAIT_MS = 10_000
 /** The limit under lasting overload. Some clients of the DHT give up after two seconds. */
 export const OVERLOADED_WAIT_MS = 1_500
 /** The interval at which waiting jobs are aged. */

@@ -7,12 +7,13 @@ import type { KernelQueue } from '@halley/clock'
 import { type Holder, Shares } from '@halley/membership'
 import { holderOf } from '../addresses.ts'
 import { swarmName } from '../swarms.ts'
-import { MAX_WAIT_MS } from './backlog.ts'
 
 /** Requests are held back if the kernel's queue has not been empty for this long. */
 export const BEHIND_MS = 100
 /** The longest hold. A queue that is still not empty then shows overload. */
 export const HOLD_MS = 500
+/** A queue that has not been empty for this long holds a flood, however few requests were read. */
+export const BURST_MS = 3_000
 /** Requests in flight under overload. That is enough for 5,000 a second if each takes 50 ms. */
 export const WINDOW = 256
 /** The window once a hold has failed to empty the queue. A slow machine would take seconds to fill the larger one. */
@@ -48,7 +49,7 @@ export class Intake {
     if (this.#inFlight.taken < MIN_WINDOW) return false
     const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS
     // A slow gateway would take many seconds to read as much as a burst may have.
-    const isBurst = this.#queue.mayBeBurst && this.#queue.waitMs < MAX_WAIT_MS
+    const isBurst = this.#queue.mayBeBurst && this.#queue.waitMs < BURST_MS
     if (!this.#load.isOverloaded) return isFlooded && !isBurst
     return isFlooded || !this.#inFlight.hasRoomFor(holders)
   }

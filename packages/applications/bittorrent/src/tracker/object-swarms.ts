@@ -4,9 +4,13 @@
 import { LruMap } from '@halley/model'
 import { compactList, type Endpoint } from '../addresses.ts'
 import { inTime } from '../busy.ts'
+import { MAX_WAIT_MS } from '../load/backlog.ts'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
 import type { Announcement, Offer, PeerQuery, SwarmCounts, Swarms, TrackerSwarms } from '../swarms.ts'
 import { MAX_PEER_IDS } from './limits.ts'
+
+/** How long a client waits for an object: for its turn, and then for the request itself. */
+const WAIT_MS = MAX_WAIT_MS + 1_500
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
 export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
@@ -26,11 +30,11 @@ export class ObjectSwarms implements TrackerSwarms {
 
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     if (what.peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
-    return inTime(this.#swarms.announce(infoHash, peer, what))
+    return inTime(this.#swarms.announce(infoHash, peer, what), WAIT_MS)
   }
 
   async offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<Offer> {
-    const peers = await inTime(this.#swarms.peers(infoHash, requester, want))
+    const peers = await inTime(this.#swarms.peers(infoHash, requester, want), WAIT_MS)
     const cached = this.#swarms.counts(infoHash, want.family)
     // The cached counts may lack peers that have just joined, and are offered.
     const seeds = peers.filter(({ seed }) => seed).length
@@ -46,7 +50,7 @@ export class ObjectSwarms implements TrackerSwarms {
   async catchUp(): Promise<void> {}
 
   scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {
-    return inTime(Promise.all(hashes.map((infoHash) => this.#swarms.scrape(infoHash, ip))))
+    return inTime(Promise.all(hashes.map((infoHash) => this.#swarms.scrape(infoHash, ip))), WAIT_MS)
   }
 
   peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined {

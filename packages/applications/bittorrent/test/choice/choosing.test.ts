@@ -216,15 +216,15 @@ test('a client that has waited too long for a slow policy is refused, and costs 
   const turns = new Turns({ ...UNHURRIED, now: () => now })
   const ask = () => turns.run('a', 'address 1', 0, async () => idle().then(() => (now += FRESH_MS)))
   const outcomes = await Promise.all(
-    range(9).map(() =>
+    range(23).map(() =>
       ask().then(
         () => 'served',
         ({ code }) => code
       )
     )
   )
-  assert.deepEqual(outcomes, [...range(7).map(() => 'served'), 'SWARM_BUSY', 'SWARM_BUSY'])
-  assert.equal(await ask(), 8 * FRESH_MS)
+  assert.deepEqual(outcomes, [...range(21).map(() => 'served'), 'SWARM_BUSY', 'SWARM_BUSY'])
+  assert.equal(await ask(), 22 * FRESH_MS)
 })
 
 test('a run that stalls, as when the sandbox starts on a slow machine, gets no other client refused', async () => {

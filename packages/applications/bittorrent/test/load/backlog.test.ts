@@ -56,16 +56,16 @@ test('at twice its peak a queue serves its peak promptly, refuses the rest in ti
   )
 })
 
-test('a burst is served in full, also after an overload', (t) => {
+test('a burst of ten seconds is served in full, also after an overload', (t) => {
   const { served, add, endAfter } = loaded(t)
   for (const step of range(60)) {
     if (step < 30) range(2).forEach(add)
     endAfter(100)
   }
   served.length = 0
-  range(30).forEach(add)
-  for (const _ of range(30)) endAfter(100)
-  assert.equal(served.length, 30)
+  range(100).forEach(add)
+  for (const _ of range(100)) endAfter(100)
+  assert.equal(served.length, 100)
 })
 
 test('jobs behind one that hangs are refused, and count as no lack of CPU', (t) => {
@@ -130,7 +130,18 @@ test('the puts of trackers wait for a get that the node has refused, and those o
   }
 })
 
-test('a client waits less than five seconds for an object', async (t) => {
+test('a client of a tracker waits for a put that takes nine seconds', async (t) => {
+  const stub = stubbedKeeper({ load: loaded(t).load })
+  const put = Promise.withResolvers<void>()
+  stub.onPut = () => put.promise
+  const announced = coreOver(stub.keeper).announce(CLIENT, { infoHash: hash(1) })
+  await idle()
+  t.mock.timers.tick(9_000)
+  put.resolve()
+  await assert.doesNotReject(announced)
+})
+
+test('a client of the DHT waits less than five seconds for an object', async (t) => {
   loaded(t)
   const outcome = inTime(new Promise(() => {})).catch(({ code }) => code)
   t.mock.timers.tick(4_500)

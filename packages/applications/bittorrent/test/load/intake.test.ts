@@ -8,9 +8,9 @@ import { KernelQueue, meterOf } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
 import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
-import { MAX_WAIT_MS, OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
+import { OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
 import { BatchLimit } from '../../src/load/batch-limit.ts'
-import { BEHIND_MS, HOLD_MS, holdersOf, Intake, MIN_WINDOW, WINDOW } from '../../src/load/intake.ts'
+import { BEHIND_MS, BURST_MS, HOLD_MS, holdersOf, Intake, MIN_WINDOW, WINDOW } from '../../src/load/intake.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
 import { TrackerCore } from '../../src/tracker/core.ts'
 import { gatewayAt } from '../gateway.ts'
@@ -156,8 +156,8 @@ test('deferred puts wait for the end of an overload', async (t) => {
 test('what may be a burst counts as a flood once it has waited as long as a request may', () => {
   const { state, intake } = intakeAt(0)
   for (const _ of range(MIN_WINDOW)) void intake.run([], () => new Promise(() => {}))
-  state.waitMs = MAX_WAIT_MS - 1
+  state.waitMs = BURST_MS - 1
   assert.equal(intake.isFull([]), false)
-  state.waitMs = MAX_WAIT_MS
+  state.waitMs = BURST_MS
   assert.equal(intake.isFull([]), true)
 })
