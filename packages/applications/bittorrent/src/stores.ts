@@ -151,8 +151,11 @@ export class Stores {
       onFailure
     })
     const unguarded = trackerProximity ? nearSwarms(table, load) : table
-    const chosen = (store: Swarms, times?: LruMap<string, number>) =>
-      chooser === undefined ? store : guardedDht(chosenSwarms(store, chooser, times), chooser)
+    const chosen = (store: Swarms, times?: LruMap<string, number>) => {
+      if (chooser === undefined) return store
+      const swarms = chosenSwarms(store, chooser, times)
+      return chooser.strict ? guardedDht(swarms, chooser) : swarms
+    }
     return {
       trackers: chooser === undefined ? unguarded : guardedSwarms(table, chooser),
       dht: chosen(writeBehind, this.#times),

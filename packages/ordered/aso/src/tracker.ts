@@ -19,8 +19,11 @@ export type TrackerObject<Own extends object = object> = Own & {
  */
 export type TrackerPolicy<Own extends object = object> = Own &
   Pick<TrackerObject, 'probe'> & {
-    /** Makes `onGet` run for each client. `sample` is the most peers that it gets, from 0 to 1,000, which is the default. */
-    readonly perClient: true | { readonly sample?: number }
+    /**
+     * Makes `onGet` run for each client. `sample` is the most peers that it gets, from 0 to 1,000, which is the default. With `strict`, a refusal
+     * also keeps out clients of the DHT, and clients that want no peers.
+     */
+    readonly perClient: true | { readonly sample?: number; readonly strict?: boolean }
     /** Decides what the client is told. */
     onGet(caller: { readonly payload: TrackerRequest }): TrackerAnswer
   } & ThisType<Own>

@@ -32,6 +32,8 @@ export type TrackerCode = {
   readonly keepsPeers: boolean
   /** The most candidates that it wants for a client. */
   readonly sample?: number
+  /** Whether its refusal also keeps out clients of the DHT, and clients that want no peers. Gateways before 0.8.0 ignore it. */
+  readonly strict?: boolean
 }
 
 /** Enough to sort the candidates many times, and about 50 ms for an endless loop. */
@@ -96,14 +98,25 @@ function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<T
   const hasOnUpdate = handlers.includes('onUpdate')
   // Any other field may be the state of an existing object, and so may this one if the object keeps its peers.
   const options = !hasOnUpdate && isPlainObject(state.perClient) ? state.perClient : undefined
-  const { sample = CANDIDATES, ...unknown } = (options ?? {}) as { sample?: number }
+  const {
+    sample = CANDIDATES,
+    strict,
+    ...unknown
+  } = (options ?? {}) as Pick<TrackerCode, 'sample' | 'strict'>
   if (!Number.isInteger(sample) || sample < 0 || sample > CANDIDATES || Object.keys(unknown).length > 0)
     throw mistake(`perClient has to be true, or { sample: N } with N from 0 to ${CANDIDATES}`)
+  if (strict !== undefined && typeof strict !== 'boolean')
+    throw mistake('perClient.strict has to be true or false')
   const perClient = state.perClient === true || options !== undefined
   if (isStrict && !perClient && !hasOnUpdate)
     throw mistake('it needs "perClient: true" to choose peers, or an onUpdate to keep them')
   const keepsPeers = !perClient || hasOnUpdate
-  return { perClient, keepsPeers, probe: state.probe === true, ...defined({ sample: options && sample }) }
+  return {
+    perClient,
+    keepsPeers,
+    probe: state.probe === true,
+    ...defined({ sample: options && sample, strict })
+  }
 }
 
 /** Asks the object on behalf of a leecher and a seed. @throws BittorrentError SWARM_REFUSED */
@@ -125,6 +138,7 @@ async function answersWithLists(object: ObjectChooser): Promise<boolean> {
 export class ObjectChooser implements Chooser {
   readonly timing: Chooser['timing']
   readonly sample: number | undefined
+  readonly strict: boolean
   readonly #code: string
   readonly #options: RunnerOptions
   readonly #turns: Turns
@@ -137,11 +151,12 @@ export class ObjectChooser implements Chooser {
   #isClosed = false
 
   constructor(
-    { code, probe, sample }: Pick<TrackerCode, 'code' | 'probe' | 'sample'>,
+    { code, probe, sample, strict = false }: Pick<TrackerCode, 'code' | 'probe' | 'sample' | 'strict'>,
     options: RunnerOptions
   ) {
     this.timing = probe ? 'probe' : 'cheap'
     this.sample = sample
+    this.strict = strict
     this.#code = code
     this.#turns = new Turns(options.load)
     this.#options = options
@@ -222,7 +237,7 @@ export class ObjectChooser implements Chooser {
     })
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
     const answer = readReply(outcome.reply, client)
-    // Objects that were written for 0.7.0 expect no run for a client that wants no peers, so it must not use up their turns or quotas.
+    // A client that wants no peers is offered none, so it must not use up the object's turns or quotas.
     if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)
     return answer

@@ -44,7 +44,8 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
       // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused one is neither stored nor renewed.
       const applyQuietly = (verdict: Verdict) =>
         isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
-      const needsVerdict = want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
+      const needsVerdict =
+        want.max > 0 || (object.strict && peer.port > 0 && announcementOf(undefined).event !== 'stopped')
       // A client's departure must not overtake its arrival.
       const decided = needsVerdict
         ? object.decide(infoHash, clientOf(peer, want), 0, draw, want.max > 0 ? apply : applyQuietly)

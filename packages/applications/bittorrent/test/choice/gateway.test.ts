@@ -98,9 +98,24 @@ test('a gateway', async (t) => {
   })
 
   await t.test(
-    'stores no refused client that wants no peers, and leaves the object’s state alone',
+    'stores the first peer of a swarm if it wants no peers or comes by DHT, despite a refusal',
+    async () => {
+      await admin.deploy(choosing("peers.length > 0 ? peers : { refuse: 'no seed yet' }"))
+      const hash = randomBytes(20)
+      await announce(hash, '192.0.2.1', 1, '&left=0&numwant=0')
+      assert.deepEqual((await announce(hash, '192.0.2.2', 2)).offered, ['192.0.2.1:1'])
+      const [dht] = gateway.ways
+      const other = randomBytes(20)
+      await dht.announce(other, 1)
+      await eventually(async () => assert.deepEqual(await dht.ask(other), [1]))
+    }
+  )
+
+  await t.test(
+    'with a strict object, stores no refused client that wants no peers, and leaves the state alone',
     async (t) => {
-      await admin.deploy(`export default { perClient: true, runs: 0, onGet({ payload: { client, peers } }) {
+      await assert.rejects(admin.deploy(choosing('peers', "{ strict: 'no' }")), { code: 'CODE_INVALID' })
+      await admin.deploy(`export default { perClient: { strict: true }, runs: 0, onGet({ payload: { client, peers } }) {
       this.runs++
       return client.port === 2 || client.seed ? { refuse: 'no' } : { peers, interval: this.runs } } }`)
       const hash = randomBytes(20)
