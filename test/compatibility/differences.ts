@@ -79,6 +79,17 @@ export const DIFFERENCES: readonly Difference[] = [
     test,
     reason: 'It expects code that a deploy has replaced to keep answering gets.'
   })),
+  {
+    file: 'packages/measuring/testing/test/object-owners.test.ts',
+    test: 'replaced code does not return when the object is deleted',
+    reason: 'It expects an acknowledged write to be lost if it is concurrent with a deploy and a deletion.'
+  },
+  {
+    file: 'packages/interfaces/library/test/shared-code.test.ts',
+    test: 'objects share a source',
+    reason:
+      'It expects a deletion to free deployed code at once, which a concurrent write needs for its upgrade.'
+  },
   ...[
     { file: 'packages/interfaces/library/test/at-rest.test.ts', test: 'the health checks' },
     { file: 'packages/interfaces/library/test/visitor-counts.test.ts' }

@@ -35,8 +35,8 @@ export function lifetimeFailure(aheadMs: Millis, edits: readonly Edit[]): Failur
   return isTimed ? clockOff(aheadMs) : undefined
 }
 
-function dependsOnTime({ expiresAt, timers }: Content): boolean {
-  return expiresAt !== undefined || timers !== undefined
+function dependsOnTime({ kind, expiresAt, timers }: Content): boolean {
+  return kind === 'value' && (expiresAt !== undefined || timers !== undefined)
 }
 
 export function clockOff(aheadMs: Millis): Failure {

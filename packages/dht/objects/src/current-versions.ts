@@ -1,41 +1,58 @@
 // Decides which concurrent versions of an object an event sees.
 //
 //   1. A version whose code a deploy has replaced is passed over, until it has been upgraded (events/catch-up.ts).
-//   2. If the owner has replaced its code and the object was then deleted, the version counts as deleted.
+//   2. If the new code is only in a version that was deleted or has expired, the object has no live version until that upgrade.
 //   3. A request that names an owner does not see the versions of others, if that owner has any. This holds in a private cluster too.
 import {
   claimOf,
+  correctForClockRollback,
   demandedOwner,
+  divideByCode,
+  endedSiblings,
   holderOf,
+  liveSiblings,
+  type Millis,
   type ObjectRecord,
-  type Sibling,
-  successorsAmong,
-  withoutReplaced
+  outrankedIn,
+  type Sibling
 } from '@halley/model'
-import { hasOwner } from './owners.ts'
-import { hasSay, type Selection } from './rivals.ts'
+import { hasOwner, type Owners } from './owners.ts'
+import { type Selection, select } from './rivals.ts'
 import type { TurnRequest } from './turn-request.ts'
 
-/** @param selected by rivals.ts, with their owners verified */
-export function selectCurrent(request: TurnRequest, record: ObjectRecord, selected: Selection): Selection {
-  if (record.siblings.length < 2) return selected
-  const { live, rivalry } = selected
-  const current = namedBy(request, withoutReplaced(live, record))
-  if (current.length === live.length) return selected
+export function selectCurrent(
+  event: Parameters<typeof select>[0],
+  record: ObjectRecord,
+  owners: Owners,
+  now: Millis
+): Selection {
+  const { request } = event
+  const unverified = correctForClockRollback(liveSiblings(record, now), now)
+  if (record.siblings.length < 2) return { live: owners.verified(request.key, unverified) }
+  const verified = owners.verified(request.key, [...unverified, ...endedSiblings(record, now)])
+  const alive = verified.slice(0, unverified.length)
+  const ended = verified.slice(alive.length)
+  const byCode = divideByCode(record, alive, ended)
+
+  // A request must not select a version that cannot run, or it would find the key free although another object has it.
+  const selected = select(event, record, byCode.current)
+  const live = namedBy(request, selected.live)
+  if (byCode.current.length === alive.length && live.length === selected.live.length) return selected
+
+  const losers = event.options.isOpenNetwork ? outrankedIn(record) : new Set<string>()
+  const outranked = selected.rivalry?.outranked ?? losers
+  const speakers = live.filter(({ born }) => !outranked.has(born))
+  const isForRival = speakers.some(({ born }) => losers.has(born))
+  const replaced = byCode.replaced.filter(({ version, successor }) => {
+    if (ended.includes(successor)) return !isForRival && !losers.has(version.born)
+    // An outranked predecessor takes no part in most events, so only a merge upgrades it.
+    return speakers.includes(successor) && (!outranked.has(version.born) || request.op === 'merge')
+  })
   // The key of a deleted object is free.
-  if (!current.some((version) => hasSay(selected, version))) return { live: [] }
-  const replaced = [...successorsAmong(live)]
-    .filter(([, successor]) => current.includes(successor) && hasSay(selected, successor))
-    .map(([version, successor]) => ({ version, successor }))
-  const passedOver = live.filter((version) => !current.includes(version))
-  return {
-    live: current,
-    rivalry: {
-      outranked: rivalry?.outranked ?? new Set(),
-      passedOver: [...(rivalry?.passedOver ?? []), ...passedOver],
-      replaced
-    }
-  }
+  if (speakers.length === 0 && replaced.length === 0) return { live: [] }
+  const passedOver = new Set(selected.rivalry?.passedOver)
+  for (const version of alive) if (!live.includes(version)) passedOver.add(version)
+  return { live, rivalry: { outranked, passedOver: [...passedOver], replaced } }
 }
 
 /** The versions of the owner that the request names. All of them if it names none, or if that owner has none, so that the request fails. */

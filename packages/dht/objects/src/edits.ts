@@ -10,11 +10,13 @@ import {
   type Content,
   covers,
   type Dot,
+  defined,
   dotsOfEquals,
   type Edit,
   type EncodedValue,
   INCARNATION_DIGITS,
   includesDot,
+  isOrdered,
   isStoredAs,
   type Millis,
   type Mutable,
@@ -22,6 +24,7 @@ import {
   type ObjectRecord,
   outrankedIn,
   packLocal,
+  predecessorsOf,
   receiptsIn,
   reconciledSiblings,
   type Sibling,
@@ -29,6 +32,7 @@ import {
   type Ticks,
   UNSTORED,
   type VersionVector,
+  wasDeployedTo,
   withDot
 } from '@halley/model'
 import { applyTimerActions } from './events/timers.ts'
@@ -51,7 +55,7 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
   if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
     return mergeEdit(facts, sibling)
   const supersedes = dotsOf(facts, sibling)
-  if (outcome.deleteSelf) return { supersedes, content: tombstone(facts.now, sibling) }
+  if (outcome.deleteSelf) return deletion(facts, sibling, supersedes)
   const { timers } = sibling
   const content = contentOf(sibling)
   content.state = outcome.state
@@ -91,6 +95,17 @@ export function storedAs(facts: EventFacts, sibling: Sibling): readonly Sibling[
   const all = facts.record.siblings.filter(({ dot }) => includesDot(dots, dot))
   const { state } = all.find(({ dot }) => sameDot(dot, sibling.dot)) ?? sibling
   return all.filter((stored) => areSameBytes(stored.state, state))
+}
+
+/** The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for the upgrade of a concurrent write. */
+export function deletion(facts: EventFacts, version: Sibling, supersedes: readonly Dot[]): Edit {
+  const bare = tombstone(facts.now, version)
+  const hasReplacedCode = wasDeployedTo(version) || predecessorsOf(version).length > 0
+  if (!hasReplacedCode || isOrdered(facts.key)) return { supersedes, content: bare }
+  const { code, predecessors } = version
+  // Replicas, also those of 0.7.0, vote for every version with code that has not expired (model/src/record/seniority.ts).
+  const content = { ...bare, ...defined({ code, predecessors }), expiresAt: 0 }
+  return { supersedes, content, basis: basisOf(facts, version) }
 }
 
 export function tombstone(

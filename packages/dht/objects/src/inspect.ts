@@ -89,6 +89,8 @@ function maySeeState(
 
 function summary(version: Sibling): VersionSummary {
   const { dot, kind, code, owner, ownership, state, timers, writtenAt, expiresAt } = version
+  if (kind === 'tombstone')
+    return { dot, kind, ...defined({ owner }), handlers: [], stateBytes: 0, writtenAt }
   return {
     dot,
     kind,

@@ -10,8 +10,10 @@ import {
   defined,
   demandedOwner,
   type Failure,
+  following,
   getOrInsert,
   holderOf,
+  isOrdered,
   type Key,
   LruMap,
   latestOwnership,
@@ -22,11 +24,12 @@ import {
   ownershipAmong,
   ownerText,
   type PutRequest,
+  type Replaced,
   type Sibling,
   termsOf,
-  titleOf
+  titleOf,
+  withoutOutranked
 } from '@halley/model'
-import type { Replaced } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
 /** Whether the holder of the public key has signed the text. It may throw if the key is malformed. */
@@ -88,6 +91,15 @@ export function asClaimed(request: PutRequest, content: Content, former?: Owners
   const transfers = (former?.transfers ?? 0) + Number(changesHands(claim, former))
   const terms = termsOf(request, claim)
   return withOwnership(content, { key, signedAt, signature, terms, transfers, ...defined({ handTo }) })
+}
+
+/** The first version of an object. If the key's last object had the same owner, the new one follows it (model/src/record/predecessors.ts). */
+export function asCreated({ request, record }: EventFacts<PutRequest>, content: Content): Content {
+  const ended = withoutOutranked(record).siblings.findLast(
+    ({ ownership }) => ownership !== undefined && holderOf(ownership) === request.claim?.key
+  )
+  if (ended === undefined || isOrdered(request.key)) return asClaimed(request, content)
+  return asClaimed(request, following(content, ended), ended.ownership)
 }
 
 export function changesHands({ key, handTo = key }: OwnerClaim, ownership: Ownership | undefined): boolean {

@@ -23,6 +23,7 @@ import {
   type PeerRules,
   packLocal,
   parseStub,
+  type Replaced,
   RIVALS_MARK,
   type Sibling,
   sameDot,
@@ -42,12 +43,6 @@ export interface Rivalry {
   readonly passedOver: readonly Sibling[]
   /** Those of them that belong to the event's object, and only lack its new code (current-versions.ts). */
   readonly replaced?: readonly Replaced[]
-}
-
-export interface Replaced {
-  readonly version: Sibling
-  /** The sibling that has the new code. */
-  readonly successor: Sibling
 }
 
 /** What the functions need of the facts of an event (step.ts). */

@@ -9,12 +9,10 @@ import {
   type Commit,
   claimOf,
   conditionsOf,
-  correctForClockRollback,
   type Dot,
   holderOf,
   isBucket,
   isGetOrCall,
-  liveSiblings,
   type Millis,
   NO_USAGE,
   type NodeId,
@@ -39,7 +37,7 @@ import { withDistinctVersions } from './distinct-versions.ts'
 import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
 import type { Owners } from './owners.ts'
-import { localFor, present, select } from './rivals.ts'
+import { localFor, present } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, CommitStep, EventFacts } from './step.ts'
 import { actsAsOwner, isBackground, isForWatcher, type TurnRequest } from './turn-request.ts'
@@ -161,8 +159,7 @@ export function factsOf(
 ): EventFacts {
   const { record, local, quorum, attachments, term } = object
   const { request, caller, options, outcomes, target, isWritingCall } = turn
-  const verified = owners.verified(request.key, correctForClockRollback(liveSiblings(record, now), now))
-  const { live, rivalry } = selectCurrent(request, record, select(turn, record, verified))
+  const { live, rivalry } = selectCurrent(turn, record, owners, now)
   const seen: EventFacts = {
     request,
     key: request.key,
@@ -203,7 +200,7 @@ export function spenderOf(facts: EventFacts, invocation: Invocation): Spender {
 /** The node through which the code of the latest version was put. Undefined if that version has no code. */
 export function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
   const latest = versions.at(-1)
-  return latest?.code === undefined ? undefined : latest.owner
+  return latest?.code === undefined || latest.kind === 'tombstone' ? undefined : latest.owner
 }
 
 /** What the budgets need to know about an event that runs this code. */

@@ -460,6 +460,13 @@ it('a record is forged if it displaces any version of a guard that it does not n
   assert.equal(judge(REAL, FORGED['another version under its dot']!, 0), 'forged')
 })
 
+it('an object that follows the known one is judged as a change of it, unless it has been made a rival since', () => {
+  const following = (of: string) =>
+    recordOf('{e1} e1=again', { born: FOREIGN, predecessors: { of, incarnations: [OWN] } })
+  assert.equal(judge(REAL, following(FOREIGN), 0), 'proved')
+  assert.equal(judge(REAL, following('3'.repeat(16)), 0), 'beside')
+})
+
 it("a stranger's record is admitted if it adds nothing, and its forgery is not invited back as a rival", () => {
   const homes = started({ ABC: LATER })
   assert.equal(decision(homes, 'E', SIBLING), 'admitted')

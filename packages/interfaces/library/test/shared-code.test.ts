@@ -79,6 +79,9 @@ test('objects share a source, which is freed after its last use', async (t) => {
   // One use ends while another begins.
   await Promise.all([client.delete('k0'), client.put('new', { code: LARGE })])
   await Promise.all(keys.slice(1).map((key) => client.delete(key)))
+  // A tombstone keeps deployed code, until it is purged or replaced.
+  for (const at of ALL) assert.equal(codeOnDisk(member(at).storage, 'k1'), SMALL)
+  await Promise.all(keys.slice(1).map((key) => client.put(key, { value: 0 })))
   await stored(LARGE)
   for (const at of ALL) assert.equal(codeOnDisk(member(at).storage, 'new'), LARGE)
   await client.delete('new')

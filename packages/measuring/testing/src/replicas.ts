@@ -45,9 +45,10 @@ export function replicasOf(simulation: Simulation, key: string): TestReplica[] {
 }
 
 function versionOf({ dot, kind, state, code, timers, expiresAt }: Sibling): TestVersion {
+  if (kind === 'tombstone') return { version: showDot(dot) }
   return {
     version: showDot(dot),
-    ...(kind === 'tombstone' ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
+    state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
     ...defined({ codeHash: code?.hash, timers, expiresAt })
   }
 }

@@ -314,14 +314,6 @@ describe('a write during a deploy', () => {
       })
     })
 
-  test('does not come back through an export once the owner has deleted the object', async () => {
-    await using k = await crossed(code(2), asOwner)
-    await k.left.delete('k')
-    await k.heal()
-    assert.deepEqual(await k.answers(), [])
-    assert.deepEqual((await k.left.export()).objects, [])
-  })
-
   test('is upgraded after an import, if it was exported before its upgrade', async () => {
     await using k = await crossed(code(2, MERGE))
     k.network.heal()

@@ -315,19 +315,6 @@ describe('after a partition', () => {
     }
   })
 
-  test('a deploy upgrades an object that has survived beside the one that was created in its place', async () => {
-    for (const open of [true, false]) {
-      await using all = await split(v1, open)
-      const { left, right } = all
-      await right.put('k', { value: { text: 'concurrent' } })
-      await left.delete('k')
-      await left.deploy('k', { code: v2, ...asAnn })
-      await all.heal()
-      await left.deploy('k', { code: v2, ...asAnn })
-      assert.deepEqual(await answers(right), ['v2', 'v2'])
-    }
-  })
-
   test('replaced code neither passes a pin nor is given as the source', async () => {
     const shown = (name: string) => version(name, `source: 'public'`)
     await using all = await split(shown('v1'))
@@ -399,7 +386,8 @@ describe('after a partition', () => {
       if (isEarly) await left.delete('k')
       await right.put('k', { value: { text: 'concurrent' } })
       await all.heal()
-      if (!isEarly) await right.delete('k')
+      assert.deepEqual(await answers(right), ['v2'])
+      await right.delete('k')
       assert.equal((await right.get('k')).found, false)
       await right.put('k', { value: 'free' })
       assert.deepEqual(await answers(left), ['free'])

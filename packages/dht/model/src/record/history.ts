@@ -40,6 +40,8 @@ export interface History {
   /** If that change was the upgrade to the present code: the change before it. */
   readonly upgradedFrom?: Dot | undefined
   readonly code: Changes
+  /** The code comes from a deploy, so a concurrent version may still have other code. */
+  readonly hasDeploy?: true | undefined
   readonly lifetime: Changes
   readonly quorum: Changes
   /** The version's timers, and then those that have ended most recently. */
@@ -91,6 +93,7 @@ export const HISTORY = flagged({
   state: DOT,
   upgradedFrom: optional(DOT),
   code: CHANGES,
+  hasDeploy: FLAG,
   lifetime: CHANGES,
   quorum: CHANGES,
   timers: list(TIMER_HISTORY, TIMER_HISTORIES)
@@ -98,6 +101,7 @@ export const HISTORY = flagged({
 
 /** The parts of a version (record.ts) that have a history. */
 interface Version {
+  readonly kind: 'value' | 'tombstone'
   readonly dot: Dot
   readonly born: string
   readonly code?: Code
@@ -133,6 +137,18 @@ export function historyOf({ dot, history, timers = [] }: Version): History {
   }
 }
 
+export function wasDeployedTo(version: Version): boolean {
+  return historyOf(version).hasDeploy === true
+}
+
+/** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */
+export function withDeployOf(version: Version, donor: Version): History {
+  const own: History = { ...historyOf(version), hasDeploy: true }
+  if (donor.kind === 'value' || !areRelated(version, donor)) return own
+  const { code } = historyOf(donor)
+  return { ...own, code, known: unionOf([dotSetOf(code), own.known ?? own.ancestors]) }
+}
+
 export function timerHistoryOf({ timers }: History, name: string): TimerHistory {
   return timers.find((timer) => timer.name === name) ?? { name, set: [] }
 }
@@ -166,6 +182,11 @@ export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
     else family.push(version)
   }
   return families.map((family) => versions.filter((version) => family.includes(version)))
+}
+
+/** The families that share their lifetime, quorum and timers. Those of a deleted version have ended with it. */
+export function undeletedFamiliesOf<V extends Version>(versions: readonly V[]): V[][] {
+  return familiesOf(versions.filter(({ kind }) => kind === 'value'))
 }
 
 /** The changes of a setting that none of the histories has overwritten. */
@@ -249,6 +270,7 @@ export function nextHistory(version: Version, basis: Basis, isDerived: boolean):
     ...nextKnowledge(dot, before),
     ...nextState(version, basis, before),
     code: isDeploy ? [dot] : before.code,
+    ...((isDeploy || before.hasDeploy) && { hasDeploy: true }),
     lifetime: setsLifetime ? [dot] : before.lifetime,
     quorum: setsQuorum ? [dot] : before.quorum,
     timers: nextTimers(version, base, before, { isDerived, isDeploy })
@@ -258,7 +280,7 @@ export function nextHistory(version: Version, basis: Basis, isDerived: boolean):
 function historyBefore({ version, siblings = [] }: Basis): History {
   const own = historyOf(version)
   if (siblings.length < 2) return own
-  const families = familiesOf(siblings).filter((family) =>
+  const families = undeletedFamiliesOf(siblings).filter((family) =>
     family.some(({ dot }) => hasDot(own.ancestors, dot))
   )
   return withSettingsOf(version, [version, ...families.flat()])

@@ -55,6 +55,7 @@ export const LINEAGE = flagged({ of: DOT, derived: optional(DERIVATION) })
 
 /** The parts of a version (record.ts) that decide. */
 interface Version {
+  readonly kind: 'value' | 'tombstone'
   readonly dot: Dot
   readonly born: string
   readonly code?: Code
@@ -120,7 +121,9 @@ export function lineageOfWrite(version: Version, parents: readonly Version[]): L
   return needsLineage(version) || parents.some(needsLineage) ? { of: version.dot } : undefined
 }
 
-function needsLineage({ lineage, timers, code }: Version): boolean {
+function needsLineage({ kind, lineage, timers, code }: Version): boolean {
+  // Without a lineage, the deletion would prove nothing.
+  if (kind === 'tombstone' && code !== undefined) return true
   return (lineage ?? timers) !== undefined || code?.handlers.includes('onMerge') === true
 }
 
@@ -195,7 +198,7 @@ export function cancelledOut<V extends Version>(
 /** Drops the derived versions that continue no write any more, or makes them remnants. */
 export function withoutOrphans<V extends Version>(versions: V[]): V[] {
   if (!versions.some(isRemnant)) return versions
-  const others = versions.filter((version) => !isRemnant(version))
+  const others = versions.filter((version) => version.kind === 'value' && !isRemnant(version))
   return versions.flatMap((version) => {
     if (!isRemnant(version)) return version
     const livesOn = others.some((other) => areRelated(other, version) || looksAlike(other, version))

@@ -12,6 +12,7 @@ import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
 import { FLAG, flagged, hex, optional, text, whole } from '../wire/codecs.ts'
 import type { Code } from './code.ts'
+import { type Predecessors, predecessorsOf } from './predecessors.ts'
 
 /** In place of a key to hand an object to: its code is never to change again. */
 export const NOBODY = 'nobody'
@@ -86,6 +87,7 @@ interface Version {
   readonly born: string
   readonly code?: Code
   readonly ownership?: Ownership
+  readonly predecessors?: Predecessors
 }
 
 /**
@@ -95,6 +97,19 @@ interface Version {
 export function latestOwnership(versions: readonly Version[], { born }: Version): Ownership | undefined {
   const all = versions.flatMap((version) => (version.born === born && version.ownership) || [])
   return all.sort(byPrecedence).at(-1)
+}
+
+/** The ownership of the object that the version's owner has since created in its place. */
+export function followingOwnership(
+  versions: readonly Version[],
+  { born, ownership }: Version
+): Ownership | undefined {
+  if (ownership === undefined) return undefined
+  return versions
+    .flatMap((version) => (predecessorsOf(version).includes(born) && version.ownership) || [])
+    .filter(({ key, signedAt }) => key === holderOf(ownership) && signedAt > ownership.signedAt)
+    .sort(byPrecedence)
+    .at(-1)
 }
 
 function byPrecedence(a: Ownership, b: Ownership): number {

@@ -11,6 +11,8 @@
 // Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
 // sibling runs a one-shot timer for itself.
 //
+// A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
+//
 // All functions are pure, and stored versions never change. So nodes that hold the same versions agree, in whatever order those arrived.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
@@ -30,11 +32,13 @@ import {
   type TimerHistory,
   timerHistoryOf,
   timerNamed,
+  undeletedFamiliesOf,
+  withDeployOf,
   withSettingsOf
 } from './history.ts'
 import { isRemnant } from './lineage.ts'
 import { mergeTimers } from './object-timers.ts'
-import { latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
+import { followingOwnership, latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
 import type { Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
 import { awaitedCodeOf } from './upgrade-failure.ts'
@@ -53,15 +57,24 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 
 /** The versions, each with the settings that its relatives have changed. Other code needs an upgrade instead: see `successorsAmong`. */
 export function shareSettings(versions: Versions): Versions {
+  const withCode = changeFamilies(versions, familiesOf, shareCode)
+  return changeFamilies(withCode, undeletedFamiliesOf, (family) => {
+    const members = share(family, 'lifetime', withLifetimeOf)
+    return shareTimers(share(members, 'quorum', withQuorumOf))
+  })
+}
+
+function changeFamilies(
+  versions: Versions,
+  group: (versions: Versions) => Versions[],
+  change: (family: Versions) => Versions
+): Versions {
+  const members = group(versions)
+    .filter(({ length }) => length > 1)
+    .flatMap(change)
   // A changed copy of a version has the same `dot` object.
-  const shared = new Map<Dot, Sibling>()
-  for (const family of familiesOf(versions).filter(({ length }) => length > 1)) {
-    let members = shareCode(family)
-    members = outlivingReplaced(share(members, 'lifetime', withLifetimeOf))
-    members = share(members, 'quorum', withQuorumOf)
-    for (const member of shareTimers(members)) shared.set(member.dot, member)
-  }
-  return shared.size === 0 ? versions : versions.map((version) => shared.get(version.dot) ?? version)
+  const changed = new Map(members.map((member) => [member.dot, member]))
+  return changed.size === 0 ? versions : versions.map((version) => changed.get(version.dot) ?? version)
 }
 
 function share(
@@ -81,15 +94,6 @@ function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions 
 
 function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions): Sibling {
   return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
-}
-
-/** The new code lasts as long as the versions that it has to upgrade, or their replaced code would run again. */
-function outlivingReplaced(family: Versions): Versions {
-  const successors = successorsAmong(family)
-  return family.map((version) => {
-    const replaced = family.filter((other) => successors.get(other) === version)
-    return replaced.length === 0 ? version : withLifetimeOf(version, [version, ...replaced])
-  })
 }
 
 /** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
@@ -178,10 +182,10 @@ function shareCode(family: Versions): Versions {
 export function withCodeOf(version: Sibling, donor: Sibling): Sibling {
   const { code: _code, owner: _owner, ownership: _ownership, upgradeFailure, ...rest } = version
   const { code, owner, ownership } = donor
-  return { ...rest, ...defined({ code, owner, ownership }) }
+  return { ...rest, ...defined({ code, owner, ownership }), history: withDeployOf(version, donor) }
 }
 
-/** For each version whose code a deploy has replaced: the sibling that has the new code. Replaced code must not run. */
+/** For each version whose code a deploy has replaced: the sibling that has the new code, which may have ended. Replaced code must not run. */
 export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Sibling> {
   if (versions.every(({ code }) => code?.hash === versions[0]?.code?.hash)) return NO_SUCCESSORS
   const deployed = new Map<Sibling, Sibling>()
@@ -195,17 +199,20 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
   const owned = [...deployed.values()].filter(({ code }) => code?.handlers.includes(OWNED_MARK))
   const successors = new Map<Sibling, Sibling>()
   for (const [version, latest] of deployed) {
-    const ownership = owned.includes(latest) ? latestOwnership(owned, latest) : undefined
-    const successor =
-      owned.find((one) => ownership !== undefined && one.ownership === ownership) ??
-      awaitedBy(latest, versions) ??
-      latest
+    const successor = lastDeployOfOwner(owned, latest) ?? awaitedBy(latest, versions) ?? latest
     if (successor.code?.hash !== version.code?.hash) successors.set(version, successor)
   }
   return successors
 }
 
 const NO_SUCCESSORS: ReadonlyMap<Sibling, Sibling> = new Map()
+
+function lastDeployOfOwner(owned: Versions, version: Sibling): Sibling | undefined {
+  const own = owned.includes(version) ? latestOwnership(owned, version) : undefined
+  if (own === undefined) return undefined
+  const last = followingOwnership(owned, { born: version.born, ownership: own }) ?? own
+  return owned.find(({ ownership }) => ownership === last)
+}
 
 /** The sibling whose code has yet to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
 function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {

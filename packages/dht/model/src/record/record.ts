@@ -37,6 +37,7 @@ import {
   yieldTo
 } from './lineage.ts'
 import { OWNERSHIP, type Ownership } from './ownership.ts'
+import { PREDECESSORS, type Predecessors } from './predecessors.ts'
 import { prune, touch } from './pruning.ts'
 import { outrankedIn } from './seniority.ts'
 import { TIMER_FAILURES, type Timer, type TimerFailure } from './timer.ts'
@@ -59,7 +60,7 @@ import {
 /** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */
 export interface Content extends Extensible {
   readonly kind: 'value' | 'tombstone'
-  /** Absent for a plain value. */
+  /** Absent for a plain value. A tombstone has code only if a concurrent write may need it for its upgrade (reconcile.ts). */
   readonly code?: Code
   /** The encoded state; see values/value.ts. Empty for a tombstone. */
   readonly state: Uint8Array
@@ -88,6 +89,7 @@ export interface Content extends Extensible {
   /** Which writes last changed its parts. Only `applyEdits` stores it. */
   readonly history?: History
   readonly upgradeFailure?: StoredUpgradeFailure
+  readonly predecessors?: Predecessors
 }
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
@@ -96,7 +98,8 @@ export const CONTENT_FIELDS = new TaggedFields<Content>({
   ownership: { tag: 3, codec: OWNERSHIP },
   timerFailures: { tag: 5, codec: TIMER_FAILURES },
   history: { tag: 6, codec: HISTORY },
-  upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE }
+  upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE },
+  predecessors: { tag: 8, codec: PREDECESSORS }
 })
 
 /** A version with the dot, or id, of the write that made it. */

@@ -2,6 +2,7 @@
 //
 // On an open network, a replica that holds an object with code, and then receives another incarnation, votes for the one that it held. Of two incarnations,
 // the one with fewer votes is outranked. No clock is involved, and a home that brings a rival along is outvoted by the other homes.
+// Votes for a predecessor (predecessors.ts) do not count against the object that its owner has created in its place.
 //
 // Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes no versions. So it is stored, repaired and handed over
 // with the record, also by earlier releases.
@@ -10,6 +11,7 @@
 //
 // Only the holders of an object know its incarnation, so nobody else can forge a vote against it.
 import { sha256 } from '../key.ts'
+import { type Predecessors, predecessorsOf } from './predecessors.ts'
 import { type Actor, type VersionVector, withDot } from './version.ts'
 
 const PREFIX = 'fffe'
@@ -17,6 +19,7 @@ const VOTER_DIGITS = 4
 
 interface Version {
   readonly born: string
+  readonly predecessors?: Predecessors
   readonly code?: unknown
   readonly expiresAt?: number
 }
@@ -63,11 +66,15 @@ function count({ context, siblings }: Contest): Tally[] {
   if (cast.length === 0) return []
   const byBallot = Map.groupBy(cast, (actor) => actor.slice(0, -VOTER_DIGITS))
   const all = [...incarnationsOf(siblings)]
+  const votesFor = (senior: string, junior: string): Actor[] | undefined => {
+    const isFollowed = siblings.some((one) => one.born === junior && predecessorsOf(one).includes(senior))
+    return isFollowed ? undefined : byBallot.get(ballot(senior, junior))
+  }
   return all.flatMap((senior) =>
     all.flatMap((junior) => {
-      const votes = byBallot.get(ballot(senior, junior))
+      const votes = votesFor(senior, junior)
       if (votes === undefined) return []
-      return { junior, votes, isWon: votes.length > (byBallot.get(ballot(junior, senior))?.length ?? 0) }
+      return { junior, votes, isWon: votes.length > (votesFor(junior, senior)?.length ?? 0) }
     })
   )
 }

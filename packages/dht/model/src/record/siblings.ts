@@ -36,23 +36,30 @@ export function reconciledSiblings({ siblings }: Pick<ObjectRecord, 'siblings'>)
 export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   const versions = reconciledSiblings(withoutOutranked(record))
   const isSurvived = ({ kind, born }: Sibling): boolean =>
-    kind === 'tombstone' && versions.some((other) => other.born === born && other.code !== undefined)
+    kind === 'tombstone' &&
+    versions.some((other) => other.kind === 'value' && other.born === born && other.code !== undefined)
   return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
 }
 
 /** The versions that are neither deleted nor expired at `now`. Remnants come first, because the last one stands for the object. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = reconciledSiblings(record).filter(
-    ({ kind, expiresAt }) => kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
-  )
+  const live = reconciledSiblings(record).filter((version) => isLive(version, now))
   return live.length < 2 ? live : live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
+}
+
+/** The other versions. A live one may still need their code. */
+export function endedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  return reconciledSiblings(record).filter((version) => !isLive(version, now))
+}
+
+function isLive({ kind, expiresAt }: Sibling, now: number): boolean {
+  return kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
 }
 
 /** The versions that answer a get: the live ones without replaced code, and with one for all that count as one. */
 export function visibleSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = liveSiblings(record, now)
-  if (record.siblings.length < 2) return live
-  return distinctSiblings(withoutReplaced(live, record))
+  if (record.siblings.length < 2) return liveSiblings(record, now)
+  return distinctSiblings(dividedAt(record, now).current)
 }
 
 /** Those of them that belong to the key's object, and not to a rival. */
@@ -62,26 +69,47 @@ export function activeSiblings(record: ObjectRecord, now: number): readonly Sibl
 
 /** The versions for an export, which has no histories and no tombstones: the visible ones, and those that await their code. */
 export function exportedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = liveSiblings(record, now)
-  if (record.siblings.length < 2) return live
-  const current = withoutReplaced(live, record)
-  const replaced = [...successorsAmong(live)]
-    .filter(([, successor]) => current.includes(successor))
-    .map(([version, successor]) => awaiting(version, successor))
-  return distinctSiblings([...replaced, ...current])
+  if (record.siblings.length < 2) return liveSiblings(record, now)
+  const { current, replaced } = dividedAt(record, now)
+  const behind = replaced
+    .filter(({ successor }) => current.includes(successor))
+    .map(({ version, successor }) => awaiting(version, successor))
+  return distinctSiblings([...behind, ...current])
+}
+
+export interface Replaced {
+  readonly version: Sibling
+  /** The sibling that has the new code. It may be a tombstone, or have expired. */
+  readonly successor: Sibling
 }
 
 /**
- * The live versions whose code no deploy has replaced. If the owner's latest deploy is only in a version that was deleted or has expired, none is left:
- * the others go with their object.
+ * Divides the live versions into those whose code may run, and those whose code a deploy has replaced. A version is in neither list if its owner's latest
+ * deploy is only in a tombstone without code, as 0.7.0 writes them: it has gone with its object.
  */
-export function withoutReplaced(live: readonly Sibling[], record: ObjectRecord): readonly Sibling[] {
-  const successors = successorsAmong(live)
-  const ended = record.siblings.filter(({ dot }) => !live.some((version) => sameDot(version.dot, dot)))
-  const hasEnded = (version: Sibling): boolean =>
+export function divideByCode(
+  record: ObjectRecord,
+  live: readonly Sibling[],
+  ended: readonly Sibling[]
+): { readonly current: readonly Sibling[]; readonly replaced: readonly Replaced[] } {
+  const all = [...live, ...ended.filter(({ code }) => code !== undefined)]
+  const successors = successorsAmong(all)
+  const bare = record.siblings.filter(({ kind, code }) => kind === 'tombstone' && code === undefined)
+  const isGone = (version: Sibling): boolean =>
     version.ownership !== undefined &&
-    latestOwnership([...live, ...ended], version)?.signature !== latestOwnership(live, version)?.signature
-  return live.filter((version) => !successors.has(version) && !hasEnded(version))
+    latestOwnership([...all, ...bare], version)?.signature !== latestOwnership(all, version)?.signature
+  const current: Sibling[] = []
+  const replaced: Replaced[] = []
+  for (const version of live.filter((one) => !isGone(one))) {
+    const successor = successors.get(version)
+    if (successor === undefined) current.push(version)
+    else replaced.push({ version, successor })
+  }
+  return { current, replaced }
+}
+
+function dividedAt(record: ObjectRecord, now: number): ReturnType<typeof divideByCode> {
+  return divideByCode(record, liveSiblings(record, now), endedSiblings(record, now))
 }
 
 /**
@@ -125,10 +153,9 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
  */
 export function needsMerge(record: ObjectRecord, now: number): boolean {
   if (record.siblings.length < 2) return false
-  const live = liveSiblings(record, now)
-  for (const [version, successor] of successorsAmong(live))
-    if (!hasFailedUpgrade(version, successor)) return true
-  const groups = groupByState(withoutReplaced(live, record))
+  const { current, replaced } = dividedAt(record, now)
+  if (replaced.some(({ version, successor }) => !hasFailedUpgrade(version, successor))) return true
+  const groups = groupByState(current)
   const isStoredApart = (group: StateGroup): boolean => {
     const relatives = group.members.filter((member) => areRelated(member, group.host))
     if (relatives.length < 2) return false

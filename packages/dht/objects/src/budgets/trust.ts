@@ -1,12 +1,13 @@
 // Decides which code is trusted as an operator's. Such code has the higher limits of deployed code, and no budgets. In a private cluster, every class and
 // every deployed object is trusted, because deploying needs the scope `operate`. Code that came with a put is never trusted.
-import { type Code, HANDLERS, parseStub, type Sibling } from '@halley/model'
+import { type Code, HANDLERS, parseStub, type Replaced, type Sibling } from '@halley/model'
 import { deploys, type TurnRequest } from '../turn-request.ts'
 
 /** The facts of an event (../step.ts) that say whose code it runs. */
 interface Origin {
   readonly request: TurnRequest
   readonly live: readonly Sibling[]
+  readonly rivalry?: { readonly replaced?: readonly Replaced[] } | undefined
   readonly options: { readonly isPrivate?: boolean }
 }
 
@@ -25,9 +26,10 @@ export function hasDeployedLimits(facts: Origin, source: string): boolean {
 }
 
 /** Whether the code that the event runs is an operator's. */
-export function isTrusted({ options, live }: Origin, source: string | undefined): boolean {
+export function isTrusted({ options, live, rivalry }: Origin, source: string | undefined): boolean {
   if (options.isPrivate !== true) return false
-  return (
-    parseStub(source) !== undefined || live.some(({ code }) => code?.isDeployed && code.source === source)
-  )
+  const hasIt = ({ code }: Sibling): boolean => code?.isDeployed === true && code.source === source
+  if (parseStub(source) !== undefined || live.some(hasIt)) return true
+  // The code for an upgrade may be only in a tombstone.
+  return rivalry?.replaced?.some(({ successor }) => hasIt(successor)) === true
 }

@@ -4,16 +4,18 @@
 //
 // - The upgrade is the one that the deploy would have made, with the deployer as its caller.
 // - A version whose upgrade fails is kept with the reason. No event sees it, until a later deploy upgrades it, or a deletion takes it along.
-// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or is deleted.
+// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or goes.
 import {
   type Code,
   type Content,
   type Dot,
   defined,
   type Edit,
+  endedSiblings,
   type Failure,
   hasFailedUpgrade,
   includesDot,
+  type Replaced,
   type Sibling,
   UPGRADE_FAILURE_CHARACTERS,
   withCodeOf
@@ -22,7 +24,7 @@ import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
 import type { Outcome } from '../invocation.ts'
 import { hasOwner, needsAdoption } from '../owners.ts'
-import { type Replaced, type Rivalry, speakers } from '../rivals.ts'
+import { type Rivalry, speakers } from '../rivals.ts'
 import { type CommitStep, type EventFacts, handles, nextStage, type Step } from '../step.ts'
 import { isBackground } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
@@ -36,7 +38,10 @@ export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
 }
 
 export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
-  if (facts.record.siblings.length < 2 || !mayUpgrade(facts.request)) return event(facts)
+  const { request, record, live } = facts
+  // A deploy or an import needs no upgrade, unless the key would look free without it.
+  const mayCreate = request.op === 'put' && live.length === 0
+  if (record.siblings.length < 2 || !(mayUpgrade(request) || mayCreate)) return event(facts)
   const upgraded = new Map<Sibling, readonly Dot[]>()
   const failures: Edit[] = []
   let runs = 0
@@ -127,8 +132,12 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   )
   const deletes = step.edits.some(({ content }) => content?.kind === 'tombstone')
   const ticks = request.op === 'tick' && step.edits.length > 0
-  const unstored = deletes || ticks ? untouched.filter((one) => isUnstored(facts, one)) : []
-  const orphans = orphansOf(facts, [...untouched, ...step.edits.flatMap(({ content }) => content ?? [])])
+  const dropsCode = endedSiblings(facts.record, facts.now).some(
+    ({ code, dot }) => code !== undefined && includesDot(superseded, dot)
+  )
+  const unstored = deletes || ticks || dropsCode ? untouched.filter((one) => isUnstored(facts, one)) : []
+  const written = step.edits.flatMap(({ content }) => (content?.kind === 'value' ? content : []))
+  const orphans = step.edits.length === 0 ? [] : orphansOf(facts, [...untouched, ...written])
   const others = [
     ...(isBackground(request) && orphans.length === 0 ? failures : []),
     ...unstored.map((version) => storingEdit(facts, version))

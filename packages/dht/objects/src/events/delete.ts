@@ -4,7 +4,7 @@
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import { type DeleteRequest, type Edit, hasSeen, isOrdered, isRetry, knowsWritesOf } from '@halley/model'
-import { contextAfter, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
+import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
 import { hasSay, overruled } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
@@ -40,8 +40,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
 
   const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))
   const first = own.find((sibling) => targets.includes(sibling))
-  const edits =
-    first === undefined ? editsOfAbsent(facts) : [{ supersedes, content: tombstone(facts.now, first) }]
+  const edits = first === undefined ? editsOfAbsent(facts) : [deletion(facts, first, supersedes)]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),
@@ -53,11 +52,14 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
 
 /**
  * The edits if there is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise a delayed first attempt could
- * delete an object that is put later.
+ * delete an object that is put later. So does a delete that finds only versions whose upgrade has failed (catch-up.ts).
  */
 function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
   const { request, caller, record, now } = facts
-  if (!isRetry(caller) || request.context !== undefined || isOrdered(request.key)) return []
-  const last = record.siblings.at(-1) ?? { born: newIncarnation(facts), owner: caller.id }
-  return [{ supersedes: record.siblings.map(({ dot }) => dot), content: tombstone(now, last) }]
+  const [stranded] = facts.rivalry?.replaced ?? []
+  if (!(stranded || isRetry(caller)) || request.context !== undefined || isOrdered(request.key)) return []
+  const supersedes = stranded ? [stranded.successor.dot] : record.siblings.map(({ dot }) => dot)
+  const last = stranded?.successor ?? record.siblings.at(-1)
+  if (last !== undefined) return [deletion(facts, last, supersedes)]
+  return [{ supersedes, content: tombstone(now, { born: newIncarnation(facts), owner: caller.id }) }]
 }

@@ -41,10 +41,12 @@ import { upgradedTimers } from './timers.ts'
 
 export function deployStep(facts: EventFacts<PutRequest>): Step {
   const { request, outcomes } = facts
-  if (facts.live.length === 0) return putStep(facts)
   const isOwn = (version: Sibling): boolean => !hasOwner(version) && actsAsOwner(facts, version.owner)
   const own = hasRivals(facts) && !request.claim ? facts.live.filter((one) => isOwn(one) && one.code) : []
   const live = own.length > 0 ? own : facts.live
+  const holders = live.length > 0 ? live : endedHolders(facts)
+  const behind = leftBehind(facts, holders)
+  if (live.length === 0 && behind.length === 0) return putStep(facts)
   const refusal = deployRefusal(request, live)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
   const code = codeOf(request)
@@ -76,9 +78,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     return invoke(facts, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
-  const former = [...leftBehind(facts, live), ...live].filter((version) =>
-    isReplaced(version, live, newCode, request)
-  )
+  const former = [...behind, ...live].filter((version) => isReplaced(version, live, newCode, request))
   const upgrades: Succeeded[] = []
   let at = 1 + deciders.length
   for (const version of former) {
@@ -96,7 +96,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
       content: asClaimed(
         request,
         contentOf(facts, version, upgrades[at] as Succeeded),
-        latestOwnership(live, version)
+        latestOwnership(holders, version)
       )
     })
   )
@@ -104,10 +104,18 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   return commitPut(decided, edits, { ...localChange(decided), quorum: facts.quorum })
 }
 
+/** The deleted or expired versions whose code has failed to upgrade a concurrent write, if the caller may deploy to them without asking an onUpdate. */
+function endedHolders(facts: EventFacts<PutRequest>): Sibling[] {
+  return (facts.rivalry?.replaced ?? [])
+    .map(({ successor }) => successor)
+    .filter((ended) => hasOwner(ended) || actsAsOwner(facts, ended.owner))
+    .filter((ended) => deployRefusal(facts.request, [ended]) === undefined)
+}
+
 /** The versions that an earlier deploy has not reached, or could not upgrade (catch-up.ts). Their code is not asked. */
-function leftBehind({ request, rivalry }: EventFacts<PutRequest>, live: readonly Sibling[]): Sibling[] {
+function leftBehind({ request, rivalry }: EventFacts<PutRequest>, holders: readonly Sibling[]): Sibling[] {
   return (rivalry?.replaced ?? [])
-    .filter(({ version }) => live.some(({ born }) => born === version.born))
+    .filter(({ successor }) => holders.some(({ born }) => born === successor.born))
     .filter((replaced) => request.claim?.adopt === true || !needsAdoption(replaced))
     .map(({ version }) => version)
 }

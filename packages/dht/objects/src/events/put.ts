@@ -48,7 +48,7 @@ import {
 import { trustOf } from '../budgets/trust.ts'
 import { basisOf, contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Outcome, Succeeded } from '../invocation.ts'
-import { asClaimed, creationRefusal, replacementRefusal } from '../owners.ts'
+import { asCreated, creationRefusal, replacementRefusal } from '../owners.ts'
 import { asHeirOf, hasRivals, isPassedOver, overruled, partyOf, speakers } from '../rivals.ts'
 import {
   type Answer,
@@ -99,7 +99,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   if (outcome.decision === 'refuse') return refused('onPut')
 
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  const content = asClaimed(request, contentOf(facts, outcome.state, outcome))
+  const content = asCreated(facts, contentOf(facts, outcome.state, outcome))
   return commitPut(facts, [{ supersedes, content }], local)
 }
 

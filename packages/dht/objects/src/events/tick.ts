@@ -32,7 +32,7 @@ import {
   type TimerFailure
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
-import { basisOf, dotsOf, tombstone } from '../edits.ts'
+import { basisOf, deletion, dotsOf } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { hasOwner } from '../owners.ts'
 import { withFailure } from '../replica-failures.ts'
@@ -94,7 +94,7 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   const { content } = after
   const derived = areSameBytes(content.state, version.state) ? 'unchanged' : 'changed'
   const edit: Edit = isDeleted
-    ? { supersedes, content: tombstone(now, version) }
+    ? deletion(facts, version, supersedes)
     : { supersedes, content, basis: basisOf(facts, version), derived }
   const local = outcome?.ok === true ? localChange(facts) : {}
   return unlessSiblingsFull(facts, {

@@ -18,7 +18,7 @@
 //
 // A refused record stays with its sender, which offers it again. If all homes refuse it as late, it becomes a separate object (a rival,
 // ../repair/vouching.ts). An object that was deleted and put again out of the homes' reach has a new incarnation, and so looks forged. Such a record is refused
-// as late too, if its sender could add a rival anyway.
+// as late too, if its sender could add a rival anyway. Only an object that its owner has put again names the former incarnation too.
 import {
   CLOCK_SKEW_MS,
   EMPTY_RECORD,
@@ -36,6 +36,7 @@ import {
   OWNED_MARK,
   ownQuorum,
   parseStub,
+  predecessorsOf,
   sameDot,
   writesOf
 } from '@halley/model'
@@ -50,7 +51,7 @@ export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis):
   const guarded = liveSiblings(known, wall).filter(({ code }) => code !== undefined)
   if (guarded.length === 0) return 'unguarded'
   const { siblings } = merge(known, offered)
-  const named = new Set(offered.siblings.map(({ born }) => born))
+  const named = new Set(offered.siblings.flatMap((version) => [version.born, ...predecessorsOf(version)]))
   const unnamed = guarded.filter(({ born }) => !named.has(born))
   // A record can also replace a version by claiming its dot, or make it a remnant by claiming the writes that it continues.
   const survive = unnamed.every((version) =>

@@ -314,7 +314,7 @@ function isFinal(
  */
 function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
   if (request.op !== 'put' && request.op !== 'delete') return true
-  if ('code' in request || record.siblings.some(({ code }) => code !== undefined)) return false
+  if ('code' in request || record.siblings.some(({ kind, code }) => kind === 'value' && code)) return false
   const { match = '*' } = request.conditions ?? {}
   const seen = match === '*' ? [request.context ?? {}] : match
   return isEmptyRecord(record) || seen.some((context) => descends(context, record.context))

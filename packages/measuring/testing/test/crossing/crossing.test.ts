@@ -2,7 +2,7 @@
 // The test has no model of how versions merge: every result that it expects is one that a single node has given. There are two exceptions.
 //
 //   1. Without an onMerge, two changed states are siblings, and an instance of a class keeps one of them. An upgrade does not count as a change.
-//   2. A client's write survives a concurrent deletion. The object is then exactly what the writer's side has made of it.
+//   2. A client's write survives a concurrent deletion. The object is then exactly what the writer's side has made of it, with the deploys of both sides.
 //
 // To run one variant: node --test --test-name-pattern 'an object with onMerge, with an owner, open, in one way' FILE
 import assert from 'node:assert/strict'
@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { createPrng } from '@halley/model'
 import { operationsOf } from './operations.ts'
 import { MOMENTS, type Moment, type Played, play, SIDES, type Step } from './play.ts'
-import { crossingsOf, groupsOf, ordersOf, stepsAt } from './scripts.ts'
+import { crossingsOf, deletionsAfterDeploys, groupsOf, ordersOf, stepsAt } from './scripts.ts'
 import type { Observation, Variant } from './subjects.ts'
 
 /** A fault in the test's objects could make all orders disagree, so each extent has to compare a minimum of crossings. */
@@ -38,8 +38,12 @@ function testVariant(extent: (typeof EXTENTS)[number], variant: Variant): void {
       const crossings = crossingsOf(group, prng)
       return extent.isSample ? prng.pick(crossings) : crossings
     })
+    const deletions = deletionsAfterDeploys(operationsOf(variant))
+    scripts.push(...deletions)
+    groups.push(...deletions.map(({ steps }) => steps))
+    const survivors = scripts.flatMap(({ steps }) => ordersOf(survivorsOf(steps) ?? []))
     const halves = scripts.flatMap(({ steps }) => SIDES.map((side) => stepsAt(side, steps)))
-    const alone = await onOneNode(variant, [[], ...groups.flatMap(ordersOf), ...halves])
+    const alone = await onOneNode(variant, [[], ...groups.flatMap(ordersOf), ...halves, ...survivors])
     const comparable = scripts.filter(({ steps }) => commute(steps, alone) && areAccepted(steps, alone))
     const crossed = await play(variant, 'partition', comparable)
 
@@ -72,7 +76,12 @@ function commute(steps: readonly Step[], alone: Alone): boolean {
   const names = steps.map(({ operation }) => operation.name)
   const changesHands = names.includes('transfer') || names.includes('give-up')
   if (changesHands && (names.includes('deploy') || names.includes('reshape'))) return false
-  return ordersOf(steps).every((order) => isDeepStrictEqual(alone(order).seen, alone(steps).seen))
+  const agree = (some: readonly Step[]): boolean =>
+    ordersOf(some).every((order) => isDeepStrictEqual(alone(order).seen, alone(some).seen))
+  // On one node, a deletion hides that the order of the other steps matters.
+  const survivors = survivorsOf(steps) ?? []
+  const crosses = new Set(survivors.map(({ side }) => side)).size > 1
+  return agree(steps) && (!crosses || agree(survivors))
 }
 
 /** False if a side would refuse a step because of its own earlier one, such as an update after a deletion. */
@@ -95,7 +104,7 @@ function faultWhileApart({ steps, refusals, seen }: Played, alone: Alone): strin
 
 function faultAfterwards(variant: Variant, { steps, seen }: Played, alone: Alone): string | undefined {
   const moments = MOMENTS.filter((moment) => seen.has(moment))
-  const effective = exists(seen.get(moments[0]!)!) ? (survivorsOf(steps) ?? steps) : steps
+  const effective = survivorsOf(steps) ?? steps
   const conflicts = effective === steps ? conflictsOf(variant, steps, alone) : []
   const expectedAt = (moment: Moment): Observation => {
     const serial = alone(effective).seen.get(moment)!
@@ -131,10 +140,8 @@ function survivorsOf(steps: readonly Step[]): readonly Step[] | undefined {
     (side) => has(stepsAt(side, steps), 'write') && !has(stepsAt(side, steps), 'delete')
   )
   if (writer === undefined) return undefined
-  // The deletion of an instance does not take back the deploy of its class.
-  return steps.filter(
-    (step) => stepsAt(writer, steps).includes(step) || step.operation.kind === 'class deploy'
-  )
+  // A deletion does not take back a deploy.
+  return steps.filter((step) => stepsAt(writer, steps).includes(step) || step.operation.isDeploy)
 }
 
 function exists({ state }: Observation): boolean {

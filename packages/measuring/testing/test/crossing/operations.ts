@@ -14,7 +14,7 @@ import {
 /** `tag` is the operation's name, with a prime if it is the second of its kind. */
 type Send = (subject: Subject, tag: string) => Promise<unknown>
 
-export type Operation = { readonly name: string } & (
+export type Operation = { readonly name: string; readonly isDeploy?: true } & (
   | { readonly kind: 'write' | 'delete'; readonly send: Send }
   /** A timer falls due on both sides. Its tick changes the object on one side or on both, and may set a timer for `next`. */
   | { readonly kind: 'tick'; readonly isOnBothSides: boolean; readonly next?: number }
@@ -25,6 +25,8 @@ export type Operation = { readonly name: string } & (
 export const FIRST_TIMERS = { deadline: 300 }
 
 const write = (name: string, send: Send): Operation => ({ name, kind: 'write', send })
+
+const deploying = (name: string, send: Send): Operation => ({ ...write(name, send), isDeploy: true })
 
 const update = (name: string, change: (tag: string) => Change): Operation =>
   write(name, (subject, tag) => changeByPut(subject, change(tag)))
@@ -55,21 +57,21 @@ const OF_ALL: readonly Operation[] = [
 ]
 
 const OF_OBJECTS: readonly Operation[] = [
-  write('deploy', (subject) => deploy(subject, 2)),
-  write('reshape', (subject) => deploy(subject, 3))
+  deploying('deploy', (subject) => deploy(subject, 2)),
+  deploying('reshape', (subject) => deploy(subject, 3))
 ]
 
 const OF_OWNERS: readonly Operation[] = [
-  write('transfer', async (subject) => {
+  deploying('transfer', async (subject) => {
     await deploy(subject, 1, { handTo: HEIR.publicKey })
     await deploy(subject, 1, { ownerKey: HEIR.privateKey, adopt: true })
   }),
-  write('give-up', (subject) => deploy(subject, 2, { handTo: 'nobody' }))
+  deploying('give-up', (subject) => deploy(subject, 2, { handTo: 'nobody' }))
 ]
 
 const OF_CLASSES: readonly Operation[] = [
-  { name: 'deploy', kind: 'class deploy', release: 2 },
-  { name: 'reshape', kind: 'class deploy', release: 3 }
+  { name: 'deploy', kind: 'class deploy', release: 2, isDeploy: true },
+  { name: 'reshape', kind: 'class deploy', release: 3, isDeploy: true }
 ]
 
 export function operationsOf({ isClass, hasOwner }: Variant): readonly Operation[] {

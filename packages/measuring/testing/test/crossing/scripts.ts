@@ -25,6 +25,21 @@ export function groupsOf(operations: readonly Operation[], prng: Prng): Steps[] 
   )
 }
 
+/** One side deploys and then deletes, while the other does something else. A sample of triples would rarely have these. */
+export function deletionsAfterDeploys(operations: readonly Operation[]): Script[] {
+  const stepOf = (operation: Operation, side: Side): Step => ({ operation, tag: operation.name, side })
+  const deletion = operations.find(({ kind }) => kind === 'delete')!
+  const others = operations.filter((one) => !one.isDeploy && one !== deletion)
+  return operations
+    .filter(({ isDeploy, kind }) => isDeploy && kind === 'write')
+    .flatMap((deploy) =>
+      others.map((other, at) => ({
+        steps: [stepOf(other, 'far'), stepOf(deploy, 'near'), stepOf(deletion, 'near')],
+        isUnread: at % 2 === 0
+      }))
+    )
+}
+
 export function ordersOf(steps: Steps): Steps[] {
   if (steps.length === 0) return [[]]
   return steps.flatMap((first, at) => ordersOf(steps.toSpliced(at, 1)).map((rest) => [first, ...rest]))

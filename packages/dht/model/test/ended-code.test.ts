@@ -1,0 +1,31 @@
+// Tests what a version learns from the tombstone whose code it takes.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  applyEdits,
+  type Content,
+  type ObjectRecord,
+  type Sibling,
+  successorsAmong,
+  withCodeOf
+} from '../src/index.ts'
+import { dot, record } from './words.ts'
+
+const OLD = record('{a1} a1=x!update')
+
+function written(from: ObjectRecord, writer: string, change: Partial<Content>): Sibling {
+  const version = from.siblings[0]!
+  const basis = { version, sets: change.code ? (['code'] as const) : [] }
+  const edit = { supersedes: [version.dot], content: { ...version, ...change }, basis }
+  return applyEdits(from, dot(`${writer}1`).actor, [edit]).siblings[0]!
+}
+
+test("a version with a tombstone's code passes it on when the tombstone is gone", () => {
+  const tombstone = written(OLD, 'a', {
+    kind: 'tombstone',
+    code: { source: 'new', hash: 'new', handlers: [] }
+  })
+  const upgraded = withCodeOf(written(OLD, 'b', {}), tombstone)
+  const late = written(OLD, 'c', {})
+  assert.deepEqual([...successorsAmong([upgraded, late])], [[late, upgraded]])
+})
