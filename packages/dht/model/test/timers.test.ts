@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { dueTimesOf, earliestDue, mergeTimers } from '../src/record/object-timers.ts'
+import { dueTimesOf, earliestDue, mergeTimers, scheduleOf } from '../src/record/object-timers.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import { dueAtReplica, jitterOf, missedBy, type Timer } from '../src/record/timer.ts'
 import { packLocal, unpackLocal, unpackTicks } from '../src/stored/local-state.ts'
@@ -166,4 +166,13 @@ describe('timers on the disk', () => {
     )
     assert.equal(readTimerEntry(new Uint8Array(8)), undefined)
   })
+})
+
+it('a replica runs a one-shot timer once, even if siblings have it at different times', () => {
+  const [early, late] = [100, 200].map((due) => [timer('once', due, undefined, 'replica')])
+  const { siblings } = timed('{a1 b1} a1=x b1=y', early!, late!)
+  assert.deepEqual(
+    scheduleOf(siblings).map(({ timer }) => timer.due),
+    [100]
+  )
 })

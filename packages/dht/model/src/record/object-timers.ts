@@ -2,7 +2,8 @@
 //
 //   - A repeating timer runs once for the object, on the last version that has it. It is due at the latest of the due times, because a tick that has run
 //     in one version need not run for another.
-//   - A timer that runs only once runs on each version, at that version's own time.
+//   - A timer that runs only once runs on each version, at that version's own time. At a replica it runs only at the earliest of those times,
+//     because the versions share the `local` that it changes.
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
 
@@ -22,10 +23,11 @@ export interface ScheduledTimer {
 /** The timers that will run, in the order of their names, and for one name with the last version first. */
 export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTimer[] {
   const all = versions.flatMap((version) => version.timers?.map((timer) => ({ timer, version })) ?? [])
-  const once = all.filter(({ timer }) => timer.every === undefined)
-  const repeating = all.filter(({ timer }) => timer.every !== undefined)
-  const shared = mergeTimers(repeating.map(({ timer }) => timer)).map((timer) => {
-    const { version } = repeating.findLast((one) => one.timer.name === timer.name) as ScheduledTimer
+  const isOwn = ({ timer }: ScheduledTimer): boolean => timer.every === undefined && timer.on === 'primary'
+  const once = all.filter(isOwn)
+  const common = all.filter((one) => !isOwn(one))
+  const shared = mergeTimers(common.map(({ timer }) => timer)).map((timer) => {
+    const { version } = common.findLast((one) => one.timer.name === timer.name) as ScheduledTimer
     return { timer, version }
   })
   return [...once.reverse(), ...shared].sort((a, b) => byName(a.timer, b.timer))
