@@ -70,6 +70,7 @@ function adviceFor(versions: readonly Sibling[]): string {
 /** The actor for a trial edit, whose dots do not matter. */
 const TRIAL_ACTOR = '0000000000000000'
 
+/** Histories do not count, because they may grow while a state shrinks. */
 function bytesOf(siblings: readonly Sibling[]): number {
-  return siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
+  return siblings.reduce((sum, { history: _, ...sibling }) => sum + siblingBytes(sibling), 0)
 }

@@ -81,9 +81,11 @@ export class Accounting {
 
     for (const { content } of step.edits) {
       if (content === undefined) continue
+      // The author has no control over the history, so it is free.
+      const { history: _, ...charged } = content
       const { owner } = content
       const spender = owner === undefined ? { key } : { key, owner }
-      const bytes = (sentBytes(content) + attachedBytes) * otherReplicas
+      const bytes = (sentBytes(charged) + attachedBytes) * otherReplicas
       this.spending.chargeBytes(spender, triggerOf(facts, content.code?.source), bytes, this.#now())
     }
   }
