@@ -31,3 +31,15 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
       assert.equal(isAdmitted(LIMIT, STATE_BYTES + 1), false)
       assert.equal(isAdmitted(1.1 * LIMIT, STATE_BYTES), false)
     })
+
+test('one peer cannot fill a node with histories', () => {
+  const before = { record: record('{a1} a1=x'), local: null }
+  const version = before.record.siblings[0]!
+  const edits = [{ supersedes: [version.dot], content: version, basis: { version } }]
+  const after = { record: applyEdits(before.record, actor('a'), edits), local: null }
+  const options = { ...REPLICATION_DEFAULTS, limitsCopies: true, storageBytes: LIMIT }
+  const stored = new StoredBytes(options, new Counts(REPLICATION_COUNTS))
+  const offer = (from: string) => stored.admit({ record: after.record, from }, before, after)
+  for (let copies = 0; copies < 1_000; copies++) offer('B')
+  assert.deepEqual(['code' in offer('B'), 'code' in offer('C')], [true, false])
+})

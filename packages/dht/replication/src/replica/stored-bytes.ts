@@ -151,11 +151,13 @@ export class StoredBytes {
         .values()
         .every((bytes) => bytes <= 0)
     const peer = isLimitedCopy ? change.from : undefined
-    const failure = addsOnlyHistory
-      ? this.refusal(growth, HISTORY_OVERDRAFT)
-      : (this.refusal(growth) ??
-        (peer === undefined ? undefined : this.#charge(peer, growth)) ??
-        (change.visitor === undefined ? undefined : this.chargeVisitor(change.visitor, growth)))
+    const overdraft = addsOnlyHistory ? HISTORY_OVERDRAFT : 0
+    // Unlike a peer, a visitor cannot make up a history.
+    const visitor = addsOnlyHistory ? undefined : change.visitor
+    const failure =
+      this.refusal(growth, overdraft) ??
+      (peer === undefined ? undefined : this.#charge(peer, growth, overdraft)) ??
+      (visitor === undefined ? undefined : this.chargeVisitor(visitor, growth))
     if (failure !== undefined) return failure
     for (const [owner, bytes] of growth) if (bytes > 0) this.#reserved.add(owner, bytes)
     return growth
@@ -176,12 +178,12 @@ export class StoredBytes {
     return failure
   }
 
-  #charge(peer: NodeId, growth: Growth): Failure | undefined {
+  #charge(peer: NodeId, growth: Growth, overdraft: number): Failure | undefined {
     const bytes = sumOf(growth)
     const used = this.total + this.#reserved.total
     // What a peer has added may have been deleted through others since.
     const added = Math.min(this.#added.get(peer) ?? 0, used) + bytes
-    const allowed = PEER_SHARE * (this.#options.storageBytes - used - bytes)
+    const allowed = PEER_SHARE * (this.#options.storageBytes * (1 + overdraft) - used - bytes)
     if (bytes > 0 && added > allowed) {
       this.#counts.add('peersFull')
       return exceeded(`the copies from ${peer}`, added, allowed)
