@@ -359,7 +359,7 @@ class Libp2pNetwork implements Network {
         }
       },
       onDialFailed: (peer) => this.#presence.dialFailed(peer),
-      admitted: (connection) => this.#gate.passed(connection),
+      admitted: (connection) => this.#gate.untilAdmitted(connection),
       allowsEarlyData: (connection) => this.#gate.allowsEarlyData(connection)
     })
     this.#punch = new Punch(host, listen, () => reachability.observers)

@@ -8,6 +8,7 @@
 //   waiting      The turn queues for the object's lock, called its gate (mailbox.ts).
 //   refreshing   If an earlier turn has changed the object since the read, this node's copy is read again.
 //   deciding     next-step.ts chooses a handler and turns/handler-runs.ts runs it, until the next step is a commit or a failure.
+//                While a handler awaits the network or another instance, its turn passes through `calling` and perhaps `returning`.
 //   permitting   The client's node is asked for permission to write (turns/commits.ts).
 //   committing   The changes are written, alone or together with those of other turns (turns/shared-commits.ts).
 //   end          The client gets its response (turns/results.ts), and the next turn gets the gate.

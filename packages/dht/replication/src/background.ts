@@ -337,7 +337,7 @@ export class Background {
   vacate(): number {
     const { trees, isVisitor, inFlight, throttle } = this.#init
     this.#isVacating = true
-    this.outages.bequeath()
+    this.outages.handOverDoubts()
     this.#leftovers.sweepNow()
     // Until the index has been read, the number of copies is unknown, so the result must not be 0.
     const uncounted = trees.ready ? 0 : 1

@@ -4,6 +4,9 @@
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
+//
+// A peer's announcement is stored in one of two ways. `announce` resolves when its put is durable. `defer` returns at once, and leaves the put for
+// later, so that a busy gateway can still answer in time.
 
 import { steadyMs, wallMs } from '@halley/clock'
 import { LruMap, TokenBucket } from '@halley/model'
@@ -50,7 +53,7 @@ export interface KeeperOptions {
   readonly declared?: Pick<TrackerCode, 'perClient' | 'probe'>
   /** Caches all peers of each object, as candidates for a chooser. Default: only those that it offers. */
   readonly cachesAll?: boolean
-  /** The places of a public address in a swarm (../address-limit.ts). Default: no limit. */
+  /** How many peers of one public address a swarm keeps (../address-limit.ts). Default: no limit. */
   readonly peersPerAddress?: number
   /** Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all. */
   readonly checksumOf?: Shortcuts['checksumOf']
@@ -90,10 +93,11 @@ export class SwarmKeeper implements Swarms {
   readonly #writes: Writes<SwarmObject>
   readonly #reads: ObjectReads
   readonly #checksumOf: KeeperOptions['checksumOf']
-  readonly #calmGets = new TokenBucket(CALM_RATE)
+  /** While this has tokens, the gateway counts as lightly loaded, and skips no get. */
+  readonly #getAllowance = new TokenBucket(CALM_RATE)
   /** The cached swarms by family and info-hash, the most recently used last. */
   readonly #swarms = new Map<string, Swarm>()
-  /** Number of peers in all cached swarms. */
+  /** The number of peers in all cached swarms. */
   #cached = 0
 
   constructor(node: KeeperNode, options: KeeperOptions) {
@@ -173,6 +177,7 @@ export class SwarmKeeper implements Swarms {
     const object = swarm.objectsOf(peer).at(-1) as SwarmObject
     const ended = (error?: unknown) => {
       if (error !== undefined && hasCompleted) this.#completions.forget(names)
+      // During an outage, the queue keeps retrying the announcements of the DHT (writes.ts), so their peers can be offered already.
       const isRepeated = what.isPublic && isOutage(error) && error.code === 'SWARM_UNREACHABLE'
       if (error === undefined || isRepeated) this.#offer(swarm, peer)
     }
@@ -195,20 +200,21 @@ export class SwarmKeeper implements Swarms {
     this.#writes.dropDeferred(({ swarm }) => !admits(swarm.infoHash))
   }
 
+  /** Tells the cache about a peer that has joined, so that other clients can get it. */
   #offer(swarm: Swarm, peer: KnownPeer): void {
-    // Later ports of its address may have taken the peer's place while it waited.
+    // While its put was waiting, later peers of the same address may have displaced this one.
     if (this.#atAddress.peek(swarm.name + holderOf(peer.ip))?.some(isAt(peer)) === false) return
     if (this.isChosen) swarm.proposed(peer)
     else swarm.announced(peer, false, this.#now())
   }
 
-  /** The peer may still be in an object that took it before the swarm was split. */
+  /** Removes the peer from every object that may have it, including those that stored it before the swarm was split. */
   async #remove(swarm: Swarm, peer: KnownPeer, retryUntil?: number): Promise<void> {
     const puts = swarm.objectsOf(peer).map((to) => this.#writes.add(to, peer.name, { ...GONE, retryUntil }))
     await Promise.all(puts).finally(() => swarm.announced(peer, true, this.#now()))
   }
 
-  /** Gives the peer a place of its address. @returns the peer that loses its place */
+  /** Counts the peer against the limit of its address. @returns the oldest peer of that address, if it no longer fits */
   #displacedBy(swarm: Swarm, { ip, port }: Endpoint): KnownPeer | undefined {
     if (this.#peersPerAddress === undefined || isLocal(ip)) return undefined
     const address = swarm.name + holderOf(ip)
@@ -297,7 +303,7 @@ export class SwarmKeeper implements Swarms {
     await this.#writes.settle()
   }
 
-  /** Whether a get is due, but the node's own copy shows that it would bring no news. That copy may lag, so a calm gateway still asks. */
+  /** Whether a get is due, but the node's own copy shows that it would bring no news. That copy may lag, so a lightly loaded gateway still asks. */
   #skipsGet(swarm: Swarm | undefined, infoHash: Uint8Array, family: Family): boolean {
     if (this.#checksumOf === undefined) return false
     const now = this.#now()
@@ -306,9 +312,11 @@ export class SwarmKeeper implements Swarms {
       // Each get of a large swarm returns other peers.
       if (!isDue || swarm.cached >= VIEW_PEERS || swarm.root.branches.length > 0) return false
     }
-    if (this.#calmGets.take(now)) return false
-    const checksum = this.#checksumOf(rootKey(this.#prefix, infoHash, family))
-    return checksum !== undefined && checksum === (swarm === undefined ? null : swarm.root.checksum)
+    if (this.#getAllowance.take(now)) return false
+    // A checksum is null if the object does not exist, and undefined if only a get can tell (shortcuts.ts).
+    const storedChecksum = this.#checksumOf(rootKey(this.#prefix, infoHash, family))
+    const cachedChecksum = swarm === undefined ? null : swarm.root.checksum
+    return storedChecksum !== undefined && storedChecksum === cachedChecksum
   }
 
   /** Asks the root on behalf of one client, and one random branch of each level if the swarm has split. */
@@ -327,7 +335,7 @@ export class SwarmKeeper implements Swarms {
       .slice(0, want.max)
   }
 
-  /** Waits for new views. During an outage the old ones will do, if they have peers. */
+  /** Waits until the swarm's objects have been read again. During an outage, the cached peers are served instead, if there are any. */
   async #freshen(swarm: Swarm, ip: string): Promise<void> {
     const refreshed = this.#reads.catchUp(swarm, ip)
     try {
@@ -345,7 +353,8 @@ export class SwarmKeeper implements Swarms {
       const isOfDht = writes.some(({ retryUntil }) => retryUntil !== undefined)
       swarm.isPublic ||= isOfDht
       batch.done.resolve()
-      // A tracker's client needs a get after its put, but a busy node prefers puts. Unless the next put waits, all clients are stored and none is answered.
+      // A tracker's client needs a get after its put, but a busy node prefers puts. So the next put waits for the gets that are being retried.
+      // Otherwise the gateway would store all clients, and answer none.
       if (!isOfDht) await this.#reads.settleRetries()
     } catch (error) {
       const isFull =

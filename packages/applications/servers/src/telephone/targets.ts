@@ -1,6 +1,8 @@
 // Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user. A flow is a
 // route that leads to a phone over the connection that the phone opened (flows.ts).
-// The proxy signs the routes that name it. `endOf` gives a flow's phone, and nothing for a route that only keeps the proxy in a call.
+//
+// The proxy signs every route that names it. Such a route is either a flow, or only keeps the proxy in a call. `endOf` tells them apart: it returns
+// the phone of a flow, and undefined for any other route.
 import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
@@ -83,13 +85,13 @@ export class Targets {
   async #targetOf({ uri: written, flow = '', node }: Contact): Promise<Target | undefined> {
     // A request line has no place for the headers of a URI.
     const uri = written.replace(/\?[^@]*$/, '')
-    const through = readUri(flow)
-    const phone = through && this.#flows.isOwn(through) ? endOf(through) : undefined
+    const flowUri = readUri(flow)
+    const phone = flowUri && this.#flows.isOwn(flowUri) ? endOf(flowUri) : undefined
     if (phone !== undefined) return { uri, party: phone, isFlow: true }
-    // Without the node at which it registered, the phone may still answer at its own address.
-    const isUp = through && this.#node.peers().some(({ id, connected }) => id === node && connected)
-    const party = await partyAt(isUp ? through : readUri(uri)!)
-    return party && { uri, party, ...(isUp && { route: flow }) }
+    // The phone has registered at another node, so the request goes through that one. If it is down, the phone may still answer at its own address.
+    const isNodeUp = flowUri && this.#node.peers().some(({ id, connected }) => id === node && connected)
+    const party = await partyAt(isNodeUp ? flowUri : readUri(uri)!)
+    return party && { uri, party, ...(isNodeUp && { route: flow }) }
   }
 
   /** Whether the receiver has registered with this flow. After a restart of the proxy, the signatures of earlier flows no longer verify. */

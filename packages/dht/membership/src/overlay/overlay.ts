@@ -365,8 +365,8 @@ export class Overlay {
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
       // The first contacts may take as long as the whole lookup. If they were too slow, this node would never learn of any other.
-      const isPatient = !this.#isAnswered
-      const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
+      const isFirstContact = !this.#isAnswered
+      const timeoutMs = isFirstContact ? options.lookupTimeoutMs : options.askTimeoutMs
       for (const id of toAsk) {
         const namers = () => lookup.namersOf(id)
         this.#ask(id, target, timeoutMs, namers, (named) => {
@@ -380,7 +380,7 @@ export class Overlay {
         for (const id of toAsk) lookup.late(id)
         advance()
       })
-      if (isPatient)
+      if (isFirstContact)
         after(options.askTimeoutMs, () => {
           if (this.#isAnswered) for (const id of toAsk) lookup.failed(id)
           advance()

@@ -11,8 +11,9 @@
 //   2. If this node requires a secret, the same holds for pings and for the protocols of the embedding program. Otherwise any plain libp2p peer
 //      is admitted, as a stranger.
 //
-// Early data: a home may have shown its version, its cluster and the secret before, in a datagram or on a connection that was closed as idle. Its dialler
-// then sends introduction, greeting and frames in one flight. Each end still reads no frame until it has admitted the other.
+// Early data: this node may already know a home's version and cluster, and that the home has the secret, from a datagram or from a connection that was
+// closed as idle. When it dials such a home, it sends its introduction, its greeting and its first frames together, without waiting for an answer.
+// Each end still reads no frame until it has admitted the other.
 import type { OwnRole } from '@halley/membership'
 import { defined, QuorumVote } from '@halley/model'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
@@ -143,7 +144,7 @@ export class Gate {
   async #pauseUntilAdmitted(stream: Stream, connection: Connection): Promise<void> {
     const { verdict } = this.#peers.of(connection)
     if (verdict !== 'admitted' && stream.readStatus === 'readable') stream.pause()
-    await this.passed(connection)
+    await this.untilAdmitted(connection)
     if (stream.readStatus === 'paused') stream.resume()
   }
 
@@ -151,13 +152,13 @@ export class Gate {
     return this.allowsEarlyData(connection) && direction === 'outbound' && protocol === HALLEY_PROTOCOL
   }
 
-  /** Resolves to whether the peer may use the protocols of the program. */
+  /** Resolves to whether the peer may use the protocols of the embedding program. */
   async admitsToProgram(connection: Connection): Promise<boolean> {
     return this.#ownGreeting.secret !== 'required' || (await this.decisionOn(connection)) === true
   }
 
-  /** Resolves when the peer is admitted, to whether it speaks the node protocol. @throws Error if it is refused */
-  async passed(connection: Connection): Promise<boolean> {
+  /** Waits until the peer is admitted, and returns whether it speaks the node protocol. @throws Error if it is refused */
+  async untilAdmitted(connection: Connection): Promise<boolean> {
     if ((await this.decisionOn(connection)) !== true)
       throw new Error('the peer was refused: it is not a node of this cluster')
     return this.#peers.of(connection).speaksHalley.promise
@@ -228,7 +229,7 @@ export class Gate {
   // ── news from the rest of the network ──
 
   /** Records that the peer answered at a bootstrap address, which the operator configured. */
-  named(address: string, peer: NodeId): void {
+  noteBootstrapPeer(address: string, peer: NodeId): void {
     this.#parts.trusted.foundAt(address, peer)
     const isEnrolled = this.#peers.connected().some((one) => one.isEnrolled && one.id === peer)
     if (isEnrolled) this.#clusterId.rememberAddressesOf(peer)
@@ -260,7 +261,7 @@ export class Gate {
     return this.#peers.ofPeer(peer).some(({ isVisitor }) => isVisitor)
   }
 
-  /** What the peer has said in its last greeting, if it cannot be a former home of any key. */
+  /** Why the peer cannot be a former home of any key, according to its last greeting (greeting.ts). Undefined if it may be one. */
   metAs(connection: Connection): 'empty' | 'late' | undefined {
     const { isEmpty, isLate } = this.#peers.of(connection).greeting ?? {}
     if (isEmpty) return 'empty'

@@ -507,7 +507,7 @@ export class Presence {
     for (const [former, address] of this.#bootstrapOf)
       if (address === target) this.#bootstrapOf.delete(former)
     this.#bootstrapOf.set(id, target)
-    this.#gate.named(target, id)
+    this.#gate.noteBootstrapPeer(target, id)
     await this.#awaitIdentity(connection, { signal }).finally(() => {
       if (this.#identified.has(id) || !signal.aborted) this.#awaited.delete(target)
     })

@@ -71,6 +71,7 @@ function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code)
   // The payload may be a secret, which an unrelated rival must not see.
   const maySeePayload = hasSay(facts, version) || isKin(version, speakers(facts))
   const payload = maySeePayload ? request.payload : undefined
+  // This visitor is a client with a web page's token, and has nothing to do with a visiting node.
   const isVisitor = request.instance?.mode === 'visit' || request.instance?.mode === 'call-existing'
   if (isVisitor) return invoke(facts, code, 'get', { state, payload, isVisitor })
   return invoke(facts, code, 'get', payload === undefined ? { state } : { state, payload })

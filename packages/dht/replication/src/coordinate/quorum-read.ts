@@ -67,7 +67,10 @@ export type ReadPhase =
 
 export class QuorumRead {
   phase: ReadPhase = 'reading'
-  /** The early nodes: those that became homes before their neighbours held any copy. The caller adds a node before it passes on the node's answer. */
+  /**
+   * The early nodes: those that became homes before their neighbours held any copy. If all homes of a key are early, it has no former homes to
+   * search. reads.ts adds a node before it passes on the node's answer.
+   */
   readonly early = new Set<NodeId>()
   /** A node has refused to show its copy, because it does not regard this node as a home. */
   isWithheld = false
@@ -261,6 +264,7 @@ export class QuorumRead {
     const seemsAbsent = this.#answers.size >= this.#quorum.r || (isHome && this.#answers.has(self))
     if (!seemsAbsent) return []
     // In a large overlay, new homes make themselves known only to their neighbours. So a node that is not a home leaves the key to the coordinator.
+    // The overlay counts as large if the lookup has found as many nodes as it can (REPLICAS).
     if (mayDecline && list.length >= REPLICAS && !isHome) {
       this.phase = 'declined'
       return []

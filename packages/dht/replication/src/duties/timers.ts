@@ -57,7 +57,7 @@ export interface TimersInit extends PrecedenceInit, Pick<Parts, 'replica' | 'cou
 const PAGE_SIZE = 1_000
 const MAX_PAGES = 4
 
-/** The retry delay doubles with each failure, from twice the first value up to the second. */
+/** A tick that could not be written is retried after twice RETRY_MS. The delay doubles with each further failure, up to LONGEST_RETRY_MS. */
 const RETRY_MS = 1_000
 const LONGEST_RETRY_MS = 300_000
 
@@ -271,6 +271,7 @@ export class Timers {
     if (this.#alarms.size > MAX_PAGES * PAGE_SIZE) this.#moveHorizonNearer()
   }
 
+  /** Gives the object a waiting alarm. @param at a time of the wall clock, or of the monotonic one if `deadlines` is `#retries` */
   #wait({ key, due }: TimerEntry, at: Millis, deadlines = this.#dueTimes, tries = 0): void {
     const alarm: Alarm = { key, due, phase: 'waiting', tries, nextDue: 'unchanged', cancel: () => {} }
     alarm.cancel = deadlines.set(at, 'a timer of an object is due', alarm)
@@ -282,7 +283,7 @@ export class Timers {
     this.#alarms.delete(alarm.key)
   }
 
-  /** One page of waiting timers stays in memory. */
+  /** Drops the waiting timers from memory, except for the first page of them. */
   #moveHorizonNearer(): void {
     const waiting = [...this.#alarms.values()]
       .filter(({ phase }) => phase === 'waiting')

@@ -13,7 +13,7 @@
 //   waits.ts              which missing homes a key waits for, and until when
 //   deserted-buckets.ts   outages that are too large to appear in any view
 //   advice.ts             how a node that was away learns which missing homes were replaced
-//   doubts.ts             how a new home learns of outages from before its time
+//   doubts.ts             how a new home learns of outages from before its time. inheritance.ts, beside this file, sends them
 //   store-throttle.ts     when the views are written to disk
 //
 // These files identify a node by its "word": the first 32 bits of its position in the key space.
@@ -76,7 +76,7 @@ export class Outages {
   readonly #doubts: Doubts
   readonly #inheritance: Inheritance
   readonly #store: StoreThrottle
-  /** When an operator last gave the missing homes up, by the wall clock. Earlier outages no longer count. */
+  /** When an operator last declared the missing homes lost, by the wall clock. Earlier outages no longer count. */
   #givenUpAt = Number.NEGATIVE_INFINITY
 
   constructor(init: OutagesInit) {
@@ -178,7 +178,7 @@ export class Outages {
   }
 
   /** This node is leaving, so the new homes are told its doubts at once. */
-  bequeath(): void {
+  handOverDoubts(): void {
     this.#inheritance.passOn(0)
   }
 

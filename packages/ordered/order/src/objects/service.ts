@@ -6,11 +6,14 @@
 //   event-drafter.ts   checks their changes
 //   event-logger.ts    puts those into a log entry, and responds when that is committed
 //
+// A "cut" is a consistent snapshot of all groups, for an export or a backup. Taking one pauses the group's messages, and so does an import
+// (consistent-snapshots.ts).
+//
 // Invariants:
 //   1. An event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Only its response does. If the
-//      term (term.ts) ends before, the client's node asks the next leader.
-//   2. Calls share the open entry, whose changes the store's view lacks (open-entry.ts). So `store.seal` appends that entry before any other
-//      kind of query, any tick and any heartbeat.
+//      term (term.ts) ends before the commit, the client's node asks the next leader.
+//   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The store's view does not show those changes yet. So
+//      `store.seal` appends that entry before any other kind of query, any tick and any heartbeat.
 import type { ClientResponse, Failure, Millis, NodeId } from '@halley/model'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import { Inbox } from '../outbox/inbox.ts'
@@ -307,7 +310,7 @@ export class Service {
   tick(): void {
     this.#store.seal()
     this.indexes.claims.tick()
-    // Timers wait too. What they send would overtake the imported messages of their objects.
+    // A pause stops timers as well as the outbox. During an import, the messages that a timer sends would overtake its object's imported ones.
     if (this.#cuts.isPaused) return
     if (this.#hasCapacity) this.#timers.run()
     if (this.#hasCapacity) this.outbox.tick()

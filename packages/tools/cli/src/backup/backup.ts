@@ -2,13 +2,14 @@
 //
 // A folder that has copies is in one of five states:
 //
-//   unfinished   A command has failed or was killed before it had copied all named nodes. A restore refuses the folder.
+//   unfinished   A command has failed or was killed before it had copied all named nodes. Its notes say `isIncomplete`, so a restore refuses the folder.
 //   whole        All named nodes were copied, and a restore brings back every object.
 //   flawed       All named nodes were copied, but a restore would miss something, for example because they are too few.
 //   damaged      A copy cannot be read.
 //   in use       A restore or another program has a copy open.
 //
-// A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or replaces it (`#replace`).
+// A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or replaces it (`#replace`). folder.ts describes the
+// folder, its draft and its notes, and cut.ts the consistent snapshot ("cut") of the ordered objects.
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
@@ -81,7 +82,7 @@ class BackupRun {
   readonly #terminal: Terminal
   /** The named nodes that answer, by their ids. Two addresses may lead to the same node. */
   readonly #targets = new Map<string, Target>()
-  /** Their peers, and those of them that are connected. */
+  /** The peers that the named nodes know, and those to which they are connected. */
   readonly #known = new Set<string>()
   readonly #connected = new Set<string>()
   /** The first error of each address. */
@@ -100,7 +101,7 @@ class BackupRun {
     this.#terminal = terminal
   }
 
-  /** A node that fails does not keep the others from being copied. */
+  /** Takes the backup. If one node fails, the others are still copied. */
   async run(): Promise<void> {
     const { node: urls, ...options } = this.#options
     const targets = nodesOf(urls).map((node) => ({ ...options, node }))
@@ -124,6 +125,7 @@ class BackupRun {
     await step().catch((error: CliError) => this.#failures.set(node, error))
   }
 
+  /** Asks a named node for its id, its peers and its quorum. */
   async #meet(target: Target): Promise<void> {
     const retries = new Retries(target, this.#terminal)
     const id = String((await retries.get('/healthz')).id)
@@ -177,7 +179,7 @@ class BackupRun {
     return isPart && nodes.size >= earlier.needed && this.#targets.size < this.#neededCopies()
   }
 
-  /** Each object is on N nodes, so a backup can do without N - 1 of them. */
+  /** How many copies a backup needs. Each object is on N nodes, so one of them is still in a backup that leaves out N - 1 nodes. */
   #neededCopies(): number {
     const nodes = this.#connected.union(this.#targets).union(this.#copies)
     const spare = this.#quorum.n - 1
@@ -189,7 +191,10 @@ class BackupRun {
     return isRecent(backup) && nodesIn(backup).every((id) => this.#targets.has(id) || this.#known.has(id))
   }
 
-  /** A script that is run again with --resume relies on its recent copies. Nobody expects to lose the copy of a node that was not named. */
+  /**
+   * Whether a backup has to be set aside instead of deleted. A script that is run again with --resume relies on its recent copies. And nobody
+   * expects to lose the copy of a node that the command did not name.
+   */
   #mustKeep(backup: Backup): boolean {
     return (this.#options.resume === true && isRecent(backup)) || this.#omitsPeerOf(backup)
   }
@@ -260,8 +265,9 @@ class BackupRun {
   }
 
   /**
-   * Whether the new backup has a successor of every object in these databases. An object is in N of them, or in all if there are fewer.
-   * If as many are gone, as after a total loss, the object may be gone too. So an empty set, as of copies that cannot be opened, is not covered.
+   * Whether the new backup has every object of an older one, which has copies of these databases. Each object is in N of them, or in all if
+   * there are fewer. If the new backup lacks that many, for example because the nodes have lost their disks, it may lack an object too.
+   * The set is empty if the older copies cannot be opened, and the answer is then no.
    */
   async #covers(backup: Backup, databases: ReadonlySet<string>): Promise<boolean> {
     const replicas = Math.min(databases.size, this.#quorum.n)
@@ -269,7 +275,12 @@ class BackupRun {
     return gone.size < replicas
   }
 
-  /** A whole backup is not replaced by a flawed one. Otherwise the earlier backup is set aside for good, or for a while, or is deleted. */
+  /**
+   * Puts the new backup in the place of the earlier one, unless that is in use, or is whole while the new one is flawed. The earlier backup is:
+   * - set aside until the user deletes it, if it may have objects that the new one lacks;
+   * - set aside until a later backup deletes it, if somebody may still rely on it (`#mustKeep`);
+   * - deleted otherwise.
+   */
   async #replace(earlier: Backup, backup: Backup, flaws: readonly string[]): Promise<void> {
     const { state, databases } = await survey(earlier)
     if (state === 'in use') {
@@ -294,13 +305,14 @@ class BackupRun {
     } else await this.#swap(backup)
   }
 
-  /** Why the new backup may lack writes that the earlier one has. A node that was restarted alone lists no peers, so its quorum counts too. */
+  /** Why the new backup may lack writes that the earlier one has. Undefined if there is no such risk. */
   #lossAgainst(earlier: Backup): string | undefined {
     const { n, r } = this.#quorum
     const absent = nodesIn(earlier).filter((id) => !this.#copies.has(id))
     const down = absent.filter((id) => this.#known.has(id))
     // N nodes may be all the homes of an object.
     if (down.length >= n) return `it lacks ${down.join(', ')}`
+    // A node that was restarted alone lists no peers, so none of them counts as down. Its quorum still shows that nodes are missing.
     const up = this.#connected.union(this.#targets)
     if (absent.length === 0 || up.size >= r) return undefined
     return `it lacks ${absent.join(', ')}, and may be stale, because too few nodes are up for a read`
