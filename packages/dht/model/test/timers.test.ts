@@ -168,11 +168,16 @@ describe('timers on the disk', () => {
   })
 })
 
-it('a replica runs a one-shot timer once, even if siblings have it at different times', () => {
+it('a replica runs a one-shot timer once, on the sibling in which it is due first', () => {
   const [early, late] = [100, 200].map((due) => [timer('once', due, undefined, 'replica')])
-  const { siblings } = timed('{a1 b1} a1=x b1=y', early!, late!)
-  assert.deepEqual(
-    scheduleOf(siblings).map(({ timer }) => timer.due),
-    [100]
-  )
+  for (const timers of [
+    [early!, late!],
+    [late!, early!]
+  ]) {
+    const { siblings } = timed('{a1 b1} a1=x b1=y', ...timers)
+    assert.deepEqual(
+      scheduleOf(siblings).map(({ timer, version }) => [timer.due, version.timers]),
+      [[100, early]]
+    )
+  }
 })

@@ -2,7 +2,7 @@
 //
 //   - A repeating timer runs once for the object, on the last version that has it. It is due at the latest of the due times, because a tick that has run
 //     in one version need not run for another.
-//   - A timer that runs only once runs on each version, at that version's own time. At a replica it runs only at the earliest of those times,
+//   - A timer that runs only once runs on each version, at that version's own time. At a replica it runs only on the version in which it is due first,
 //     because the versions share the `local` that it changes.
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
@@ -27,7 +27,9 @@ export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTime
   const once = all.filter(isOwn)
   const common = all.filter((one) => !isOwn(one))
   const shared = mergeTimers(common.map(({ timer }) => timer)).map((timer) => {
-    const { version } = common.findLast((one) => one.timer.name === timer.name) as ScheduledTimer
+    const named = common.filter((one) => one.timer.name === timer.name)
+    const due = timer.every === undefined ? named.findLast((one) => one.timer.due === timer.due) : undefined
+    const { version } = due ?? (named.at(-1) as ScheduledTimer)
     return { timer, version }
   })
   return [...once.reverse(), ...shared].sort((a, b) => byName(a.timer, b.timer))
