@@ -1,7 +1,7 @@
 // The history of a version must not keep its object from shrinking at a node that is full.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { applyEdits, bytesByOwner, Counts } from '@halley/model'
+import { applyEdits, bytesByOwner, Counts, NO_OWNER } from '@halley/model'
 import { actor, record } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'
@@ -42,4 +42,22 @@ test('one peer cannot fill a node with histories', () => {
   const offer = (from: string) => stored.admit({ record: after.record, from }, before, after)
   for (let copies = 0; copies < 1_000; copies++) offer('B')
   assert.deepEqual(['code' in offer('B'), 'code' in offer('C')], [true, false])
+})
+
+test('a visitor who has used up its share may still add a history', () => {
+  const before = { record: record('{a1} a1=x'), local: null }
+  const version = before.record.siblings[0]!
+  const stored = new StoredBytes(
+    { ...REPLICATION_DEFAULTS, storageBytes: LIMIT },
+    new Counts(REPLICATION_COUNTS)
+  )
+  const share = 0.8 * LIMIT
+  assert.equal(stored.chargeVisitor('V', new Map([[NO_OWNER, share]])), undefined)
+  stored.add([{ owner: NO_OWNER, bytes: share }])
+  const isAdmitted = (state: Uint8Array): boolean => {
+    const edits = [{ supersedes: [version.dot], content: { ...version, state }, basis: { version } }]
+    const after = { record: applyEdits(before.record, actor('a'), edits), local: null }
+    return !('code' in stored.admit({ edits, visitor: 'V' }, before, after))
+  }
+  assert.deepEqual([isAdmitted(new Uint8Array(STATE_BYTES)), isAdmitted(version.state)], [false, true])
 })
