@@ -371,6 +371,19 @@ test('a script that resumes one node with each command can be run again', async 
   }
 })
 
+test('--resume leaves a recent backup as it is after the cluster has grown', async (t) => {
+  const [a, folder] = [await startNode(t), temporaryFolder(t)]
+  await a.node.set('monday', 1)
+  await captured('backup', folder, ...a.at)
+  const before = readBackup(folder)
+  await startNode(t, 1, a.node)
+  await until(() => a.node.status().peers === 1)
+  const { code, out } = await captured('backup', folder, ...a.at, '--resume')
+  assert.deepEqual([code, out], [0, `had copied ${a.id} to ${join(folder, a.id)}`])
+  assert.deepEqual(readBackup(folder), before)
+  assert.deepEqual(await keysIn(folder), ['monday'])
+})
+
 test('a draft that is not continued keeps its recent copies, and those of nodes that are not named', async (t) => {
   const [a, b] = await startPair(t, 2)
   const stranger = await startNode(t)

@@ -242,7 +242,11 @@ class BackupRun {
 
   async #finish(earlier: Backup): Promise<void> {
     await this.#cut.end()
-    const backup = { ...this.#unfinished(), needed: this.#neededCopies(), isIncomplete: false }
+    // A finished backup that gains no copy is as whole as it was, even if the cluster has grown since.
+    const isUnchanged =
+      !earlier.isIncomplete && this.#continues(earlier) && this.#copies.size === earlier.copies.length
+    const needed = isUnchanged ? earlier.needed : this.#neededCopies()
+    const backup = { ...this.#unfinished(), needed, isIncomplete: false }
     const flaws = await flawsOf(backup)
     await this.#pruneReplaced(backup)
     if (this.#continues(earlier)) await this.#swap(backup)
