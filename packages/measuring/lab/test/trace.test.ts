@@ -405,6 +405,20 @@ it('skips the rows of a trace or a matrix that a failed formula has destroyed', 
   }
 })
 
+it('also skips a destroyed row that is quoted, or follows an empty column', (t) => {
+  for (const text of [
+    'node,start,end\na,0,\n"#REF!",1,2\nb,1800,5400',
+    'node,start,end\na,0,\n"#REF!","#REF!","#REF!"\nb,1800,5400',
+    ',node,start,end\n,a,0,\n,#REF!,1,2\n,b,1800,5400'
+  ]) {
+    const warnings: string[] = []
+    const read = reader(t, (path) => readTrace(path, (warning) => warnings.push(warning)))
+    assert.deepEqual(read(text), SESSIONS)
+    assert.match(warnings.join(), /spreadsheet error .*line 3/)
+  }
+  assert.throws(() => reader(t, readTrace)('"#REF!",1,2'), /has no sessions/)
+})
+
 it('ignores ditto marks and stray numbers in a column of notes', (t) => {
   assert.deepEqual(reader(t, readTrace)('node,start,end,note\na,0,,"\nb,1800,5400,"'), SESSIONS)
   assert.equal(reader(t, readMatrix)('from;to;rtt;note\na;b;3,5;+1.5\na;c;4;.5\nb;c;5;').rtt[1], 3.5)

@@ -122,7 +122,8 @@ export function readTrace(path: string, warn?: (text: string) => void): Session[
 /** A spreadsheet error in an unused first column does no harm. If one has replaced a node or a time, the rows that begin with one are skipped. */
 function readDespiteErrors(path: string, warn?: (text: string) => void) {
   const table = readTable(path, 'keep')
-  const faulty = table.lines.filter(({ cells }) => beginsWithError(cells[0] ?? ''))
+  const isFaulty = ({ cells }: Line) => beginsWithError(cells[0] ?? '')
+  const faulty = table.lines.filter(isFaulty)
   if (faulty[0] === undefined) return chooseReading(table, path, warn)
   const trial = orRefusal(() => chooseReading(table, path))
   const isHarmless = !(trial instanceof RangeError) && !trial.names.some(beginsWithError)
@@ -130,7 +131,11 @@ function readDespiteErrors(path: string, warn?: (text: string) => void) {
   warn?.(
     `In the trace ${path}, rows that begin with a spreadsheet error are skipped (${faulty.length}, the first in line ${faulty[0].number}).`
   )
-  return chooseReading(readTable(path, 'skip'), path, warn)
+  // `readTable` skips by a row's text, and so keeps an error that is quoted or follows an empty column.
+  const rest = readTable(path, 'skip')
+  const lines = rest.lines.filter((line) => !isFaulty(line))
+  if (lines.length === 0) throw new RangeError(`${path} has no sessions`)
+  return chooseReading({ ...rest, lines }, path, warn)
 }
 
 function chooseReading(table: Table, path: string, warn?: (text: string) => void) {
