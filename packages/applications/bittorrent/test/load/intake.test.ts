@@ -153,7 +153,7 @@ test('deferred puts wait for the end of an overload', async (t) => {
   }
 })
 
-test('what may be a burst counts as a flood once it has waited as long as a request may', () => {
+test('what may be a burst counts as a flood once it has waited three seconds', () => {
   const { state, intake } = intakeAt(0)
   for (const _ of range(MIN_WINDOW)) void intake.run([], () => new Promise(() => {}))
   state.waitMs = BURST_MS - 1
