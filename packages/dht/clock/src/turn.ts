@@ -4,7 +4,7 @@
 //
 //   requests   Gateways pass their requests to the node.
 //   cores      The driver feeds the cores the inputs that it has gathered.
-//   output     Each peer gets its frames in one write.
+//   output     The frames for each peer are written together.
 //
 // A `setImmediate` for each of them would not do: one that is set by another waits for the next turn. On a busy node, a request would then
 // lose a whole turn at each stage, and a peer would get several small writes instead of one.
@@ -33,7 +33,7 @@ export function atEndOfTurn(stage: Stage, task: () => void): void {
   if (QUEUES[stage].scheduled > 0) return
   for (const queue of IN_ORDER) {
     queue.scheduled++
-    setImmediate(run, queue)
+    setImmediate(() => run(queue))
   }
 }
 
