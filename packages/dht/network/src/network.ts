@@ -21,6 +21,7 @@ import { Datagrams, isPlainTcp } from './datagrams/datagrams.ts'
 import { UdpPorts } from './datagrams/ports.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
+import { closeInOrder } from './libp2p/closing.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
@@ -77,8 +78,6 @@ import { Upnp } from './reach/upnp.ts'
 const AGENT = 'halley'
 /** `revision` changes at least this often (port.ts). */
 const REVISION_MS = 60_000
-/** How long a stop waits for the orderly end of connections, in milliseconds. */
-const CLOSE_MS = 300
 /** How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again, in milliseconds. */
 const PROBE_MS = 2_000
 /**
@@ -686,9 +685,7 @@ class Libp2pNetwork implements Network {
     this.#idle.stop()
     this.#datagrams?.stop()
     await Promise.all([this.#links.stop(), this.#udp.close()])
-    // Relayed connections end first, because their last frames travel on the others.
-    await closeAll(this.#host.getConnections().filter(({ direct }) => !direct))
-    await closeAll(this.#host.getConnections())
+    await closeInOrder(this.#host)
     await this.#upnp?.close()
     await this.#punch.stop()
     await this.#services.during(() => this.#host.stop())
@@ -701,10 +698,4 @@ class Libp2pNetwork implements Network {
       if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.redial([detail.id.toString()])
     })
   }
-}
-
-async function closeAll(connections: readonly Connection[]): Promise<void> {
-  // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
-  const signal = AbortSignal.timeout(CLOSE_MS)
-  await Promise.allSettled(connections.map((connection) => connection.close({ signal })))
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { hangUp } from '../src/faults.ts'
@@ -118,6 +119,24 @@ it("a peer's stop does not reset a relay's stream", { timeout: 60_000 }, async (
   writer.protocol = RELAY_PROTOCOL
   await Promise.all([far.network.stop(), hasFailed])
   assert.equal(writer.status, 'closed')
+})
+
+it('a stop keeps its connection to a relay until that has read the last frames', {
+  timeout: 60_000
+}, async (t) => {
+  t.after(stopAll)
+  const { near, connection, open } = await connectOver('a relay')
+  await open()
+  const carrier = near.host.getConnections().find(({ direct }) => direct) as Connection
+  const statusesAtPong: string[][] = []
+  const muxer = byTimeline.get(carrier.timeline)!.muxer as { ping(): Promise<void> }
+  t.mock.method(muxer, 'ping', async () => {
+    const relayedStatus = connection.status
+    await setImmediate()
+    statusesAtPong.push([relayedStatus, byTimeline.get(carrier.timeline)!.muxer.status])
+  })
+  await near.network.stop()
+  assert.deepEqual(statusesAtPong.at(-1), ['closed', 'open'])
 })
 
 it('a relay passes on the bytes that it holds back when their sender stops', {
