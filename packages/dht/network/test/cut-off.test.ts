@@ -129,7 +129,7 @@ it('a stop keeps its connection to a relay until that has read the last frames',
   await open()
   const carrier = near.host.getConnections().find(({ direct }) => direct) as Connection
   const statusesAtPong: string[][] = []
-  const muxer = byTimeline.get(carrier.timeline)!.muxer as { ping(): Promise<void> }
+  const muxer = byTimeline.get(carrier.timeline)!.muxer as { ping(options: object): Promise<unknown> }
   t.mock.method(muxer, 'ping', async () => {
     const relayedStatus = connection.status
     await setImmediate()
