@@ -72,8 +72,6 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
   ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],
-  // This imports a module of Node.js, and web pages load the rest of its package.
-  ['@halley/clock/turn', 'packages/dht/clock/src/turn.ts'],
   // The library exports these, and loads libp2p only for a node.
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],

@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict'
 import { on } from 'node:events'
 import { test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
-import { atEndOfTurn } from '@halley/clock/turn'
 import type { Libp2p } from '@libp2p/interface'
 import { encodeFrames } from '../src/links/frames.ts'
 import { Lanes } from '../src/links/lanes.ts'
@@ -68,7 +66,7 @@ class PaperConnection {
   async drain(): Promise<void> {
     this.isFull = false
     for (const stream of this.#streams) stream.dispatchEvent(new Event('drain'))
-    for (let turns = 0; turns < 5; turns++) await setImmediate()
+    for (let turns = 0; turns < 5; turns++) await new Promise((resolve) => setImmediate(resolve))
   }
 }
 
@@ -116,22 +114,4 @@ test('a small frame is written before the rest of a large one, which arrives who
   const large = connection.written.filter(({ protocol }) => protocol === LARGE_PROTOCOL)
   const whole = Buffer.concat(large.map(({ bytes }) => bytes))
   assert.equal(Buffer.compare(whole, encodeFrames([Buffer.concat([head, rest])]).subarray()), 0)
-})
-
-test('frames that the earlier stages of a turn add leave in the same turn, in one write', async () => {
-  const connection = new PaperConnection([HALLEY_PROTOCOL])
-  const { lanes } = lanesOver(connection)
-  lanes.send(PEER, bytes('opens the stream'))
-  await connection.drain()
-  await connection.drain()
-  connection.written.length = 0
-  const frames = ['an answer', 'a get', 'a call'].map(bytes)
-  lanes.send(PEER, frames[0]!)
-  atEndOfTurn('requests', () => lanes.send(PEER, frames[1]!))
-  atEndOfTurn('cores', () => lanes.send(PEER, frames[2]!))
-  await setImmediate()
-  assert.deepEqual(
-    connection.written.map(({ bytes }) => Buffer.from(bytes)),
-    [encodeFrames(frames)]
-  )
 })

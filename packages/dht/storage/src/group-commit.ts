@@ -21,12 +21,9 @@ interface Waiting {
   readonly reject: (error: StorageError) => void
 }
 
-/**
- * A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. That limit has to exceed an
- * iteration of a busy node, or the nodes that most need large commits would get the smallest.
- */
+/** A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. */
 const GATHER_ITERATIONS = 4
-const GATHER_MS = 20
+const GATHER_MS = 2
 
 function gather(): Promise<void> {
   return new Promise((resolve) => {

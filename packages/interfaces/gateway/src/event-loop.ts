@@ -1,7 +1,6 @@
 // Two short waits, measured in iterations (rounds) of the event loop, that requests make before they reach the node: one batches gets, and
 // the other drops writes whose client has disconnected.
 import type { Socket } from 'node:net'
-import { atEndOfTurn } from '@halley/clock/turn'
 
 let ending: Promise<void> | undefined
 
@@ -10,12 +9,9 @@ let ending: Promise<void> | undefined
  * to other nodes, and the CPU does not switch between the HTTP parser and the node, with cold caches, for every get.
  */
 export function endOfRound(): Promise<void> {
-  ending ??= new Promise((resolve) =>
-    atEndOfTurn('requests', () => {
-      ending = undefined
-      resolve()
-    })
-  )
+  ending ??= new Promise((resolve) => setImmediate(resolve)).then(() => {
+    ending = undefined
+  })
   return ending
 }
 
@@ -29,10 +25,19 @@ export function pendingDisconnects(): Promise<void> {
   return new Promise(afterDisconnects)
 }
 
-/** `pendingDisconnects` with a callback, which must not throw. */
+/** `pendingDisconnects` with a callback, which must not throw. The writes of one round share their wait. */
 export function afterDisconnects(then: () => void): void {
-  atEndOfTurn('requests', () => atEndOfTurn('requests', then))
+  if (waiting.push(then) > 1) return
+  setImmediate(() => {
+    const round = waiting
+    waiting = []
+    setImmediate(() => {
+      for (const next of round) next()
+    })
+  })
 }
+
+let waiting: (() => void)[] = []
 
 export function isGone(socket: Socket): boolean {
   return socket.destroyed || socket.readableEnded

@@ -28,7 +28,6 @@ const IN_BROWSER = {
   'node:crypto': 'crypto.ts',
   'node:zlib': 'zlib.ts',
   'node:util': 'others.ts',
-  'node:timers': 'globals.ts',
   'node:timers/promises': 'others.ts',
   'node:os': 'others.ts',
   'node:worker_threads': 'others.ts',

@@ -14,7 +14,6 @@
 // that does not end within `settleTimeoutMs` is aborted.
 //
 // A link may also leave its stream for one on a better connection (`leave`). The old stream then is the loser, whoever opens the new one.
-import { atEndOfTurn } from '@halley/clock/turn'
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
@@ -270,8 +269,8 @@ export class Link {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
     // A low-priority link waits one more turn of the event loop, so that the other link writes first.
-    if (this.#parent.isLowPriority) atEndOfTurn('output', () => atEndOfTurn('output', this.#flush))
-    else atEndOfTurn('output', this.#flush)
+    if (this.#parent.isLowPriority) setImmediate(setImmediate, this.#flush)
+    else setImmediate(this.#flush)
   }
 
   readonly #flush = (): void => {

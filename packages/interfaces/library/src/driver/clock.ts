@@ -1,7 +1,6 @@
 // The driver's timer, which wakes the node at its next deadline, and detectors for clock jumps and for process pauses. The clocks
 // themselves are in packages/dht/clock.
 import { every, steadyMs, wallMs } from '@halley/clock'
-import { atEndOfTurn } from '@halley/clock/turn'
 import type { Millis } from '@halley/model'
 
 /** Where the cores' clock has its zero. Its readings start low, because V8 allocates each number above 2³¹. They start well above 0, which means "never". */
@@ -27,7 +26,7 @@ export class Alarm {
   readonly #timed: Timed
   readonly #fire: () => void
   readonly #beforeLookup: () => void
-  #isLookupPending = false
+  #lookup: NodeJS.Immediate | undefined
   /** When the pending lookup of the deadline was scheduled. That was in this iteration of the event loop. */
   #lookupSince = 0
   #at: Millis | undefined
@@ -44,26 +43,25 @@ export class Alarm {
 
   /** The next deadline may have changed. */
   check(): void {
-    if (this.#isLookupPending) return
-    this.#isLookupPending = true
+    if (this.#lookup !== undefined) return
     this.#lookupSince = steadyNow()
-    atEndOfTurn('cores', this.#lookUp)
+    this.#lookup = setImmediate(this.#lookUp)
   }
 
   readonly #lookUp = (): void => {
-    if (!this.#isLookupPending) return
     this.#beforeLookup()
-    this.#isLookupPending = false
+    this.#lookup = undefined
     this.#set(this.#timed.deadline()?.at)
   }
 
   /** This iteration of the event loop has lasted so long that timers and sockets are starved. */
   get isLate(): boolean {
-    return this.#isLookupPending && steadyNow() - this.#lookupSince > LATE_MS
+    return this.#lookup !== undefined && steadyNow() - this.#lookupSince > LATE_MS
   }
 
   stop(): void {
-    this.#isLookupPending = false
+    clearImmediate(this.#lookup)
+    this.#lookup = undefined
     this.#set(undefined)
   }
 
