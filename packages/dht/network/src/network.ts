@@ -567,7 +567,7 @@ class Libp2pNetwork implements Network {
     return true
   }
 
-  closest(key: string, count: number, options?: ClosestOptions): Promise<NodeId[]> {
+  closest(key: string, count: number, options?: ClosestOptions): NodeId[] | Promise<NodeId[]> {
     return this.#overlay.closest(key, count, options)
   }
 

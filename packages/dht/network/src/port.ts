@@ -36,10 +36,10 @@ export interface Network {
   /**
    * The `count` nodes nearest to the key, nearest first. This node may be one of them. Nearness is the XOR distance to SHA-256(key).
    *
-   * This takes microseconds if the nodes around the key are known, and otherwise a lookup, which ends after `lookupTimeoutMs`. Never
+   * The answer comes at once if the nodes around the key are known. Otherwise it takes a lookup, which ends after `lookupTimeoutMs`. Never
    * rejects: if a lookup fails, the answer consists of the nodes that are known.
    */
-  closest(key: string, count: number, options?: ClosestOptions): Promise<NodeId[]>
+  closest(key: string, count: number, options?: ClosestOptions): NodeId[] | Promise<NodeId[]>
 
   /** Adds to a key's list the nodes that it lacks because they have lately not answered this node. */
   withSilent?(key: string, list: readonly NodeId[]): NodeId[]

@@ -135,7 +135,7 @@ describe('on a new connection', () => {
       () => visitor.events.connected.size === 1
     )
     assert.deepEqual(home.events.frames, [])
-    void visitor.network.closest('key', 1).then(() => (isFound = true))
+    void Promise.resolve(visitor.network.closest('key', 1)).then(() => (isFound = true))
     await wire.roundTrip(
       () => home.events.frames.length === 1 && isAnswered,
       () => visitor.events.frames.length === 1 && isFound

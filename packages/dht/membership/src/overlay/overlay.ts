@@ -72,9 +72,9 @@ export interface OverlayInit {
 
 export interface ClosestOptions {
   /** Forces a lookup, which also asks the nodes that are known already. */
-  readonly isFull?: true
+  readonly isFull?: true | undefined
   /** How many of the nearest nodes must be exact, if fewer than usual will do. */
-  readonly exact?: number
+  readonly exact?: number | undefined
 }
 
 /** The fraction of the k nearest nodes that `closest` finds exactly. The rest of its list are the nearest that are known. */

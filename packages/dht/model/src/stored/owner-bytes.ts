@@ -2,6 +2,7 @@
 // which it was put. Replica-local state is charged to the owner of the latest version. An owner is written as a short hash (its mark)
 // instead of a name, so that the entries of the index stay small. The guests of all of a user's owned keys count as another owner, so that
 // they cannot use up that user's storage.
+import { memoize } from '../collections/memoize.ts'
 import { hashBits } from '../positions.ts'
 import { siblingBytes } from '../record/capacity.ts'
 import { bytesOfGuests } from '../record/owned.ts'
@@ -20,18 +21,14 @@ export const NO_OWNER: OwnerMark = 0
 
 /** 52 bits of a hash of the name. To get the same mark as another owner, an attacker would have to try about 10^15 names. */
 export function ownerMark(owner: string | undefined): OwnerMark {
-  if (owner === undefined) return NO_OWNER
-  if (owner !== last.owner) last = markOf(owner)
-  return last.mark
+  return owner === undefined ? NO_OWNER : markOf(owner)
 }
 
-function markOf(owner: string): { readonly owner: string; readonly mark: OwnerMark } {
+/** A write asks several times for the marks of the old and the new owner, which are usually among a few nodes. */
+const markOf = memoize(256, (owner: string): OwnerMark => {
   const { high, low } = hashBits(owner)
-  return { owner, mark: high * 2 ** 20 + (low >>> 12) }
-}
-
-/** A one-entry cache: a write asks several times for the mark of its owner, and the next write often has the same owner. */
-let last = markOf('')
+  return high * 2 ** 20 + (low >>> 12)
+})
 
 /** The disk space that a copy takes, for each owner of its versions. */
 export function bytesByOwner(

@@ -126,7 +126,11 @@ class EncryptedStream extends Layer {
     const pieces: Uint8Array[] = []
     for (let at = 0; at < data.byteLength; at += PLAIN_BYTES) {
       const message = this.#sending.encrypt(data.subarray(at, Math.min(at + PLAIN_BYTES, data.byteLength)))
-      pieces.push(Uint8Array.of(message.length >> 8, message.length), message)
+      const { byteLength } = message
+      pieces.push(
+        Uint8Array.of(byteLength >> 8, byteLength),
+        ...(message instanceof Uint8Array ? [message] : message)
+      )
     }
     // One write for all pieces. TCP would report a drain after each, and unsent bytes would collect in the socket, where UNSENT_BYTES misses them.
     return { sentBytes: data.byteLength, canSendMore: this.below.send(Buffer.concat(pieces)) }
@@ -145,8 +149,8 @@ class Cipher {
     this.#key = key
   }
 
-  encrypt(plain: Uint8Array): Uint8Array {
-    return channelCrypto.chaCha20Poly1305Encrypt(plain, this.#nextNonce(), NO_DATA, this.#key).subarray()
+  encrypt(plain: Uint8Array) {
+    return channelCrypto.chaCha20Poly1305Encrypt(plain, this.#nextNonce(), NO_DATA, this.#key)
   }
 
   /** @throws if the message was changed, or is not the next one */

@@ -83,8 +83,13 @@ export class Overlay {
     })
   }
 
-  closest(key: string, count: number, options: ClosestOptions = {}): Promise<NodeId[]> {
-    return new Promise((resolve) => this.core.closest(key, count, options, resolve))
+  closest(key: string, count: number, options: ClosestOptions = {}): NodeId[] | Promise<NodeId[]> {
+    let known: NodeId[] | undefined
+    let found = (list: NodeId[]): void => {
+      known = list
+    }
+    this.core.closest(key, count, options, (list) => found(list))
+    return known ?? new Promise((resolve) => (found = resolve))
   }
 
   /** The roster has dropped a node to make room. The node leaves kad-dht's table too, which has no useful limit of its own. */

@@ -640,9 +640,11 @@ async function runWhenResolved(
     : job.run(effect, found)
 }
 
-async function closest(
+function closest(
   network: Network,
-  { key, ...options }: Effect & { type: 'placement.find' }
-): Promise<Input> {
-  return { type: 'placement.found', key, list: await network.closest(key, REPLICAS, options) }
+  { key, isFull, exact }: Effect & { type: 'placement.find' }
+): Input | Promise<Input> {
+  const found = (list: NodeId[]): Input => ({ type: 'placement.found', key, list })
+  const list = network.closest(key, REPLICAS, { isFull, exact })
+  return list instanceof Promise ? list.then(found) : found(list)
 }
