@@ -62,8 +62,13 @@ type MessageContent =
    * An object answers a client of the receiving node later, with the capability of an earlier request. There is no answer to this message.
    */
   | { readonly type: 'reply'; readonly key: Key; readonly capability: string; readonly data: EncodedValue }
-  /** A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first. */
-  | { readonly type: 'read'; readonly key: Key; readonly background?: true }
+  /**
+   * A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first.
+   *
+   * `knows`: the writes of the reader's own copy. If the other copy has the same, the answer is `same` instead of `record`.
+   */
+  | { readonly type: 'read'; readonly key: Key; readonly background?: true; readonly knows?: CausalHistory }
+  | { readonly type: 'same' }
   | {
       readonly type: 'record'
       readonly record: ObjectRecord

@@ -306,6 +306,19 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['a question for leave', { type: 'confirm', id: 19, request: 3 }],
   ['leave', { type: 'confirmed', id: 19 }],
   ['a read', { type: 'read', id: 12, key: 'k' }],
+  [
+    'a read by a node that has a copy',
+    {
+      type: 'read',
+      id: 12,
+      key: 'k',
+      knows: {
+        context: record('{a2 b1} a2=x').context,
+        siblings: [{ dot: record('{a2} a2=x').siblings[0]!.dot }]
+      }
+    }
+  ],
+  ['that a copy is the same', { type: 'same', id: 12 }],
   ['a record', { type: 'record', id: 13, record: record('{a2 b1} a2=x!get/3.2.2 b1=†') }],
   ['the record of a full node', { type: 'record', id: 13, record: record('{a1} a1=x'), full: true }],
   ['the record of an early home', { type: 'record', id: 13, record: record('{a1} a1=x'), early: true }],

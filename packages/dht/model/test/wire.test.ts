@@ -139,6 +139,7 @@ describe('golden bytes', () => {
   const table: [string, Message, string][] = [
     ['stored', { type: 'stored', id: 300 }, '09 ac02'],
     ['read', { type: 'read', id: 1, key: 'k' }, '06 01 00 01 6b'],
+    ['same', { type: 'same', id: 1 }, '25 01'],
     ['read of a key in two bytes', { type: 'read', id: 1, key: 'ü', background: true }, '06 01 01 02 c3bc'],
     [
       'get',

@@ -77,6 +77,8 @@ export interface ReplicationInit {
   /** Whether this node is cut off from all its peers. Default: yes, so that no quorum shrinks. */
   readonly isAlone?: () => boolean
   readonly isStalled?: Parts['isStalled']
+  /** Whether the node's release can answer a read with `same`. Default: yes. */
+  readonly comparesCopies?: (node: NodeId) => boolean
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
   readonly tenures?: Tenures
@@ -207,6 +209,7 @@ export class Replication {
     this.#reads = new Reads({
       ...requestParts,
       isAlone: init.isAlone ?? (() => true),
+      comparesCopies: init.comparesCopies ?? (() => true),
       emit: (effect) => {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)

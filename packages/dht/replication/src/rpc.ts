@@ -75,7 +75,6 @@ export class Rpcs {
   readonly #failed = new LruMap<MessageId, FailedRpc>(REMEMBERED)
   readonly #slow = new LruMap<NodeId, boolean>(REMEMBERED)
   readonly #pending = new TransitMap<MessageId, PendingRpc>()
-  readonly #byNode = new Map<NodeId, Set<MessageId>>()
   readonly #deadlines = new Deadlines<MessageId>()
   #next: number
   #background = 0
@@ -112,8 +111,6 @@ export class Rpcs {
       isIrreplaceable: rpc.type === 'confirm' || caller.isIrreplaceable === true
     })
     if (caller.background) this.#background++
-    const ids = this.#byNode.get(to) ?? new Set()
-    this.#byNode.set(to, ids.add(id))
     this.#init.send(to, rpc)
   }
 
@@ -151,8 +148,7 @@ export class Rpcs {
    * @param longestMs no RPC is extended beyond this age
    */
   postpone(node: NodeId, to: Millis, longestMs = Number.POSITIVE_INFINITY): void {
-    for (const id of this.#byNode.get(node) ?? [])
-      this.#extend(this.#pending.get(id) as PendingRpc, to, longestMs)
+    for (const rpc of this.#pendingTo(node)) this.#extend(rpc, to, longestMs)
   }
 
   /**
@@ -179,13 +175,17 @@ export class Rpcs {
   /** The channel to the node broke: all RPCs to it fail. */
   lost(node: NodeId): void {
     this.#slow.delete(node)
-    for (const id of [...(this.#byNode.get(node) ?? [])]) this.#fail(id)
+    for (const { id } of this.#pendingTo(node)) this.#fail(id)
   }
 
   /** The node is silent: it may be down, or slow. RPCs that only it can answer stay pending; the others fail. */
   silent(node: NodeId): void {
-    for (const id of [...(this.#byNode.get(node) ?? [])])
-      if (this.#pending.get(id)?.isIrreplaceable === false) this.#fail(id)
+    for (const { id, isIrreplaceable } of this.#pendingTo(node)) if (!isIrreplaceable) this.#fail(id)
+  }
+
+  /** Only faults and large transfers ask for this, so an index that every RPC had to update would cost more than the search. */
+  #pendingTo(node: NodeId): PendingRpc[] {
+    return [...this.#pending.values()].filter(({ to }) => to === node)
   }
 
   /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
@@ -228,14 +228,13 @@ export class Rpcs {
     rpc.cancel()
     if (rpc.caller.background) this.#background--
     this.#pending.delete(rpc.id)
-    const ids = this.#byNode.get(rpc.to)
-    ids?.delete(rpc.id)
-    if (ids?.size === 0) this.#byNode.delete(rpc.to)
   }
 }
 
 /** The callbacks of a remote read. One of the two is called, once. */
 export interface RemoteReader {
+  /** The reader's own copy. A node that has the same versions does not send them, and `onCopy` gets this record. */
+  readonly knows?: ObjectRecord | undefined
   /** The flags are those of the message `record`. */
   onCopy(record: ObjectRecord, isFull?: boolean, isEarly?: boolean): void
   /** The node cannot read the copy, was lost, or is too slow. */
@@ -294,7 +293,9 @@ export class RemoteCopies {
   /** @param isIrreplaceable the node has all the time of the request */
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader, isIrreplaceable = false): void {
     const deadline = isIrreplaceable ? until : this.#rpcDeadline(until)
+    const { knows, isWaiting } = reader
     const answered = (answer: Message): void => {
+      if (answer.type === 'same' && knows !== undefined) return reader.onCopy(knows)
       if (answer.type !== 'record')
         return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
       const { record, full, early } = answer
@@ -303,14 +304,20 @@ export class RemoteCopies {
         verified === undefined ? reader.failed() : reader.onCopy(verified, full, early)
       )
     }
-    const { isWaiting } = reader
-    this.#rpcs.ask(from, deadline, (id) => ({ type: 'read', id, key, ...this.#flags }), {
-      ...this.#flags,
-      isIrreplaceable,
-      answered,
-      unanswered: () => reader.failed(),
-      late: isWaiting && ((answer) => void (answer.type === 'record' && isWaiting() && answered(answer)))
-    })
+    const isCopy = ({ type }: Message): boolean =>
+      type === 'record' || (type === 'same' && knows !== undefined)
+    this.#rpcs.ask(
+      from,
+      deadline,
+      (id) => ({ type: 'read', id, key, ...this.#flags, ...(knows && { knows }) }),
+      {
+        ...this.#flags,
+        isIrreplaceable,
+        answered,
+        unanswered: () => reader.failed(),
+        late: isWaiting && ((answer) => void (isCopy(answer) && isWaiting() && answered(answer)))
+      }
+    )
   }
 
   write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {

@@ -116,9 +116,9 @@ describe('counters of reads, writes and routing', () => {
         load k
         locate k
       > located k ABC
+      > loaded k {}
         to B: read 1 k
         to C: read 2 k
-      > loaded k {}
       > at 1000
         unread 1: READ_QUORUM_UNMET need 2 got 1
         silent B
@@ -147,9 +147,9 @@ describe('counters of reads, writes and routing', () => {
         load k
         locate k
       > located k ABCDE
+      > loaded k {}
         to B: read 1 k
         to C: read 2 k
-      > loaded k {}
         to D: read 3 k
         to E: read 4 k
       > from B record 1 {}
@@ -168,9 +168,9 @@ describe('counters of reads, writes and routing', () => {
         load k
         locate k
       > located k ABC
+      > loaded k {b1} b1=x
         to B: read 1 k
         to C: read 2 k
-      > loaded k {b1} b1=x
       > from B record 1 {b1} b1=x
         reconciled 1: {b1} b1=x as 3.2.2
       > from C record 2 {}

@@ -7,23 +7,24 @@ import { Homes } from './homes.ts'
 
 const HELD = record('{b1} b1=x')
 
-function endsOf(begin: (homes: Homes) => void): string[] {
+function endsOf(type: Message['type'], begin: (homes: Homes) => void, holders = 'ABC'): string[] {
   const homes = new Homes('ABCDEFG')
-  for (const name of 'ABC') homes.hold(name, 'k', HELD)
+  for (const name of holders) homes.hold(name, 'k', HELD)
   homes.start()
   const [late, ends] = [[] as [NodeId, Message][], [] as string[]]
   homes.bend = (from, message) => (from === 'A' ? message : void late.push([from, message]))
   homes.heard = (_, name, { type }) => void (name === 'A' && type !== 'missed' && ends.push(type))
   begin(homes)
   homes.pass(1_800)
-  const answer = late.find(([from, { type }]) => from === 'B' && (type === 'record' || type === 'stored'))
+  const answer = late.find(([from, message]) => from === 'B' && message.type === type)
   for (let times = 2; times > 0; times--) homes.forge('B', 'A', answer![1])
   return ends
 }
 
 test('a late copy completes a read, once', () => {
   const read = (homes: Homes) => homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
-  assert.deepEqual(endsOf(read), ['reconciled'])
+  assert.deepEqual(endsOf('same', read), ['reconciled'])
+  assert.deepEqual(endsOf('record', read, 'BC'), ['reconciled'])
 })
 
 test('a late acknowledgement completes a write, once', () => {
@@ -35,7 +36,7 @@ test('a late acknowledgement completes a write, once', () => {
     quorum: DEFAULT_QUORUM
   }
   assert.deepEqual(
-    endsOf((homes) => homes.core('A').write(1, { ...commit, at: homes.now }, homes.now)),
+    endsOf('stored', (homes) => homes.core('A').write(1, { ...commit, at: homes.now }, homes.now)),
     ['committed']
   )
 })

@@ -9,9 +9,9 @@ describe('reading an object', () => {
         load k
         locate k
       > located k ABCDE
+      > loaded k {a1} a1=x
         to B: read 1 k
         to C: read 2 k
-      > loaded k {a1} a1=x
       > from B record 1 {a1} a1=x
         reconciled 1: {a1} a1=x as 3.2.2
       > from C record 2 {}
@@ -53,10 +53,10 @@ describe('reading an object', () => {
         load k
         locate k
       > located k ABCDE
+      > loaded k {}
         to B: read 1 k
         to C: read 2 k
         to D: read 3 k
-      > loaded k {}
         to E: read 4 k
       > from B record 1 {b1} b1=x
       > from C record 2 {}
@@ -85,9 +85,9 @@ describe('reading an object', () => {
         load k
         locate k
       > located k ABCD
+      > loaded k {a1} a1=x
         to D: read 1 k
         to C: read 2 k
-      > loaded k {a1} a1=x
       > from D record 1 {}
         reconciled 1: {a1} a1=x as 3.2.2
       > from C record 2 {a1} a1=x
@@ -139,12 +139,10 @@ describe('reading an object', () => {
         load k
         locate k
       > located k ABC
-        to B: read 1 k
-        to C: read 2 k
       > unloaded k
         unread 1: STORAGE_FAILED
-      > from B record 1 {}
-      > from C record 2 {}
+      > load?
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -154,12 +152,12 @@ describe('reading an object', () => {
         load k
         locate k
       > located k BCDA
+      > loaded k {a1 b1} a1=hinted
         to B: read 1 k
         to C: read 2 k
         to D: read 3 k
       > from B record 1 {b1} b1=x
       > from C record 2 {b1} b1=x
-      > loaded k {a1 b1} a1=hinted
         reconciled 1: {a1 b1} a1=hinted as 3.2.2
       > from D record 3 {b1} b1=x
     `)
@@ -260,11 +258,11 @@ describe('serving other coordinators', () => {
         load k
         locate k
       > located k ABC
+      > loaded k {}
         to B: read 1 k
         to C: read 2 k
       > from D record 1 {d9} d9=forged
       > from C record 1 {d9} d9=forged
-      > loaded k {}
       > from C pong 2
       > from B stored 1
         unread 1: READ_QUORUM_UNMET need 2 got 1
@@ -275,8 +273,8 @@ describe('serving other coordinators', () => {
     scenario(`
       > read 1 k narrow told C {a1} a1=x
         load k
-      > loaded k {a2} a2=y
         locate k
+      > loaded k {a2} a2=y
       > located k ABC
         reconciled 1: {a2} a2=y as 3.2.2
       > load?
@@ -288,8 +286,8 @@ describe('serving other coordinators', () => {
     scenario(`
       > read 1 k narrow told C {a1 c1} a1=x c1=y
         load k
-      > loaded k {a1} a1=x
         locate k
+      > loaded k {a1} a1=x
       > located k ABC
         to C: read 1 k
       > from C record 1 {a1 c1} a1=x c1=y
@@ -313,6 +311,7 @@ describe('serving other coordinators', () => {
         to B: write 3 k {a1} a1=x
       > read 2 k narrow
         load k
+      > loaded k {a1} a1=x
         to C: read 4 k
     `)
   })
@@ -321,8 +320,8 @@ describe('serving other coordinators', () => {
     scenario(`
       > read 1 k narrow told D {a1} a1=x
         load k
-      > loaded k {a1} a1=x
         locate k
+      > loaded k {a1} a1=x
       > located k ABCDE
         to B: read 1 k
     `)

@@ -222,6 +222,7 @@ export class Node {
       clockAhead,
       isAlone: () => this.peers.isAlone,
       isStalled: (node) => this.stalls.of(node) !== undefined,
+      comparesCopies: (node) => this.peers.versions.reads(node, LEVELS.release08),
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })

@@ -16,7 +16,8 @@ export function undeliverable(
     type === 'response' || type === 'request'
       ? { type: 'response', id, response: { ok: false, failure } }
       : { type: 'failed', id, failure }
-  if (type === 'response' || type === 'record') return { type: 'message.send', to, message }
+  if (type === 'response' || type === 'record' || type === 'same')
+    return { type: 'message.send', to, message }
   if (type === 'request' || type === 'write' || type === 'read')
     return { type: 'message.received', from: to, message }
   return { type: 'peer.lost', peer: to }

@@ -1,7 +1,7 @@
 // What an origin does about a coordinator that is late or down.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type ClientRequest, type ClientResponse, NO_USAGE } from '@halley/model'
+import { type ClientRequest, type ClientResponse, EMPTY_RECORD, NO_USAGE } from '@halley/model'
 import { REPLICATION_DEFAULTS, Replication } from '@halley/replication'
 import { actor } from '../../../dht/model/test/words.ts'
 import { NODE_DEFAULTS, Node } from '../src/index.ts'
@@ -123,6 +123,7 @@ it('membership is told each time that an operation has to do without a node that
   const request = (id: number): void => {
     core.read(id, 'k', { everyone: false, maybeNew: false, narrow: false }, 0)
     core.located('k', ['B', 'C', 'D'], 0)
+    core.loaded('k', { record: EMPTY_RECORD, local: null }, 0)
   }
   request(1)
   assert.deepEqual(missed, [])

@@ -202,7 +202,7 @@ export function isEmptyRecord({ context }: CausalHistory): boolean {
 }
 
 /** Whether both records have the same versions and know the same writes. */
-export function sameRecord(a: ObjectRecord, b: ObjectRecord): boolean {
+export function sameRecord(a: CausalHistory, b: CausalHistory): boolean {
   return a === b || (includes(a, b) && includes(b, a))
 }
 

@@ -2,11 +2,12 @@
 // The frequent types are written here, and the others are declared in rare-messages.ts.
 import { FRAME_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
+import type { Mutable } from '../mutable.ts'
 import type { Codec } from './codecs.ts'
 import { readKey, readNode } from './parts.ts'
 import { RARE_MESSAGES } from './rare-messages.ts'
 import { type Reader, WireError } from './reader.ts'
-import { readRecord, writeRecord } from './record.ts'
+import { readCausalHistory, readRecord, writeCausalHistory, writeRecord } from './record.ts'
 import { readRequest, writeRequest } from './request.ts'
 import { readFailure, readResponse, writeFailure, writeResponse } from './response.ts'
 import type { Writer } from './writer.ts'
@@ -46,13 +47,15 @@ const TYPES = {
   inquiry: 32,
   report: 33,
   lock: 34,
-  unlock: 35
+  unlock: 35,
+  same: 37
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */
 const [FULL_RECORD, EARLY_RECORD] = [31, 36]
 
-const [BACKGROUND, HINT] = [1, 2]
+/** The second flag is `hint` in a write, and `knows` in a read. */
+const [BACKGROUND, HINT, KNOWS] = [1, 2, 2]
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
@@ -67,8 +70,10 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'confirm':
       return to.varint(message.request)
     case 'read':
-      to.byte(message.background ? BACKGROUND : 0)
-      return to.text(message.key)
+      to.byte((message.background ? BACKGROUND : 0) | (message.knows === undefined ? 0 : KNOWS))
+      to.text(message.key)
+      if (message.knows !== undefined) writeCausalHistory(to, message.knows)
+      return
     case 'record':
       return record(to, message.record)
     case 'write':
@@ -81,6 +86,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'ordered':
       return to.bytes(message.body)
     case 'confirmed':
+    case 'same':
     case 'stored':
       return
     default: {
@@ -105,6 +111,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'confirmed', id }
     case TYPES.read:
       return readRead(from, id)
+    case TYPES.same:
+      return { type: 'same', id }
     case TYPES.record:
       return { type: 'record', id, record: readRecord(from, true) }
     case FULL_RECORD:
@@ -133,9 +141,11 @@ function readRare(from: Reader, byte: number, id: number): Message {
 }
 
 function readRead(from: Reader, id: number): Message {
-  const flags = from.flags('the read', BACKGROUND)
-  const key = readKey(from)
-  return flags === 0 ? { type: 'read', id, key } : { type: 'read', id, key, background: true }
+  const flags = from.flags('the read', BACKGROUND | KNOWS)
+  const read: Mutable<Message & { type: 'read' }> = { type: 'read', id, key: readKey(from) }
+  if (flags & BACKGROUND) read.background = true
+  if (flags & KNOWS) read.knows = readCausalHistory(from)
+  return read
 }
 
 function readWrite(from: Reader, id: number, record: typeof readRecord): Message {

@@ -15,10 +15,20 @@ import {
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import { CONTENT_FIELDS, type ObjectRecord, type Sibling } from '../record/record.ts'
+import { type CausalHistory, CONTENT_FIELDS, type ObjectRecord, type Sibling } from '../record/record.ts'
 import { type Actor, compareDots, covers, type EntryTimes, type VersionVector } from '../record/version.ts'
 import { readCode, writeCode } from './code.ts'
-import { ACTOR_DIGITS, readDot, readQuorum, readTimers, writeDot, writeQuorum, writeTimers } from './parts.ts'
+import {
+  ACTOR_DIGITS,
+  readDot,
+  readQuorum,
+  readTimers,
+  readVector,
+  writeDot,
+  writeQuorum,
+  writeTimers,
+  writeVector
+} from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
@@ -77,6 +87,18 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
     }
   }
   return times === undefined ? { context } : { context, times }
+}
+
+/** context · number of dots · the dots of the versions */
+export function writeCausalHistory(to: Writer, { context, siblings }: CausalHistory): void {
+  writeVector(to, context)
+  to.varint(siblings.length)
+  for (const { dot } of siblings) writeDot(to, dot)
+}
+
+export function readCausalHistory(from: Reader): CausalHistory {
+  const context = readVector(from)
+  return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
 }
 
 const [CODE, TIMERS, QUORUM, OWNER, EXPIRES, FIELDS] = [1, 2, 4, 8, 16, 32]

@@ -1,10 +1,8 @@
 // Wire encoding of a request with its caller. operations.ts and caller.ts have their fixed fields.
 
 import { fromLegacyPut, toLegacyRequest } from '../legacy/conditions.ts'
-import { RECORD_SIBLINGS } from '../limits.ts'
 import type { Message } from '../message.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
-import type { CausalHistory } from '../record/record.ts'
 import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
 import { oneOf, text } from './codecs.ts'
@@ -21,9 +19,9 @@ import {
   writeGet,
   writePut
 } from './operations.ts'
-import { readDot, readKey, readVector, writeDot, writeVector } from './parts.ts'
+import { readKey } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
-import { readRecord, writeRecord } from './record.ts'
+import { readCausalHistory, readRecord, writeCausalHistory, writeRecord } from './record.ts'
 import type { Writer } from './writer.ts'
 
 type RequestWithCaller = Pick<Message & { type: 'request' }, 'request' | 'via' | 'caller' | 'knows'>
@@ -109,16 +107,4 @@ function readOperation(from: Reader, op: (typeof OPERATIONS)[number]): RequestWi
     case 'inspect':
       return { request: { op, key } }
   }
-}
-
-/** context · number of dots · the dots of the versions */
-function writeCausalHistory(to: Writer, { context, siblings }: CausalHistory): void {
-  writeVector(to, context)
-  to.varint(siblings.length)
-  for (const { dot } of siblings) writeDot(to, dot)
-}
-
-function readCausalHistory(from: Reader): CausalHistory {
-  const context = readVector(from)
-  return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
 }

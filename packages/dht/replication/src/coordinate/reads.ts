@@ -50,6 +50,8 @@ export interface ReadsInit extends Parts {
   readonly around: (key: Key) => readonly NodeId[]
   /** Whether the node has lost its right to change the known object (replica/senders.ts). */
   readonly isLate: (node: NodeId, key: Key, known: ObjectRecord) => boolean
+  /** Whether the node's release can answer a read with `same`. */
+  readonly comparesCopies: (node: NodeId) => boolean
   /** Whether this node is cut off from all its peers. */
   readonly isAlone: () => boolean
   /** The missing nodes at which the key may exist. */
@@ -62,20 +64,22 @@ export interface OriginKnowledge {
   readonly knows: CausalHistory
 }
 
-interface Read {
+interface ReadRequest {
   /** The event of the objects core that waits for this read. */
   readonly turn: number
   readonly key: Key
   readonly scope: ReadScope
   readonly until: Millis
   readonly origin: OriginKnowledge | undefined
-  /** Present once the preference list is known. */
-  quorumRead?: QuorumRead
-  /** Checks the answers of nodes that are no replicas (screening.ts). Present only on an open network. */
-  screening?: Screening
-  list: PreferenceList
+}
+
+interface Read extends ReadRequest {
+  readonly list: PreferenceList
   /** This node's own copy. It is read even if this node is not a home, for its replica-local state. */
-  here?: Copy
+  readonly here: Copy
+  readonly quorumRead: QuorumRead
+  /** Checks the answers of nodes that are no replicas (screening.ts). Present only on an open network. */
+  readonly screening: Screening | undefined
   /** Of the nodes that doubt the object's absence, what the one with the longest wait has said. */
   missing?: MissingHomes
   /** The objects core has its answer. */
@@ -108,32 +112,30 @@ export class Reads {
 
   /** Reads the object from a quorum. Answered by the effect `reconciled` or `unread`. */
   read(turn: number, key: Key, scope: ReadScope, until: Millis, origin?: OriginKnowledge): void {
-    const { replica, preferences, now } = this.#init
+    const { replica, preferences, now, emit } = this.#init
     this.#inFlight++
-    this.#readsBegun++
-    const isNarrow = scope.narrow === true && !scope.everyone && this.#readsBegun % ALL_HOMES_EVERY !== 0
-    const read: Read = {
-      turn,
-      key,
-      scope,
-      until,
-      // A full node may have missed writes, and the origin does not say whether it is full. So its versions are ignored if this node is full too.
-      origin: isNarrow && !replica.isFull ? origin : undefined,
-      list: [],
-      isAnswered: false,
-      isOver: false,
-      cancelHedge: () => {}
+    let here: Copy | undefined
+    let list: PreferenceList | undefined
+    // No node is asked before the own copy is loaded, because the origin's versions and those of the other homes are compared with it.
+    const beginIfReady = (): void => {
+      if (here !== undefined && list !== undefined)
+        this.#begin({ turn, key, scope, until, origin }, here, list)
     }
-    const locate = (): void => preferences.find(key, now(), (list) => this.#located(read, list, isNarrow))
     replica.read(key, {
       onCopy: (copy) => {
-        this.#loaded(read, copy)
-        if (read.origin !== undefined) locate()
+        here = copy
+        beginIfReady()
       },
-      refused: (failure) => this.#unloaded(read, failure)
+      // A node that cannot read its own copy cannot coordinate the key.
+      refused: (failure) => {
+        this.#inFlight--
+        emit({ type: 'unread', turn, failure })
+      }
     })
-    // The origin's versions are compared with the local copy before any other node is asked.
-    if (read.origin === undefined) locate()
+    preferences.find(key, now(), (found) => {
+      list = found
+      beginIfReady()
+    })
   }
 
   /** Answers like `read`, but asks no other node: `known` is already what a quorum read would find. */
@@ -172,7 +174,7 @@ export class Reads {
   tick(now: Millis): void {
     for (const read of this.#deadlines.due(now)) {
       // If this node itself was paused, the request has no time left for another replica.
-      if (read.quorumRead?.phase !== 'reading' || now >= read.until) continue
+      if (read.quorumRead.phase !== 'reading' || now >= read.until) continue
       for (const [node, answer] of read.quorumRead.answers)
         if (answer === undefined) this.#responseTimes.avoid(node)
       if (!this.#hedging.hedge()) continue
@@ -181,37 +183,26 @@ export class Reads {
     }
   }
 
-  #loaded(read: Read, copy: Copy): void {
-    if (read.isOver) return
-    read.here = copy
-    this.#answerFromOwnCopy(read)
-    this.#release(read)
-    this.#advance(read)
-  }
-
-  // A node that cannot read its own copy cannot coordinate the key.
-  #unloaded(read: Read, failure: Failure): void {
-    if (read.isOver) return
-    this.#end(read)
-    this.#init.emit({ type: 'unread', turn: read.turn, failure })
-  }
-
-  #located(read: Read, list: PreferenceList, isNarrow: boolean): void {
-    if (read.isOver) return
+  #begin({ turn, key, scope, until, origin: sent }: ReadRequest, here: Copy, list: PreferenceList): void {
     const { self, options, replica, standings, isDown, now } = this.#init
-    const { everyone, maybeNew, replaces, mayDecline, isSoft, quorum = options.quorum } = read.scope
+    const { everyone, maybeNew, replaces, mayDecline, isSoft, quorum = options.quorum } = scope
+    this.#readsBegun++
+    const isNarrow = scope.narrow === true && !everyone && this.#readsBegun % ALL_HOMES_EVERY !== 0
+    // A full node may have missed writes, and the origin does not say whether it is full. So its versions are ignored if this node is full too.
+    const origin = isNarrow && !replica.isFull ? sent : undefined
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
-      const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
-      const behind = this.#init.behind(read.key)
+      const ordered = this.#responseTimes.ordered(homes, self, origin?.by)
+      const behind = this.#init.behind(key)
       if (behind.length === 0) return ordered
-      const isBehind = (node: NodeId): boolean => node !== read.origin?.by && behind.includes(node)
+      const isBehind = (node: NodeId): boolean => node !== origin?.by && behind.includes(node)
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
-    read.list = list
-    if (options.isOpenNetwork && !isOwned(read.key))
-      read.screening = new Screening(list, isDown, (node, known) => this.#init.isLate(node, read.key, known))
-    if (replica.isFull) read.screening?.readerIsFull(self)
-    read.quorumRead = new QuorumRead({
+    const screening =
+      options.isOpenNetwork && !isOwned(key)
+        ? new Screening(list, isDown, (node, known) => this.#init.isLate(node, key, known))
+        : undefined
+    if (replica.isFull) screening?.readerIsFull(self)
+    const quorumRead = new QuorumRead({
       self,
       list,
       quorum: isSoft ? this.#shrunk(quorum, list) : quorum,
@@ -220,19 +211,31 @@ export class Reads {
       standings,
       leaving: standings.leaving,
       isJoining: standings.isJoining,
-      around: () => this.#init.around(read.key),
+      around: () => this.#init.around(key),
       everyone,
       maybeNew,
       replaces,
       mayDecline,
-      voting: read.screening && { n: options.quorum.n, now: this.#init.wall() },
-      wasCompared:
-        read.screening && ((record) => this.#compared.get(read.key) === this.#comparison(read, record)),
-      ...(isNarrow ? { narrow: fastestFirst } : {})
+      voting: screening && { n: options.quorum.n, now: this.#init.wall() },
+      wasCompared: screening && ((record) => this.#compared.get(key) === this.#comparison(list, record)),
+      narrow: isNarrow ? fastestFirst : undefined
     })
-    if (standings.isEarly(self) && !replica.isFull) read.quorumRead.early.add(self)
-    this.#ask(read, read.quorumRead.start())
-    this.#answerFromOwnCopy(read)
+    const read: Read = {
+      turn,
+      key,
+      scope,
+      until,
+      origin,
+      list,
+      here,
+      quorumRead,
+      screening,
+      isAnswered: false,
+      isOver: false,
+      cancelHedge: () => {}
+    }
+    if (standings.isEarly(self) && !replica.isFull) quorumRead.early.add(self)
+    this.#ask(read, quorumRead.start())
     this.#advance(read)
     if (!isNarrow || read.isOver) return
     const lateAt = now() + (this.#hedging.begin() ?? DEFAULT_LATE_MS)
@@ -249,7 +252,7 @@ export class Reads {
   }
 
   /** Changes with the incarnations and with the homes, as when a partition heals. */
-  #comparison({ list }: Read, { siblings }: ObjectRecord): string {
+  #comparison(list: PreferenceList, { siblings }: ObjectRecord): string {
     const { isDown, options } = this.#init
     const homes = list.filter((node) => !isDown(node)).slice(0, options.quorum.n)
     return [...new Set(siblings.map(({ born }) => born)), ...homes].join()
@@ -258,13 +261,10 @@ export class Reads {
   /** @param isIrreplaceable no other node is left to ask, so these get all the time that the request has */
   #ask(read: Read, nodes: readonly NodeId[], isIrreplaceable = false): void {
     const { self, replica, remote, now } = this.#init
+    const { origin, here } = read
     for (const node of nodes) {
-      if (node === self) {
-        if (read.here !== undefined) this.#answered(read, self, read.here.record, replica.isFull)
-        continue
-      }
-      const { origin, here } = read
-      if (origin?.by === node && here !== undefined && includes(here.record, origin.knows)) {
+      if (node === self) continue
+      if (origin?.by === node && includes(here.record, origin.knows)) {
         this.#init.counts.add('readsSpared')
         this.#answered(read, node, here.record)
         continue
@@ -276,9 +276,10 @@ export class Reads {
         read.key,
         read.until,
         {
-          isWaiting: () => !read.isOver && read.quorumRead?.phase === 'reading',
+          knows: this.#copyToCompare(read, node),
+          isWaiting: () => !read.isOver && read.quorumRead.phase === 'reading',
           onCopy: (record, isFull, isEarly) => {
-            if (isEarly) read.quorumRead?.early.add(node)
+            if (isEarly) read.quorumRead.early.add(node)
             const ms = now() - since
             this.#responseTimes.answered(node, ms)
             // A slow node whose answers nobody waits for must not delay the hedges of other reads.
@@ -301,6 +302,13 @@ export class Reads {
         isIrreplaceable
       )
     }
+    if (nodes.includes(self)) this.#answered(read, self, here.record, replica.isFull)
+  }
+
+  /** This node's copy, if the other node may confirm it instead of sending its own. On an open network a node has to show that it has one. */
+  #copyToCompare({ here }: Read, node: NodeId): ObjectRecord | undefined {
+    if (isEmptyRecord(here.record) || this.#init.options.isOpenNetwork) return undefined
+    return this.#init.comparesCopies(node) ? here.record : undefined
   }
 
   /**
@@ -309,14 +317,14 @@ export class Reads {
    */
   #hasNoSay({ screening, quorumRead, list }: Read, node: NodeId): boolean {
     if (screening === undefined) return false
-    return list.slice(0, quorumRead?.quorum.n).every((home) => this.#init.standings.cameAfter(node, home))
+    return list.slice(0, quorumRead.quorum.n).every((home) => this.#init.standings.cameAfter(node, home))
   }
 
   /** Passes on the answers that have been screened. */
   #release(read: Read): void {
     const { screening, quorumRead } = read
-    if (screening === undefined || quorumRead === undefined) return
-    const known = () => read.here && mergeToFit(quorumRead.record, read.here.record)
+    if (screening === undefined) return
+    const known = () => mergeToFit(quorumRead.record, read.here.record)
     while (!read.isOver) {
       const answer = screening.release(quorumRead.quorum.n, known, this.#init.wall())
       if (answer === undefined) return
@@ -325,14 +333,8 @@ export class Reads {
     }
   }
 
-  #answerFromOwnCopy(read: Read): void {
-    const { self, replica } = this.#init
-    if (read.here !== undefined && read.quorumRead?.asks(self))
-      this.#answered(read, self, read.here.record, replica.isFull)
-  }
-
   #answered(read: Read, node: NodeId, record: ObjectRecord, isFull = false): void {
-    if (read.isOver || read.quorumRead === undefined) return
+    if (read.isOver) return
     const { self, missingFor } = this.#init
     const missing = node === self && isEmptyRecord(record) ? missingFor(read.key) : undefined
     if (missing !== undefined) this.#doubted(read, missing)
@@ -341,13 +343,13 @@ export class Reads {
   }
 
   #doubted(read: Read, missing: MissingHomes | undefined): void {
-    if (read.quorumRead !== undefined) read.quorumRead.isDoubted = true
+    read.quorumRead.isDoubted = true
     if (missing !== undefined && missing.until > (read.missing?.until ?? Number.NEGATIVE_INFINITY))
       read.missing = missing
   }
 
   #unanswered(read: Read, node: NodeId, isWithheld: boolean): void {
-    if (read.isOver || read.quorumRead === undefined) return
+    if (read.isOver) return
     if (this.#init.now() >= read.until) read.quorumRead.stopAsking()
     this.#ask(read, read.quorumRead.unanswered(node, isWithheld))
     this.#advance(read)
@@ -355,8 +357,8 @@ export class Reads {
 
   /** Acts on the read's phase: answers the objects core once, as soon as the outcome is known, and repairs when no answer is pending any more. */
   #advance(read: Read): void {
-    const { quorumRead, here } = read
-    if (quorumRead === undefined || here === undefined || read.isOver) return
+    const { quorumRead } = read
+    if (read.isOver) return
     if (quorumRead.phase === 'failed' && !read.hasAskedAgain && this.#init.now() < read.until) {
       read.hasAskedAgain = true
       const slowHomes = quorumRead.askAgain((home) => this.#init.remote.isSlow(home))
@@ -367,22 +369,22 @@ export class Reads {
     if (!read.isAnswered) {
       read.isAnswered = true
       if (quorumRead.isWidened) this.#init.counts.add('readsWidened')
-      if (quorumRead.phase === 'failed') this.#fail(read, quorumRead)
+      if (quorumRead.phase === 'failed') this.#fail(read)
       else if (quorumRead.phase === 'declined')
         this.#init.emit({ type: 'unread', turn: read.turn, failure: DECLINED })
       else if (read.screening?.isShutOut(quorumRead.quorum.n, this.#init.self))
         this.#init.emit({ type: 'unread', turn: read.turn, failure: shutOut(quorumRead.quorum) })
-      else this.#reconcile(read, quorumRead, here)
+      else this.#reconcile(read)
     }
     if (quorumRead.phase === 'settling') return
     this.#end(read)
     if (quorumRead.phase !== 'settled') return
     if (read.screening && quorumRead.hasCompared)
-      this.#compared.set(read.key, this.#comparison(read, quorumRead.record))
-    this.#repair(read, quorumRead)
+      this.#compared.set(read.key, this.#comparison(read.list, quorumRead.record))
+    this.#repair(read)
   }
 
-  #reconcile({ turn, key, scope, list }: Read, quorumRead: QuorumRead, here: Copy): void {
+  #reconcile({ turn, key, scope, list, here, quorumRead }: Read): void {
     const record = quorumRead.recordWith(here.record)
     const reconciled: ReadObject = {
       record,
@@ -395,15 +397,16 @@ export class Reads {
     this.#init.emit({ type: 'reconciled', turn, reconciled })
   }
 
-  #fail(read: Read, quorumRead: QuorumRead): void {
+  #fail(read: Read): void {
+    const { quorumRead } = read
     const { counts, emit } = this.#init
     counts.add('readQuorumsUnmet')
-    const { message, details: cause } = this.#causeOf(read, quorumRead)
+    const { message, details: cause } = this.#causeOf(read)
     const details = { ...quorumRead.count, ...cause, ...(quorumRead.isWithheld && { withheld: 1 }) }
     emit({ type: 'unread', turn: read.turn, failure: { code: 'READ_QUORUM_UNMET', message, details } })
   }
 
-  #causeOf({ list, missing }: Read, quorumRead: QuorumRead): Omit<Failure, 'code'> {
+  #causeOf({ list, missing, quorumRead }: Read): Omit<Failure, 'code'> {
     const { need, got } = quorumRead.count
     if (!quorumRead.isUnsure)
       return {
@@ -416,7 +419,7 @@ export class Reads {
 
   // Read repair (Dynamo, section 5): the homes that answered are sent what they lack. Fallbacks are not: they hold copies for homes that
   // were down, not for every reader. A repair that fails is repeated by the next read.
-  #repair({ key, list }: Read, quorumRead: QuorumRead): void {
+  #repair({ key, list, quorumRead }: Read): void {
     const { self, replica, remote, counts } = this.#init
     const { record, quorum, stale } = quorumRead
     if (record === EMPTY_RECORD) return

@@ -55,21 +55,17 @@ export class Screening {
   /**
    * The next answer that need not wait, and whether it counts.
    *
-   * @param known all that counts so far; undefined while the reader's own copy is being loaded
+   * @param known all that counts so far
    */
-  release(
-    n: number,
-    known: () => ObjectRecord | undefined,
-    wall: Millis
-  ): (Answer & { counts: boolean }) | undefined {
+  release(n: number, known: () => ObjectRecord, wall: Millis): (Answer & { counts: boolean }) | undefined {
     const isAbsent = (node: NodeId): boolean => this.#absent.includes(node) || this.#isDown(node)
     for (const [node, answer] of this.#open) {
       if (answer === undefined) continue
       let counts = isEmptyRecord(answer.record) || isAmongFirst(n, this.#list, node, isAbsent)
       if (!counts) {
         const isNext = this.#open.keys().every((other) => this.#rankOf(other) >= this.#rankOf(node))
-        const record = isNext ? known() : undefined
-        if (record === undefined) continue
+        if (!isNext) continue
+        const record = known()
         const verdict = judge(record, answer.record, wall)
         // A node that has lost its right to write still counts if its record adds nothing.
         const isOutdated = (): boolean => merge(record, answer.record) === record

@@ -13,7 +13,8 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  packBits64
+  packBits64,
+  sameRecord
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
@@ -93,8 +94,8 @@ export class Serving {
     this.queue.answered(to, message.id)
   }
 
-  /** Answered by `record`, or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
-  #read(from: NodeId, { id, key, background }: Rpc<'read'>): void {
+  /** Answered by `record`, `same` or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
+  #read(from: NodeId, { id, key, background, knows }: Rpc<'read'>): void {
     const { replica, roles, standings } = this.#init
     replica.read(key, {
       onCopy: ({ record }) =>
@@ -102,6 +103,7 @@ export class Serving {
           const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else if (replica.isFull) this.#answer(from, { type: 'record', id, record, full: true })
+          else if (knows !== undefined && sameRecord(record, knows)) this.#answer(from, { type: 'same', id })
           else if (isEmptyRecord(record) && standings.isEarly(from))
             this.#answer(from, { type: 'record', id, record, early: true })
           else this.#answer(from, { type: 'record', id, record })

@@ -1267,8 +1267,8 @@ export const OPEN_NETWORK: readonly Mutation[] = [
     what: "screens a stranger's answer before the homes have answered",
     caughtBy: 'a stranger cannot answer a read in place of slow homes',
     file: 'dht/replication/src/coordinate/screening.ts',
-    find: 'isNext ? known() : undefined',
-    replace: 'known()'
+    find: 'if (!isNext) continue',
+    replace: ''
   },
   {
     what: 'believes a node that no witness names',

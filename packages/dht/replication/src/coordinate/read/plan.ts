@@ -29,5 +29,5 @@ export interface ReadPlan {
   /** Present on an open network: whether an earlier read has compared the record's incarnations with the present homes. */
   readonly wasCompared?: ((record: ObjectRecord) => boolean) | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
-  readonly narrow?: (homes: readonly NodeId[]) => readonly NodeId[]
+  readonly narrow?: ((homes: readonly NodeId[]) => readonly NodeId[]) | undefined
 }

@@ -1,0 +1,74 @@
+// A read transfers another home's copy only if it differs from the reader's own.
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { decodeValue, LEVELS, type NodeId } from '@halley/model'
+import { Cluster, type ClusterOptions } from '../../../../test/support/cluster.ts'
+
+function clusterWithValue(options: ClusterOptions = {}): Cluster {
+  const cluster = new Cluster('ABCDE', options)
+  cluster.put('A', 'k', 'old')
+  cluster.settle()
+  return cluster
+}
+
+/** The values that a get at the node returns, and the kinds of the answers to its reads. */
+function get(cluster: Cluster, origin: NodeId) {
+  cluster.traffic.length = 0
+  const response = cluster.get(origin, 'k')
+  assert.ok(response.ok && response.op === 'get')
+  const answers = cluster.traffic.flatMap((line) => /^.>. (same|record)$/.exec(line)?.[1] ?? [])
+  return { values: response.replies.map(({ value }) => decodeValue(value)), answers: [...new Set(answers)] }
+}
+
+it("confirms a home's own copy without sending it", () => {
+  assert.deepEqual(get(clusterWithValue(), 'B'), { values: ['old'], answers: ['same'] })
+})
+
+it('sends the copy to a node that has none', () => {
+  assert.deepEqual(get(clusterWithValue(), 'E'), { values: ['old'], answers: ['record'] })
+})
+
+for (const [reader, stale] of ['CC', 'AB', 'AC'])
+  it(`gives ${reader} the latest version if ${stale} has missed it`, () => {
+    const cluster = clusterWithValue()
+    cluster.breakDisk(stale!)
+    cluster.put('A', 'k', 'new', { over: 'set', conditions: {} })
+    cluster.settle()
+    cluster.breakDisk(stale!, false)
+    assert.deepEqual(get(cluster, reader!).values, ['new'])
+  })
+
+it('finds and repairs a home that is behind the reader', () => {
+  const cluster = clusterWithValue()
+  for (const other of 'CDE') cluster.mute('A', other)
+  cluster.put('A', 'k', 'new', { over: 'set', conditions: {} })
+  cluster.kill('A')
+  assert.deepEqual(get(cluster, 'B'), { values: ['new'], answers: ['record'] })
+  cluster.settle()
+  assert.deepEqual(cluster.held('C', 'k'), cluster.held('B', 'k'))
+})
+
+it('does not take the word of a full home, which may have missed a write', () => {
+  const cluster = clusterWithValue()
+  for (const home of 'BC') cluster.breakDisk(home)
+  cluster.put('A', 'k', 'new', { over: 'set', conditions: {} })
+  cluster.kill('A')
+  cluster.breakDisk('B', false)
+  cluster.restart('B')
+  assert.deepEqual(get(cluster, 'B').values, ['new'])
+})
+
+it('asks a node of 0.7.0 for its copy', () => {
+  const cluster = clusterWithValue()
+  const version = { version: '0.7.0', forms: LEVELS.release07 }
+  for (const peer of 'AC') cluster.feed('B', { type: 'peer.connected', peer, version })
+  cluster.settle()
+  assert.deepEqual(get(cluster, 'B'), { values: ['old'], answers: ['record'] })
+})
+
+it('asks for the copy on an open network', () => {
+  assert.deepEqual(get(clusterWithValue({ isOpenNetwork: true }), 'B'), {
+    values: ['old'],
+    answers: ['record']
+  })
+})
