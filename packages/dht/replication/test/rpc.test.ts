@@ -106,6 +106,16 @@ describe('rpcs', () => {
     assert.equal(rpcs.size, 1)
   })
 
+  it('to a silent node fail, unless no other node can answer them', () => {
+    const { rpcs, heard, ask } = setUp()
+    ask('B', 'replaceable', 9)
+    ask('C', 'elsewhere', 9)
+    const caller = { isIrreplaceable: true, answered: () => {}, unanswered: () => assert.fail('given up') }
+    rpcs.ask('B', 9, (id) => ({ type: 'read', id, key: 'k' }), caller)
+    rpcs.silent('B')
+    assert.deepEqual([heard, rpcs.size], [['replaceable: nothing'], 2])
+  })
+
   it('time out when they should, and name the node that was silent', () => {
     const { rpcs, heard, ask } = setUp()
     ask('B', 'k', 10)

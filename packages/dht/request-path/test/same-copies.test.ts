@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { decodeValue, LEVELS, type NodeId } from '@halley/model'
 import { Cluster, type ClusterOptions } from '../../../../test/support/cluster.ts'
+import { record } from '../../model/test/words.ts'
+import { Homes } from '../../replication/test/homes.ts'
 
 function clusterWithValue(options: ClusterOptions = {}): Cluster {
   const cluster = new Cluster('ABCDE', options)
@@ -48,14 +50,28 @@ it('finds and repairs a home that is behind the reader', () => {
   assert.deepEqual(cluster.held('C', 'k'), cluster.held('B', 'k'))
 })
 
-it('does not take the word of a full home, which may have missed a write', () => {
+it('gets the copy of a full home, because only that answer says that it may have missed writes', () => {
   const cluster = clusterWithValue()
-  for (const home of 'BC') cluster.breakDisk(home)
-  cluster.put('A', 'k', 'new', { over: 'set', conditions: {} })
+  cluster.breakDisk('C')
+  cluster.put('A', 'another key', 1)
   cluster.kill('A')
-  cluster.breakDisk('B', false)
-  cluster.restart('B')
-  assert.deepEqual(get(cluster, 'B').values, ['new'])
+  assert.deepEqual(get(cluster, 'B'), { values: ['old'], answers: ['record'] })
+})
+
+it('compares no absent copies, because only a record says that a home is early', () => {
+  assert.deepEqual(get(new Cluster('ABCDE'), 'B'), { values: [], answers: ['record'] })
+})
+
+it('does not count a confirmation if the reader has named no versions', () => {
+  const homes = new Homes('ABC')
+  for (const name of 'BC') homes.hold(name, 'k', record('{b1} b1=x'))
+  homes.start()
+  const ends: string[] = []
+  homes.bend = (_, message) => (message.type === 'record' ? { type: 'same', id: message.id } : message)
+  homes.heard = (_, name, { type }) => void (name === 'A' && ends.push(type))
+  homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
+  homes.pass(100)
+  assert.deepEqual(ends, ['unread'])
 })
 
 it('asks a node of 0.7.0 for its copy', () => {
