@@ -26,9 +26,9 @@ export function machineAddresses(): NetworkInterfaceInfo[] {
 
 /**
  * The descriptors that inbound connections leave free: a share of the limit, up to a maximum. Peers leave enough for files, threads and
- * dials. Clients also leave room for four times the peers that a node usually keeps.
+ * dials. Clients leave as many again for peers. The reserves are small, because each costs connections that the process could have served.
  */
-const RESERVES = { client: { share: 1 / 4, most: 256 }, peer: { share: 1 / 16, most: 64 } } as const
+const RESERVES = { client: { share: 1 / 16, most: 64 }, peer: { share: 1 / 32, most: 32 } } as const
 
 /** How long the limit is cached. An operator can raise it while the process runs. */
 const LIMIT_MS = 1_000
