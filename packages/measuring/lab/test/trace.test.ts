@@ -423,3 +423,13 @@ it('ignores ditto marks and stray numbers in a column of notes', (t) => {
   assert.deepEqual(reader(t, readTrace)('node,start,end,note\na,0,,"\nb,1800,5400,"'), SESSIONS)
   assert.equal(reader(t, readMatrix)('from;to;rtt;note\na;b;3,5;+1.5\na;c;4;.5\nb;c;5;').rtt[1], 3.5)
 })
+
+it('ignores ditto marks in any column, but keeps a note of several lines in one cell', (t) => {
+  for (const text of [
+    'note,node,start,end\n",a,0,\n",b,1800,5400',
+    'node;note;start;end\na;";0;\nb;";1800;5400',
+    'node,start,end,note,site\na,0,,",x\nb,1800,5400,",y',
+    'node,note,start,end\na,"; seen 2 times,\nthen lost",0,\nb,,1800,5400'
+  ])
+    assert.deepEqual(reader(t, readTrace)(text), SESSIONS, text)
+})

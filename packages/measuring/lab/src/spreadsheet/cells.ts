@@ -21,7 +21,11 @@ export interface Row {
 const FORMULA_ERROR = /#(?:(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)/
 const COMMENT = new RegExp(`^[^\\S\\n]*(?!#N/A|${FORMULA_ERROR.source})#[^\\n]*`)
 /** Two lone quotes in the last column mean "as above", and do not enclose the rows of numbers between them. */
-const DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *$/
+const LAST_DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *$/
+/** So do two in another column, if a whole row of at least three further cells lies between them. */
+const OTHER_DITTO_MARKS =
+  /" *[,;\t|](?=[^"]*\d)(?=[^"]*\n)(?=(?:[^",;\t|]*[,;\t|]){2})[^"]*[,;\t|\n] *" *[,;\t|]/
+const DITTO_MARKS = new RegExp(`${LAST_DITTO_MARKS.source}|${OTHER_DITTO_MARKS.source}`)
 const QUOTED_CELL = /"(?<=(?:^|[,;\t|]) *")[^"]*(?:""[^"]*)*"(?= *(?:[,;\t|]|$))/
 const ROW = new RegExp(
   `(?:${COMMENT.source}|(?:(?!${DITTO_MARKS.source})${QUOTED_CELL.source}|[^\\n"]+|")*)\\n`,
