@@ -19,10 +19,11 @@ test('each run of a long page has only its own failure', async () => {
   assert.deepEqual(await listed(Array(100).fill('NO'), status), own)
 })
 
-test('a run that is deleted or forbidden is listed as the index has it, and a clean one is not asked', async () => {
+test('a run that gives no status is listed as the index has it, and a clean one is not asked', async () => {
   const failing = (code: HalleyError['code']) => () => Promise.reject(new HalleyError(code, 'no status'))
-  for (const code of ['RUN_UNKNOWN', 'RUN_FORBIDDEN'] as const)
+  for (const code of ['RUN_UNKNOWN', 'RUN_FORBIDDEN', 'TIMEOUT', 'BUSY', 'STORAGE_FAILED'] as const)
     assert.deepEqual(await listed(['NO'], failing(code)), ['NO'])
-  await assert.rejects(listed(['NO'], failing('TIMEOUT')), { code: 'TIMEOUT' })
-  assert.deepEqual(await listed([undefined], failing('TIMEOUT')), [undefined])
+  const bug = () => Promise.reject(new TypeError('a bug'))
+  await assert.rejects(listed(['NO'], bug), TypeError)
+  assert.deepEqual(await listed([undefined], bug), [undefined])
 })

@@ -45,9 +45,6 @@ const FAILED_CLEANUPS = 'failedCleanups'
 /** How many runs of a page are asked for their status at once. */
 const STATUSES_IN_FLIGHT = 32
 
-/** A listed run may have been deleted since, and a visitor that may list runs may not be allowed to follow them. */
-const NO_STATUS = ['RUN_UNKNOWN', 'RUN_FORBIDDEN']
-
 interface RunReader extends IndexReader {
   call(name: string, id: string, method: 'status', args: []): Promise<{ readonly value?: unknown }>
 }
@@ -86,7 +83,8 @@ async function withOwnErrors(
       const { value } = await reader.call(name, run.id, 'status', [])
       return (value as RunStatus).cleanupError === undefined ? clean : run
     } catch (error) {
-      if (error instanceof HalleyError && NO_STATUS.includes(error.code)) return run
+      // The run may be deleted, forbidden, damaged or busy. That must not hide the other runs of the page.
+      if (error instanceof HalleyError) return run
       throw error
     }
   }
