@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
 import { pageOf, sectionWith } from '../pages/blocks.ts'
+import { classCode } from '../support/class-code.ts'
 
 const blocks = sectionWith(pageOf('docs/build/objects/host.md'), 'comet.systemTime()')
 const [counter, replication, monitor] = blocks.map(({ text }) => text) as [string, string, string]
@@ -47,6 +48,18 @@ test("Comet's three programs", async (t) => {
     await node.deploy('wrong', { code: `export default { onGet() { return comet.${call} } }` })
     await assert.rejects(node.get('wrong'), error)
   }
+})
+
+test('a workflow has systemTime, but does not list it among the members of comet', async () => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
+  const node = network.nodes[0]!
+  const source = `export default async function flow() {
+    return [comet.systemTime() === comet.getSystemTime(), Object.keys(comet).includes('systemTime')]
+  }`
+  await node.classes.deploy('flow', { code: await classCode(source) })
+  const run = node.workflow('flow', 'one')
+  await run.start()
+  assert.deepEqual(await run.result(), [true, false])
 })
 
 test('the linter knows every member of comet', async () => {

@@ -24,11 +24,10 @@ const unavailable = (what) => () => {
 const noRows = Object.fromEntries(Object.keys(real.rows).map((name) => [name, unavailable('comet.rows')]))
 noRows.within = () => noRows
 
-export const workflowComet = Object.freeze({
+const members = {
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
   ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
-  systemTime: real.getSystemTime,
   // Rules before 0.5 ignore declared cleanup, so there the task is just run. A helper that calls `comet.cleanup` thus works under all rules.
   cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
   get signal() {
@@ -58,7 +57,12 @@ export const workflowComet = Object.freeze({
     policy.end({ restart: copy })
     return new NativePromise(() => {})
   }
-})
+}
+
+// As in objects, this alias is not enumerable, so that a run which lists the members replays as it began.
+Object.defineProperty(members, 'systemTime', { value: real.getSystemTime })
+
+export const workflowComet = Object.freeze(members)
 
 // Removes what depends on the garbage collector or on the node's own randomness, because it would differ in a replay.
 Reflect.deleteProperty(globalThis, 'WeakRef')
