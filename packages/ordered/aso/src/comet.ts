@@ -66,13 +66,14 @@ export interface Comet {
    * that an operator has signed.
    */
   get(key: string, nodes?: undefined, payload?: unknown): Promise<unknown>
-  /** `put(this, nodes)` stores extra copies of this object on the given nodes. */
-  put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /**
    * `put(key, value)` sends a value to another object, and rejects with NOT_FOUND if that object does not exist. This requires code that an
    * operator has signed.
    */
   put(key: string, data: unknown): Promise<unknown>
+  // Before the overload above, this one would also take the calls whose key has the type `any`.
+  /** `put(this, nodes)` stores extra copies of this object on the given nodes. */
+  put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /**
    * `put(key, this, nodes)` is the long form of `put(this, nodes)`, in which `key` must be the object's own key. The copies have the state
    * at the end of the event. Each node keeps its copy for half an hour after the last such call. The homes of the object always keep
