@@ -212,7 +212,7 @@ describe('quorum read: the object seems not to exist', () => {
     for (const isWithheld of [false, true]) {
       const { machine, hear } = reading({ list: 'ABCDEFGH', fresh: 'ABCDE', maybeNew: true, replaces: true })
       hear(...[...'ABCDE'].map((node) => `${node} says {}`))
-      assert.ok(machine.asks('H'))
+      assert.ok(machine.answers.has('H'))
       for (const node of 'FGH') machine.unanswered(node, isWithheld)
       assert.equal(machine.phase, isWithheld ? 'failed' : 'settled')
     }

@@ -204,10 +204,6 @@ export class QuorumRead {
     return whyUnconfirmed(this.#plan, this.#evidence)
   }
 
-  asks(node: NodeId): boolean {
-    return this.#targets.asked.has(node)
-  }
-
   /** Each node that was asked, with its record if it has answered. */
   get answers(): ReadonlyMap<NodeId, ObjectRecord | undefined> {
     return new Map([...this.#targets.asked].map((node) => [node, this.#answers.of(node)]))
