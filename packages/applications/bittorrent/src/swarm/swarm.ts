@@ -135,12 +135,14 @@ export class Swarm {
     const take = (peer: KnownPeer, upTo: number) => {
       if (picked.length < upTo && !isRequester(peer) && !this.#recent.has(peer.name)) picked.push(peer)
     }
-    // Starts in the last quarter of the list, which the object itself chose at random from all its peers.
+    // The last quarter of the list comes first, from a random place on, because the object drew it from all its peers. The rest are neighbours.
     const takeRandom = (peers: readonly KnownPeer[], from: number) => {
       const left = peers.length - from
       const drawn = Math.min(left, Math.ceil(peers.length / 4))
-      const skip = left - drawn + Math.floor(Math.random() * drawn)
-      for (let at = 0; at < left && picked.length < max; at++) take(peers[from + ((skip + at) % left)]!, max)
+      const start = Math.floor(Math.random() * drawn)
+      for (let at = 0; at < drawn && picked.length < max; at++)
+        take(peers[peers.length - drawn + ((start + at) % drawn)]!, max)
+      for (let at = from; at < peers.length - drawn && picked.length < max; at++) take(peers[at]!, max)
     }
     const [seeds, leechers] = isSample
       ? [rotated(this.#seeds), rotated(this.#leechers)]

@@ -80,7 +80,7 @@ test('swarm object: announcements on both sides of a split are all kept', async 
   )
 })
 
-test('swarm object: offers the nearest peers, seeds first if wanted, and some random ones', async () => {
+test('swarm object: offers the nearest peers, seeds first if wanted, and some random ones', async (t) => {
   // Four gateways on a line, 30 ms apart.
   const latencyMs = (from: string, to: string) =>
     1 + 15 * Math.abs(Number(from.slice(1)) - Number(to.slice(1)))
@@ -98,10 +98,15 @@ test('swarm object: offers the nearest peers, seeds first if wanted, and some ra
     assert.equal(offered.length, 20)
     assert.ok(offered.every(({ seed }) => seed))
     assert.deepEqual(new Set(offered.slice(0, 15).map(gatewayOf)), new Set([at]))
-    const leechers = await keeper.peers(HASH, REQUESTER, { max: 60, family: 4, seedsFirst: false })
-    assert.ok(leechers.every(({ seed }) => !seed))
-    assert.deepEqual(new Set(leechers.slice(0, 45).map(gatewayOf)), new Set([at]))
-    assert.ok(new Set(leechers.slice(45).map(gatewayOf)).size > 1, 'others than neighbours are among them')
+    for (const draw of [0, 0.5, 0.999]) {
+      const random = t.mock.method(Math, 'random', () => draw)
+      const leechers = await keeper.peers(HASH, REQUESTER, { max: 60, family: 4, seedsFirst: false })
+      random.mock.restore()
+      assert.ok(leechers.every(({ seed }) => !seed))
+      assert.deepEqual(new Set(leechers.slice(0, 45).map(gatewayOf)), new Set([at]))
+      const others = leechers.slice(45).filter((one) => gatewayOf(one) !== at).length
+      assert.ok(others >= 5, `only ${others} of the 15 random peers are no neighbours, with the draw ${draw}`)
+    }
   }
 })
 
