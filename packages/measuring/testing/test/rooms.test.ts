@@ -662,3 +662,15 @@ test('a deploy names a member that hides this.room, and hooks of a class that is
   assert.match(String(await warningsOf('onJoin(connection) {}')), /does not extend Room/)
   assert.doesNotMatch(String(await warningsOf('room = 1; onJoin(name) {}')), /Room/)
 })
+
+test('a call with `user: false` keeps the user of its connection', async () => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
+  const node = network.nodes[0]!
+  const source = 'export default class Hall { onJoin() {} who() { return comet.caller.user ?? null } }'
+  await node.classes.deploy('hall', { code: await classCode(source) })
+  const connection = node.classes.join('hall', 'h', { actAs: { user: 'ann' } }, () => {})
+  await network.advance('1s')
+  const answer = connection.call('who', [], { user: false as never })
+  await network.advance('1s')
+  assert.equal((await answer).value, 'ann')
+})

@@ -121,7 +121,7 @@ export class Connection implements RoomConnection {
     if (this.state === 'joining') throw new HalleyError('NOT_JOINED', 'this connection has not joined yet')
     const { address, isVisitor, actAs } = joined
     const user = this.#jwt === undefined ? actAs && { actAs } : { jwt: this.#jwt.text }
-    const hasUser = (options.user ?? options.jwt ?? options.proof ?? options.actAs) !== undefined
+    const hasUser = Boolean(options.user) || (options.jwt ?? options.proof ?? options.actAs) !== undefined
     const all = {
       ...(address && { address }),
       ...(isVisitor && { isVisitor }),
