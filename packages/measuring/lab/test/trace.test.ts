@@ -433,3 +433,7 @@ it('ignores ditto marks in any column, but keeps a note of several lines in one 
   ])
     assert.deepEqual(reader(t, readTrace)(text), SESSIONS, text)
 })
+
+it('takes only the first line for a hint of the delimiter', (t) => {
+  assert.deepEqual(reader(t, readTrace)('sep=,\nnode,start,end\na,0,\nsep=b,1800,5400'), SESSIONS)
+})
