@@ -429,11 +429,18 @@ it('ignores ditto marks in any column, but keeps a note of several lines in one 
     'note,node,start,end\n",a,0,\n",b,1800,5400',
     'node;note;start;end\na;";0;\nb;";1800;5400',
     'node,start,end,note,site\na,0,,",x\nb,1800,5400,",y',
+    'node,start,end,site,os\na,0,,",bsd\nb,1800,5400,south,"',
+    'node,start,end,site,os\na,0,,north,"\nb,1800,5400,",bsd',
     'node,note,start,end\na,"; seen 2 times,\nthen lost",0,\nb,,1800,5400'
   ])
     assert.deepEqual(reader(t, readTrace)(text), SESSIONS, text)
 })
 
-it('takes only the first line for a hint of the delimiter', (t) => {
-  assert.deepEqual(reader(t, readTrace)('sep=,\nnode,start,end\na,0,\nsep=b,1800,5400'), SESSIONS)
+it('keeps the delimiters in a quoted note whose other quotes are not those of CSV', (t) => {
+  for (const note of ['"slow, said \\"busy\\" twice"', '"x, y" he said'])
+    assert.deepEqual(reader(t, readTrace)(`node,note,start,end\na,${note},0,\nb,,1800,5400`), SESSIONS, note)
+})
+
+it('skips the hints of the delimiter in joined files, but no row that only begins like one', (t) => {
+  assert.deepEqual(reader(t, readTrace)('sep=,\nnode,start,end\na,0,\nsep=,\nsep=b,1800,5400'), SESSIONS)
 })

@@ -45,7 +45,8 @@ export function readTable(path: string, errorRows: 'keep' | 'skip' = 'skip'): Ta
   const written = all
     .filter(({ text }) => errorRows === 'keep' || !beginsWithError(text))
     .filter(({ text }) => text.trim() !== '' && !isRemark(text))
-    .filter(({ number, text }) => number > 1 || !isDelimiterHint(text))
+    // Files that were joined have further hints.
+    .filter(({ number, text }) => (number === 1 ? !isDelimiterHint(text) : !/^\s*sep=.$/.test(text)))
   const separator = separatorOf(written.map(({ text }) => text))
   const lineOf = ({ number, text }: Row): Line => ({ number, cells: split(text, separator) })
   const lines = written.map(lineOf).filter(({ cells }) => cells.some((cell) => cell !== ''))

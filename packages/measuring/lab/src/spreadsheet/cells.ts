@@ -22,9 +22,9 @@ const FORMULA_ERROR = /#(?:(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)/
 const COMMENT = new RegExp(`^[^\\S\\n]*(?!#N/A|${FORMULA_ERROR.source})#[^\\n]*`)
 /** Two lone quotes in the last column mean "as above", and do not enclose the rows of numbers between them. */
 const LAST_DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *$/
-/** So do two in another column, if a whole row of at least three further cells lies between them. */
+/** So do two in any columns, if a whole row of at least three further cells lies between them. */
 const OTHER_DITTO_MARKS =
-  /" *[,;\t|](?=[^"]*\d)(?=[^"]*\n)(?=(?:[^",;\t|]*[,;\t|]){2})[^"]*[,;\t|\n] *" *[,;\t|]/
+  /"(?= *[,;\t|\n])(?=[^"]*\d)(?=[^"]*\n)(?=(?:[^",;\t|]*[,;\t|]){2})[^"]*[,;\t|\n] *" *(?:[,;\t|]|$)/
 const DITTO_MARKS = new RegExp(`${LAST_DITTO_MARKS.source}|${OTHER_DITTO_MARKS.source}`)
 const QUOTED_CELL = /"(?<=(?:^|[,;\t|]) *")[^"]*(?:""[^"]*)*"(?= *(?:[,;\t|]|$))/
 const ROW = new RegExp(
@@ -67,9 +67,10 @@ export function cellsOf(row: string, delimiter: string): string[] {
       .flat()
       .map((cell) => cell.trim())
   } catch (error) {
-    // A title or a remark may have quotes that are not those of CSV.
-    if (error instanceof CsvError) return pieces
-    throw error
+    if (!(error instanceof CsvError)) throw error
+    // A remark may have quotes that are not those of CSV, such as `\"`. Those at the start of a cell still enclose delimiters.
+    const cell = new RegExp(`(?<=^|[${delimiter}]) *(?:"[^"]*")*[^${delimiter}]*`, 'g')
+    return (row.match(cell) ?? []).map(unquoted)
   }
 }
 
