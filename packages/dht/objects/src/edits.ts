@@ -62,7 +62,10 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
   content.writtenAt = facts.now
   if ((timers ?? outcome.timers) !== undefined)
     Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
-  return { supersedes, content, basis: basisOf(facts, sibling) }
+  const basis = basisOf(facts, sibling)
+  // A changed state may stay a sibling, which must not get a timer that it has cleared from the other side.
+  const clears = outcome.stateChanged ? outcome.timers?.filter(({ type }) => type === 'clear') : undefined
+  return { supersedes, content, basis: basis && clears ? { ...basis, clears } : basis }
 }
 
 function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable<Content> {
@@ -97,11 +100,15 @@ export function storedAs(facts: EventFacts, sibling: Sibling): readonly Sibling[
   return all.filter((stored) => areSameBytes(stored.state, state))
 }
 
-/** The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for the upgrade of a concurrent write. */
+/**
+ * The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for the upgrade of a concurrent write. Where storage is
+ * short, it is more important that the deletion frees it.
+ */
 export function deletion(facts: EventFacts, version: Sibling, supersedes: readonly Dot[]): Edit {
   const bare = tombstone(facts.now, version)
   const hasReplacedCode = wasDeployedTo(version) || predecessorsOf(version).length > 0
-  if (!hasReplacedCode || isOrdered(facts.key)) return { supersedes, content: bare }
+  if (!hasReplacedCode || isOrdered(facts.key) || facts.isHalfFull?.(version.owner))
+    return { supersedes, content: bare }
   const { code, predecessors } = version
   // Replicas, also those of 0.7.0, vote for every version with code that has not expired (model/src/record/seniority.ts).
   const content = { ...bare, ...defined({ code, predecessors }), expiresAt: 0 }

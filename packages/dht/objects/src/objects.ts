@@ -97,6 +97,8 @@ interface ObjectsInit {
   readonly owe?: (debts: readonly Debt[]) => void
   /** Storage that the objects of an owning node (through which they were put) use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
+  /** Default: it never is. */
+  readonly isHalfFull?: EventFacts['isHalfFull']
   /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
   readonly classGuard?: ClassGuard | undefined
@@ -263,7 +265,7 @@ export class Objects {
     const { seeds, owners } = this.#parts
     const time = turn.batch?.timeOf(turn) ?? object.at ?? this.#init.wall()
     turn.readAt = this.#now
-    turn.facts = factsOf(turn, object, seeds, owners, time)
+    turn.facts = factsOf(turn, object, { seeds, owners, isHalfFull: this.#init.isHalfFull }, time)
     return turn.facts
   }
 

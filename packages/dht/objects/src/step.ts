@@ -79,6 +79,8 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly isWritingCall?: boolean
   /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
   readonly stranger?: { readonly guard: ClassGuard | undefined } | undefined
+  /** Whether half of this node's storage is used, or half of what it allows that owning node. */
+  readonly isHalfFull?: ((owner: NodeId | undefined) => boolean) | undefined
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */

@@ -153,8 +153,11 @@ export type SeenObject = Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attac
 export function factsOf(
   turn: Turn,
   object: SeenObject,
-  seeds: Seeds,
-  owners: Owners,
+  {
+    seeds,
+    owners,
+    isHalfFull
+  }: { readonly seeds: Seeds; readonly owners: Owners } & Pick<EventFacts, 'isHalfFull'>,
   now: Millis
 ): EventFacts {
   const { record, local, quorum, attachments, term } = object
@@ -176,6 +179,7 @@ export function factsOf(
     target,
     isWritingCall,
     stranger: turn.stranger,
+    isHalfFull,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,

@@ -242,6 +242,7 @@ export class Node {
         hasSuccessor(parts, list.slice(0, Math.min(n, options.quorum.n)), event),
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
+      isHalfFull: (owner) => this.#replication.background(this.#now).storage.isHalfFull(owner),
       emit: (effect) => this.#onObjects(effect)
     })
     // See parts.ts.

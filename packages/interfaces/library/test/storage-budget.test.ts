@@ -49,3 +49,16 @@ test('what is on the disk counts after a start', async (t) => {
   for (const at of [0, 1, 2]) net.restart(at)
   await assert.rejects(net.member(0).client.put('third', { value: LARGE }), FULL)
 })
+
+for (const limit of ['storageBytes', 'ownerStorageBytes'])
+  test(`the tombstones of objects with deployed code do not use up ${limit}`, async (t) => {
+    const { client } = cluster(t, { [limit]: 40_000 }).member(0)
+    const code = (release: number) => `export default { onGet() { return ${release} } } // ${LARGE}`
+    for (let round = 0; round < 15; round++) {
+      await client.put(`job-${round}`, { code: code(1) })
+      await client.deploy(`job-${round}`, { code: code(2) })
+      await client.delete(`job-${round}`)
+    }
+    await client.put('last', { value: LARGE.repeat(3) })
+    assert.equal((await client.get('last')).value, LARGE.repeat(3))
+  })

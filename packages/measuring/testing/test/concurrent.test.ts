@@ -148,6 +148,17 @@ describe('siblings that are not merged', () => {
     assert.deepEqual(await k.answers(), ['1: b'])
   })
 
+  test('do not take a timer from the other side that their own write has cleared', async () => {
+    await using k = await objectWith(code(1))
+    await send(k.left, { clear: 'end' })
+    await k.split()
+    await send(k.left, { mark: 'a', set: endAfter('10m') })
+    await send(k.right, { mark: 'b', clear: 'end' })
+    await k.heal()
+    await k.network.advance('15m')
+    assert.deepEqual(await k.answers(), ['1: b'])
+  })
+
   test('stay apart if one version has no room for their timers', async () => {
     const timers = (side: string) =>
       Object.fromEntries(Array.from({ length: 10 }, (_, at) => [side + at, { after: '5m' }]))
@@ -219,6 +230,25 @@ describe('a tick that has changed the state', () => {
     assert.deepEqual(await k.answers(), ['1:', '1: expired'])
     assert.deepEqual((await k.left.get<Answer>('k')).value!.marks, [])
   })
+
+  for (const [chosen, choice, marks] of [
+    ['lacks', `!state.marks.includes('close')`, 'a close'],
+    ['has', `state.marks.includes('close')`, 'close']
+  ])
+    test(`counts once if onMerge chooses a state that ${chosen} its change`, async () => {
+      await using k = await objectWith(
+        code(1, `onMerge(all) { return all.find(({ state }) => ${choice}).state }`)
+      )
+      await send(k.left, { set: { close: { after: '1m' } } })
+      await k.split()
+      await send(k.left, { mark: 'a' })
+      k.left.crash()
+      await k.network.advance('2m')
+      k.network.heal()
+      k.left.restart()
+      await k.heal()
+      assert.deepEqual(await k.answers(), [`1: ${marks}`])
+    })
 
   test('does not bring back a timer that a client has cleared', async () => {
     await using k = await objectWith(code(1, MERGE))

@@ -121,6 +121,8 @@ export interface Basis {
   readonly siblings?: readonly Version[]
   /** The parts that the request sets, even to the values that they have. */
   readonly sets?: readonly ('state' | 'code' | 'lifetime')[]
+  /** The timers that the request clears, even if the version does not have them. */
+  readonly clears?: readonly { readonly name: string }[]
 }
 
 export function historyOf({ dot, history, timers = [] }: Version): History {
@@ -273,7 +275,7 @@ export function nextHistory(version: Version, basis: Basis, isDerived: boolean):
     ...((isDeploy || before.hasDeploy) && { hasDeploy: true }),
     lifetime: setsLifetime ? [dot] : before.lifetime,
     quorum: setsQuorum ? [dot] : before.quorum,
-    timers: nextTimers(version, base, before, { isDerived, isDeploy })
+    timers: nextTimers(version, basis, before, { isDerived, isDeploy })
   })
 }
 
@@ -317,15 +319,15 @@ function nextState(
 
 function nextTimers(
   version: Version,
-  base: Version,
+  { version: base, clears = [] }: Basis,
   before: History,
   { isDerived, isDeploy }: { readonly isDerived: boolean; readonly isDeploy: boolean }
 ): TimerHistory[] {
   const { dot } = version
-  return namesToKeep([version, base, before]).map((name) => {
+  return namesToKeep([version, base, { timers: clears }, before]).map((name) => {
     const timer = timerNamed(version, name)
     const { advanced, advancedTo, ...rest } = timerHistoryOf(before, name)
-    if (timer !== timerNamed(base, name)) {
+    if (timer !== timerNamed(base, name) || clears.some((one) => one.name === name)) {
       if (!isDerived && !isDeploy) return { name, set: [dot] }
       const changesState = isDerived && !areSameBytes(version.state, base.state)
       return advancedTimer(changesState ? { ...rest, changedState: dot } : rest, dot, timer)
@@ -339,7 +341,9 @@ function nextTimers(
 }
 
 /** The names of the first timers, as many as a history has room for. */
-function namesToKeep(holders: readonly (Version | History)[]): string[] {
+function namesToKeep(
+  holders: readonly { readonly timers?: readonly { readonly name: string }[] }[]
+): string[] {
   const names = new Set<string>()
   for (const { timers = [] } of holders) for (const { name } of timers) names.add(name)
   return [...names].slice(0, TIMER_HISTORIES)

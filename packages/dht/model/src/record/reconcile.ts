@@ -9,7 +9,7 @@
 //   a timer    the other side takes a client's change   `mergeTimers`
 //
 // Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
-// sibling runs a one-shot timer for itself.
+// sibling runs a one-shot timer for itself, and a tick runs again if onMerge chooses a state that lacks its change.
 //
 // A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
 //
@@ -129,15 +129,26 @@ interface MergedTimer {
   readonly timer: Timer | undefined
 }
 
-function timerAmong(versions: Versions, name: string): MergedTimer {
+/** @param merged the result of onMerge */
+function timerAmong(versions: Versions, name: string, merged?: Uint8Array): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
-  const furthest = current.filter((version) => !current.some((other) => isFurther(other, version, name)))
+  const furthest = current.filter((version) => {
+    const ahead = current.filter((other) => isFurther(other, version, name))
+    const isChosen = merged !== undefined && areSameBytes(merged, version.state)
+    return ahead.length === 0 || (isChosen && ahead.some((other) => lacksTickOf(version, other, name)))
+  })
   const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
   return { current, furthest, timer }
 }
 
-function mergedTimers(versions: Versions): Timer[] {
-  return timerNamesIn(versions).flatMap((name) => timerAmong(versions, name).timer ?? [])
+function mergedTimers(versions: Versions, merged: Uint8Array | undefined): Timer[] {
+  return timerNamesIn(versions).flatMap((name) => timerAmong(versions, name, merged).timer ?? [])
+}
+
+/** Whether a tick of the timer has changed the state of `other`, but not that of `version`. */
+function lacksTickOf(version: Sibling, other: Sibling, name: string): boolean {
+  const { changedState } = timerHistoryOf(historyOf(other), name)
+  return changedState !== undefined && !hasDot(historyOf(version).ancestors, changedState)
 }
 
 /** Whether `ahead` has the timer of `behind`, and has advanced it since. */
@@ -311,20 +322,20 @@ export function combine({ host, members }: StateGroup, merged?: Uint8Array): Sib
   let version = isRemnant(host) && !members.every(isRemnant) ? underived : host
   version = withLifetimeOf(version, donorsOf(members, 'lifetime'))
   version = withQuorumOf(version, donorsOf(members, 'quorum'))
-  version = withTimers(version, mergedTimers(members))
-  const history = combinedHistory(version, { host, members }, merged !== undefined)
+  version = withTimers(version, mergedTimers(members, merged))
+  const history = combinedHistory(version, { host, members }, merged)
   return { ...version, state: merged ?? host.state, history }
 }
 
-function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMerged: boolean): History {
+function combinedHistory(combined: Sibling, { host, members }: StateGroup, merged?: Uint8Array): History {
   const others = members.filter((member) => member !== host)
   const history = withSettingsOf(combined, members)
   // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
   const isNewState =
-    isMerged || !others.every((one) => continuesState(host, one) || continuesUpgrade(host, one))
+    merged !== undefined || !others.every((one) => continuesState(host, one) || continuesUpgrade(host, one))
   const timers = history.timers.map(({ advanced: _, advancedTo: __, ...setting }): TimerHistory => {
     const { name } = setting
-    const { furthest, timer } = timerAmong(members, name)
+    const { furthest, timer } = timerAmong(members, name, merged)
     const [first, ...rest] = furthest.flatMap((one) => timerHistoryOf(historyOf(one), name).advanced ?? [])
     if (first === undefined) return setting
     const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED

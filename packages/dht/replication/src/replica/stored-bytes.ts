@@ -126,6 +126,12 @@ export class StoredBytes {
     return { ownerBytes: this.of(ownerMark(owner)), allowed: this.#options.ownerStorageBytes }
   }
 
+  /** Whether all objects, or those of the owner, take up more than half of their limit. */
+  isHalfFull(owner: NodeId | undefined): boolean {
+    const { storageBytes, ownerStorageBytes } = this.#options
+    return this.total > storageBytes / 2 || this.of(ownerMark(owner)) > ownerStorageBytes / 2
+  }
+
   get total(): number {
     return this.#durable.total
   }
