@@ -231,24 +231,43 @@ describe('a tick that has changed the state', () => {
     assert.deepEqual((await k.left.get<Answer>('k')).value!.marks, [])
   })
 
-  for (const [chosen, choice, marks] of [
-    ['lacks', `!state.marks.includes('close')`, 'a close'],
-    ['has', `state.marks.includes('close')`, 'close']
-  ])
-    test(`counts once if onMerge chooses a state that ${chosen} its change`, async () => {
-      await using k = await objectWith(
-        code(1, `onMerge(all) { return all.find(({ state }) => ${choice}).state }`)
-      )
-      await send(k.left, { set: { close: { after: '1m' } } })
-      await k.split()
-      await send(k.left, { mark: 'a' })
-      k.left.crash()
-      await k.network.advance('2m')
-      k.network.heal()
-      k.left.restart()
-      await k.heal()
-      assert.deepEqual(await k.answers(), [`1: ${marks}`])
-    })
+  const choosing = (mark: string) =>
+    `onMerge(all) { return all.find(({ state }) => state.marks.includes('${mark}')).state }`
+
+  /** One side writes the mark `a`, and is down while the other runs the timer `due`. */
+  async function missed(source: string, due: object) {
+    const k = await objectWith(source)
+    await send(k.left, { set: { due } })
+    await k.split()
+    await send(k.left, { mark: 'a' })
+    k.left.crash()
+    await k.network.advance('12m')
+    k.network.heal()
+    k.left.restart()
+    await k.heal()
+    return k
+  }
+
+  for (const kind of ['after', 'every'])
+    for (const [chosen, mark, marks] of [
+      ['lacks', 'a', 'a due'],
+      ['has', 'due', 'due']
+    ] as const)
+      test(`counts once if onMerge chooses a state that ${chosen} its change (${kind})`, async () => {
+        await using k = await missed(code(1, choosing(mark)), { [kind]: '10m' })
+        assert.deepEqual(await k.answers(), [`1: ${marks}`])
+      })
+
+  test('loses the timers that follow from it if onMerge chooses a state that lacks its change', async () => {
+    const chase = `onTimer({ name }) {
+      if (name === 'due' && !this.marks.includes('a')) this.marks.push(name), comet.setTimer('remind', { after: '1m' })
+      if (name === 'remind') comet.setTimer('purge', { after: '10m' })
+      if (name === 'purge') comet.deleteSelf()
+    }`
+    await using k = await missed(code(1, choosing('a'), chase), { after: '10m' })
+    await k.network.advance('15m')
+    assert.deepEqual(await k.answers(), ['1: a'])
+  })
 
   test('does not bring back a timer that a client has cleared', async () => {
     await using k = await objectWith(code(1, MERGE))

@@ -9,7 +9,7 @@
 //   a timer    the other side takes a client's change   `mergeTimers`
 //
 // Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
-// sibling runs a one-shot timer for itself, and a tick runs again if onMerge chooses a state that lacks its change.
+// sibling runs a one-shot timer for itself, and an onMerge that chooses a state without a tick's change also undoes what the tick did to the timers.
 //
 // A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
 //
@@ -124,7 +124,7 @@ function shareTimers(family: Versions): Versions {
 interface MergedTimer {
   /** The versions whose timer no client has set or cleared since. */
   readonly current: Versions
-  /** Those of them whose timer no tick or upgrade has advanced since. */
+  /** Those of them whose timer no tick or upgrade has advanced since, apart from ticks that onMerge has undone. */
   readonly furthest: Versions
   readonly timer: Timer | undefined
 }
@@ -132,11 +132,11 @@ interface MergedTimer {
 /** @param merged the result of onMerge */
 function timerAmong(versions: Versions, name: string, merged?: Uint8Array): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
-  const furthest = current.filter((version) => {
-    const ahead = current.filter((other) => isFurther(other, version, name))
-    const isChosen = merged !== undefined && areSameBytes(merged, version.state)
-    return ahead.length === 0 || (isChosen && ahead.some((other) => lacksTickOf(version, other, name)))
-  })
+  const chosen = merged === undefined ? [] : current.filter(({ state }) => areSameBytes(state, merged))
+  const isUndone = (version: Sibling): boolean =>
+    chosen.length > 0 && chosen.every((one) => isFurther(version, one, name) && lacksTickOf(one, version))
+  const kept = current.filter((version) => !isUndone(version))
+  const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
   const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
   return { current, furthest, timer }
 }
@@ -145,10 +145,10 @@ function mergedTimers(versions: Versions, merged: Uint8Array | undefined): Timer
   return timerNamesIn(versions).flatMap((name) => timerAmong(versions, name, merged).timer ?? [])
 }
 
-/** Whether a tick of the timer has changed the state of `other`, but not that of `version`. */
-function lacksTickOf(version: Sibling, other: Sibling, name: string): boolean {
-  const { changedState } = timerHistoryOf(historyOf(other), name)
-  return changedState !== undefined && !hasDot(historyOf(version).ancestors, changedState)
+/** Whether a tick has changed the state of `other`, but not that of `version`. */
+function lacksTickOf(version: Sibling, other: Sibling): boolean {
+  const { ancestors } = historyOf(version)
+  return historyOf(other).timers.some(({ changedState }) => changedState && !hasDot(ancestors, changedState))
 }
 
 /** Whether `ahead` has the timer of `behind`, and has advanced it since. */
