@@ -9,6 +9,8 @@
 //   SURGE_MS                    surging      as the window allows, the newest first          none
 //   OVERLOAD_MS                 overloaded   the same                                        those that have waited STALE_MS
 //
+// Until a client has been lost, OVERLOAD_MS is replaced by PATIENT_MS. Clients that wait, such as an import, gain nothing from a refusal.
+//
 // Starting the newest first keeps most answers quick, where the oldest first would make all of them late (Maurer, "Fail at Scale", 2015). Sources take
 // turns, and the requests of one connection keep their order.
 //
@@ -20,6 +22,7 @@ import type { Millis } from './time.ts'
 
 const SURGE_MS = 300
 const OVERLOAD_MS = 1_750
+const PATIENT_MS = 10_000
 const STALE_MS = 100
 
 /** The growth is over when the backlog has reached no new high for this long. */
@@ -58,10 +61,11 @@ interface Growth {
   dropped: number
   /** How long the growth has to last to be overload. */
   overloadMs: Millis
+  hasLostClient: boolean
 }
 
 function growthFrom(now: Millis, backlog: number): Growth {
-  return { since: now, highAt: now, high: backlog, dropped: 0, overloadMs: OVERLOAD_MS }
+  return { since: now, highAt: now, high: backlog, dropped: 0, overloadMs: OVERLOAD_MS, hasLostClient: false }
 }
 
 export class RequestQueue {
@@ -113,6 +117,11 @@ export class RequestQueue {
     this.#growth.highAt = now
   }
 
+  /** A client has failed because of the backlog, without reaching this queue. */
+  lostClient(): void {
+    this.#growth.hasLostClient = true
+  }
+
   /** The requests of the last `ms` may have been sent at once, and were only discovered one by one. The growth has to outlast them. */
   mayBeBurst(ms: Millis): void {
     if (this.#state === 'overloaded') return
@@ -145,16 +154,22 @@ export class RequestQueue {
     if (isUnused && (isSteady || !window.isTooLarge)) window.size = Number.POSITIVE_INFINITY
     else window.adapt(this.#wasFull, isSteady ? FEW_REQUESTS : 1)
     this.#wasFull = false
+    if (this.#state === 'surging' && this.#hasGoneClient) this.lostClient()
     if (this.#state === 'overloaded') this.#refuseOlderThan(now - STALE_MS)
   }
 
   get #state(): 'steady' | 'surging' | 'overloaded' {
-    const { since, highAt, high, overloadMs } = this.#growth
+    const { since, highAt, high, overloadMs, hasLostClient } = this.#growth
     const grownMs = highAt - since
     if (grownMs < SURGE_MS || high <= FEW_REQUESTS / 4) return 'steady'
     // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for over a second.
     const isLong = high > Math.max(FEW_REQUESTS, 4 * this.#window.endedLately)
-    return grownMs >= overloadMs && isLong ? 'overloaded' : 'surging'
+    const isFailing = hasLostClient || grownMs >= PATIENT_MS
+    return grownMs >= overloadMs && isLong && isFailing ? 'overloaded' : 'surging'
+  }
+
+  get #hasGoneClient(): boolean {
+    return this.#bySource.values().some((list) => list.some(({ request }) => request.isGone()))
   }
 
   get #backlog(): number {

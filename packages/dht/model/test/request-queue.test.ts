@@ -7,7 +7,8 @@ import { RequestWindow } from '../src/request-window.ts'
 interface Asked {
   readonly source?: string
   readonly connection?: string
-  readonly isGone?: boolean
+  /** How long the client waits before it leaves. */
+  readonly patienceMs?: number
   /** The request waits for something else than the CPU, for ever. */
   readonly hangs?: boolean
   readonly next?: () => void
@@ -22,7 +23,13 @@ class Server {
   /** Lag that other programs cause. */
   foreignLagMs = 0
 
-  ask({ source = 'a', connection, isGone = false, hangs = false, next }: Asked = {}): void {
+  ask({
+    source = 'a',
+    connection,
+    patienceMs = Number.POSITIVE_INFINITY,
+    hangs = false,
+    next
+  }: Asked = {}): void {
     const id = this.#asked++
     const at = this.now
     const drop = (is: string): void => {
@@ -36,9 +43,10 @@ class Server {
         drop('served')
       })
     }
+    const isGone = (): boolean => this.now - at >= patienceMs
     const ended = this.queue.tryStart(at)
     if (ended !== undefined) start(ended)
-    else this.queue.add({ source, connection: connection ?? id, isGone: () => isGone, start, drop }, at)
+    else this.queue.add({ source, connection: connection ?? id, isGone, start, drop }, at)
   }
 
   /** @param each is called in every millisecond. One request in each is twice the capacity */
@@ -60,7 +68,7 @@ class Server {
 
 function overloaded(asked: Asked = {}): Server {
   const server = new Server()
-  return server.pass(5_000, () => server.ask(asked))
+  return server.pass(5_000, () => server.ask({ patienceMs: 2_000, ...asked }))
 }
 
 test('at twice its capacity, a node serves its capacity promptly and refuses the rest promptly', () => {
@@ -80,6 +88,19 @@ test('a burst is served in full, also beside other requests, and so is a short s
   server.pass(10_000, () => server.now % 10 === 0 && server.ask())
   server.pass(1_500, () => server.ask()).pass(3_000)
   assert.equal(server.count('served'), 5_500)
+})
+
+test('clients that keep waiting are served in full, unless their surge lasts for ten seconds', () => {
+  const server = new Server()
+  server.pass(9_000, () => server.ask()).pass(10_000)
+  assert.equal(server.count('served'), 9_000)
+  server.pass(11_000, () => server.ask())
+  assert.ok(server.count('refused') > 0)
+})
+
+test('few clients give up before the others are refused', () => {
+  const server = overloaded()
+  assert.ok(server.count('gone') < 0.1 * server.count('refused'), `${server.count('gone')} gave up`)
 })
 
 test('a fixed number of clients is never refused, however long they wait', () => {
@@ -117,8 +138,8 @@ test('the requests of one connection start in their order', () => {
 
 test('a request whose client has left is neither started nor counted as refused', () => {
   const server = overloaded()
-  server.pass(50, () => server.ask({ isGone: true })).pass(500)
-  assert.equal(server.count('gone'), 50)
+  server.pass(50, () => server.ask({ patienceMs: 0 })).pass(500)
+  assert.equal(server.count('gone', 5_001), 50)
 })
 
 test('requests that wait for something else than the CPU are not held back, and block no others', () => {
@@ -160,7 +181,7 @@ test('a second burst is not refused because the first one is still being served'
 test('a level backlog is overload if more requests wait where they cannot be counted', () => {
   const server = new Server()
   const client = (): void => server.ask({ next: client })
-  server.pass(1_000, client).pass(3_000, () => server.queue.overflowed(server.now))
+  server.pass(1_000, client).pass(10_000, () => server.queue.overflowed(server.now))
   assert.ok(server.count('refused') > 0)
 })
 

@@ -1,10 +1,12 @@
 // Real nodes that are short of CPU. dht/model/test/request-queue.test.ts has the rules of the queue.
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
-import { after, before, test } from 'node:test'
+import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { RequestQueue } from '@halley/model'
 import { Processes, type Started } from '../../../../test/force/processes.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { Overload } from '../src/admission/overload.ts'
 import { ask, connected, JSON_BODY } from './served.ts'
 
 let processes: Processes
@@ -95,7 +97,8 @@ test('a burst succeeds although the node takes seconds to accept its connections
   assert.deepEqual(new Set((await answers).map(({ status }) => status)), new Set([200]))
 })
 
-test('a lasting surge gets BUSY, and the operator sees it while it lasts', async (t) => {
+/** Starts more requests than the node can serve. Their clients never give up. */
+async function startSurge(t: TestContext) {
   // The node takes far longer to write this value as JSON than the client takes to drop it.
   await put('costly', { value: Array.from({ length: 20_000 }, (_, at) => ({ at })) })
   const agent = new Agent({ keepAlive: true })
@@ -107,6 +110,35 @@ test('a lasting surge gets BUSY, and the operator sees it while it lasts', async
     clearInterval(surge)
     agent.destroy()
   })
+  async function end(): Promise<void> {
+    clearInterval(surge)
+    await Promise.all(asked)
+  }
+  return { statuses, end }
+}
+
+test('a surge of a few seconds is served in full if its clients wait', async (t) => {
+  const { statuses, end } = await startSurge(t)
+  await setTimeout(3_500)
+  await end()
+  assert.deepEqual(statuses, new Set([200]))
+})
+
+test('a client that finds no free connection counts as lost', (t) => {
+  const lostClient = t.mock.method(RequestQueue.prototype, 'lostClient')
+  const counts = { connections: 0, allowed: 1, refused: 3 }
+  let sample = (): void => {}
+  const load = { lagMs: 0, include() {}, onSample: (listener) => (sample = listener) }
+  new Overload(load, counts).begin()
+  for (const refused of [3, 4, 4]) {
+    counts.refused = refused
+    sample()
+  }
+  assert.equal(lostClient.mock.callCount(), 1)
+})
+
+test('a lasting surge gets BUSY, and the operator sees it while it lasts', async (t) => {
+  const { statuses, end } = await startSurge(t)
   const problems = async (): Promise<string[]> =>
     (await ask(node.http, 'GET', '/v1/health')).json.problems.map(({ kind }: { kind: string }) => kind)
   await until(() => /short of CPU/.test(log) && statuses.has(429), 'a refusal, and the line in the log')
@@ -115,8 +147,7 @@ test('a lasting surge gets BUSY, and the operator sees it while it lasts', async
   assert.ok((await metric('halley_busy_clients_total')) > 0)
   assert.ok((await metric('halley_cpu_wait_seconds')) > 0)
   assert.equal((await ask(node.http, 'GET', '/readyz')).status, 200)
-  clearInterval(surge)
-  await Promise.all(asked)
+  await end()
   assert.deepEqual(statuses, new Set([200, 429]))
   await until(async () => !(await problems()).includes('overloaded'), 'the end of the problem')
 })

@@ -62,7 +62,10 @@ export class Overload {
   begin(): () => void {
     const load = this.#load
     const exclude = load.include(() => Math.max(this.acceptQueue.waitMs, this.#queue.waitMs(steadyMs())))
+    let refused = this.#counts.refused
     const stopSampling = load.onSample(() => {
+      if (this.#counts.refused > refused) this.#queue.lostClient()
+      refused = this.#counts.refused
       this.#queue.sampled(load.lagMs, steadyMs())
       this.#schedule()
     })
