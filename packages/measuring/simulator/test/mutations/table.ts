@@ -64,7 +64,7 @@ const OWNED_KEYS: readonly Mutation[] = [
   },
   {
     what: 'believes the answer to a read of an owned key',
-    caughtBy: 2,
+    caughtBy: 3,
     file: 'dht/replication/src/rpc.ts',
     find: 'if (!isOwned(key)) return reader.onCopy',
     replace: 'if (true) return reader.onCopy'
@@ -210,7 +210,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'passes a refusal on although an earlier coordinator may write',
-    caughtBy: 53,
+    caughtBy: 'refused-after-a-crash.txt',
     file: 'dht/request-path/src/request/failover.ts',
     find: 'if (!isInDoubt(route)) return failure',
     replace: 'return failure'
@@ -255,7 +255,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'answers a read with a copy that is not durable',
-    caughtBy: 'read-during-a-store.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/replication/src/replica/replica.ts',
     find: 'else reader.onCopy(entry.durable)',
     replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
@@ -332,7 +332,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'begins with the same message ids at each start',
-    caughtBy: 2,
+    caughtBy: 'leased-deleted-and-put-again.txt',
     file: 'dht/replication/src/rpc.ts',
     find: 'this.#next = init.boot + 1',
     replace: 'this.#next = 1'
@@ -386,7 +386,7 @@ const WATCHING: readonly Mutation[] = [
   },
   {
     what: 'ignores writes that are noticed while their watcher is answered',
-    caughtBy: 'a-delete-that-arrived-twice.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/request-path/src/watchers.ts',
     find: 'this.#schedule(watched, watcher.seen)',
     replace: ''
@@ -438,7 +438,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'answers a context that covers what the client has not seen',
-    caughtBy: 372,
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/objects/src/edits.ts',
     find: 'hasUnseen ? known : context',
     replace: 'context'
@@ -504,7 +504,7 @@ const MODEL: readonly Mutation[] = [
   },
   {
     what: 'brings back what was superseded',
-    caughtBy: 'joined-while-the-others-vouched.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/model/src/record/record.ts',
     find: 'if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))',
     replace: 'if (sibling.dot.counter > 0)'
@@ -521,7 +521,7 @@ const MODEL: readonly Mutation[] = [
 const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'never notices that a node is back',
-    caughtBy: 19,
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/membership/src/peers/liveness.ts',
     find: "this.#emit({ type: 'up', peer })",
     replace: ''
@@ -957,7 +957,7 @@ const LEASES: readonly Mutation[] = [
   },
   {
     what: 'does not send the homes what only a leased copy knows',
-    caughtBy: 685,
+    caughtBy: 57,
     file: 'dht/replication/src/repair/leftovers.ts',
     find: 'this.#isProtected(key) && !leases.isAhead(key)',
     replace: '(this.#isProtected(key) || leases.isAhead(key))'
@@ -997,14 +997,14 @@ export const RAFT: readonly Mutation[] = [
   },
   {
     what: 'votes twice in a term',
-    caughtBy: 33,
+    caughtBy: 9,
     file: 'ordered/order/src/raft/raft.ts',
     find: ' && (this.#votedFor ?? from) === from',
     replace: ''
   },
   {
     what: 'sends its vote before it is durable',
-    caughtBy: 49,
+    caughtBy: 1,
     file: 'ordered/order/src/raft/raft.ts',
     find: 'this.whenDurable(() => this.#init.send(from, answer))',
     replace: 'this.#init.send(from, answer)'
