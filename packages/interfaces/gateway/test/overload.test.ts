@@ -128,8 +128,8 @@ test('a client that finds no free connection counts as lost', (t) => {
   const lostClient = t.mock.method(RequestQueue.prototype, 'lostClient')
   const counts = { connections: 0, allowed: 1, refused: 3 }
   let sample = (): void => {}
-  const load = { lagMs: 0, include() {}, onSample: (listener) => (sample = listener) }
-  new Overload(load, counts).begin()
+  const load = { lagMs: 0, include() {}, onSample: (listener: () => void) => (sample = listener) }
+  new Overload(load as never, counts).begin()
   for (const refused of [3, 4, 4]) {
     counts.refused = refused
     sample()
