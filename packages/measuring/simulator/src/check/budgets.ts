@@ -27,9 +27,9 @@ export const budgets: Checker = function* ({ only }, { faults, world: { node: op
         break
       case 'crashed':
         nodes.forget(node)
-        // Only an overdraft that the node had time to store survives. A paused node stores nothing.
+        // Only an overdraft that the node had time to store, and that is not paid off yet, survives. A paused node stores nothing.
         if (keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at)
-          objects.forget(node, (left, spentAt) => left < 0 && spentAt + WRITTEN_MS < at)
+          objects.forget(node, (name, spentAt) => objects.left(name, at) < 0 && spentAt + WRITTEN_MS < at)
         else objects.forget(node)
         for (const turn of begun) if (turn.startsWith(`${node} `)) begun.delete(turn)
         break
@@ -86,9 +86,9 @@ class Budgets {
   }
 
   /** Refills the budgets of a node, except those for which `but` returns true. */
-  forget(node: string, but: (left: number, spentAt: Millis) => boolean = () => false): void {
-    for (const [name, { left, at }] of this.#accounts)
-      if (name.startsWith(`${node} `) && !but(left, at)) this.#accounts.delete(name)
+  forget(node: string, but: (name: string, spentAt: Millis) => boolean = () => false): void {
+    for (const [name, { at }] of this.#accounts)
+      if (name.startsWith(`${node} `) && !but(name, at)) this.#accounts.delete(name)
   }
 }
 
