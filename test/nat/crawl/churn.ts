@@ -21,8 +21,11 @@ import { type Kind, PROGRAMS, startMachines } from './machines.ts'
 const EVERY_MS = 15_000
 /** The nodes that stay throughout, and those that come and go. */
 const [STAYING, VISITING] = [4, 15]
-/** All times are in intervals. The first node, where the crawls begin, leaves before the restart. */
-const AT = { firstLeaves: 3.4, kill: 5.1, outage: 8.9, end: 17.9 }
+/**
+ * All times are in intervals. The first node, where the crawls begin, leaves before the restart. The outage lasts as long as a failed crawl, which is up
+ * to four intervals. A session that ends in it is not known to one interval, so it comes after most have ended.
+ */
+const AT = { firstLeaves: 3.4, kill: 5.1, outage: 10.9, end: 17.9 }
 
 /** Sessions of 2 to 6.2 intervals. Every third node returns under its id. */
 function sessionsOf(visitor: number): [from: number, to: number][] {
