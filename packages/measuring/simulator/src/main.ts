@@ -42,9 +42,14 @@ async function main(): Promise<number> {
 }
 
 function show(result: RunResult, trace: boolean): number {
-  if (trace) process.stdout.write(`${result.trace.events.map(line).join('\n')}\n`)
+  if (trace) process.stdout.write(`${result.trace.events.map((event) => abridged(line(event))).join('\n')}\n`)
   console.log(summary(result))
   return result.violations.length === 0 ? 0 : 1
+}
+
+/** Some worlds store values of 100 kB and more, which would make a trace too long for a string, and for its reader. */
+function abridged(text: string): string {
+  return text.replace(/[\w+/]{1000,}/g, (run) => `${run.slice(0, 16)}… (${run.length} characters)`)
 }
 
 function figures({ name, rest }: Command & { what: 'measure' }): number {

@@ -10,7 +10,10 @@ import { measure } from '../src/measure/measure.ts'
 const MAIN = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 
 function run(...args: string[]): { status: number | null; lines: string[]; errors: string[] } {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 24
+  })
   return { status, lines: stdout.trimEnd().split('\n'), errors: stderr.trimEnd().split('\n') }
 }
 
