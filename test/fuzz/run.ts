@@ -2,6 +2,7 @@
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { steadyMs } from '@halley/clock'
+import { MEETING_MS } from '@halley/model'
 import { Processes } from '../force/processes.ts'
 import { addressOf, Peers } from './peers.ts'
 import { datagram } from './protocols/datagram.ts'
@@ -115,9 +116,11 @@ async function rounds(
   }
   do await play(() => true)
   while (steadyMs() - start < ms)
-  for (let extra = 0; missing().length > 0; extra++) {
+  for (let extra = 0; missing().length > 0; ) {
+    // Members name nodes that do not exist. While the node waits for those, it finds no key free, so its tracker only reports errors.
+    if (steadyMs() - start > MEETING_MS) extra++
     const listed = missing().map(({ name, mark }) => `${name} (${mark})`)
-    if (extra === EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed.join(', ')}`)
+    if (extra > EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed.join(', ')}`)
     await play((one) => missing().some(({ name, helper }) => one === name || one === helper))
   }
   await check()
