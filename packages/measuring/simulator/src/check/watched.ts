@@ -2,6 +2,7 @@
 // simulated watcher has been shown the object as its replicas have it. In a run without faults, they are also shown each write that is not
 // immediately followed by another.
 import {
+  activeSiblings,
   covers,
   type Dot,
   distinctSiblings,
@@ -88,6 +89,8 @@ export const prompt: Checker = ({ only, operations }, plan) => {
 }
 
 function shownOf(record: ObjectRecord, now: Millis): string {
+  // A rival goes with the object that has outranked it (docs/build/objects/guarding.md).
+  if (activeSiblings(record, now).length === 0) return textOf([])
   return textOf(distinctSiblings(liveSiblings(record, now)).map(({ dot }) => dot))
 }
 
