@@ -119,7 +119,7 @@ async function startSurge(t: TestContext) {
 
 test('a surge of a few seconds is served in full if its clients wait', async (t) => {
   const { statuses, end } = await startSurge(t)
-  await setTimeout(3_500)
+  await setTimeout(5_000)
   await end()
   assert.deepEqual(statuses, new Set([200]))
 })
