@@ -195,6 +195,23 @@ test('a put that only gives a new lifetime holds for a concurrent update', async
   assert.deepEqual(await k.answers(), [])
 })
 
+test('a tick that changed nothing runs again if onMerge chooses a state that it has not seen', async () => {
+  const close = `onTimer() { if (this.marks.includes('bid')) this.marks.push('closed') }`
+  await using k = await objectWith(
+    code(1, close, `onMerge(all) { return all.find(({ state }) => state.marks.includes('bid')).state }`)
+  )
+  await send(k.left, { set: { close: { after: '1m' } } })
+  await k.split()
+  await send(k.left, { mark: 'bid' })
+  k.left.crash()
+  await k.network.advance('2m')
+  await send(k.right, { mark: 'b' })
+  k.network.heal()
+  k.left.restart()
+  await k.heal()
+  assert.deepEqual(await k.answers(), ['1: bid closed'])
+})
+
 test('a tick that changes nothing does not keep a write from a concurrent renewal', async () => {
   await using k = await objectWith(code(1))
   await send(k.left, { set: { idle: { after: '1m' } } })

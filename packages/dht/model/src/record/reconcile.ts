@@ -9,7 +9,7 @@
 //   a timer    the other side takes a client's change   `mergeTimers`
 //
 // Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
-// sibling runs a one-shot timer for itself, and an onMerge that chooses a state without a tick's change also undoes what the tick did to the timers.
+// sibling runs a one-shot timer for itself, and an onMerge that chooses one side's state undoes what the other side's ticks did to the timers.
 //
 // A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
 //
@@ -134,7 +134,7 @@ function timerAmong(versions: Versions, name: string, merged?: Uint8Array): Merg
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
   const chosen = merged === undefined ? [] : current.filter(({ state }) => areSameBytes(state, merged))
   const isUndone = (version: Sibling): boolean =>
-    chosen.length > 0 && chosen.every((one) => isFurther(version, one, name) && lacksTickOf(one, version))
+    chosen.length > 0 && chosen.every((one) => isFurther(version, one, name))
   const kept = current.filter((version) => !isUndone(version))
   const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
   const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
@@ -143,12 +143,6 @@ function timerAmong(versions: Versions, name: string, merged?: Uint8Array): Merg
 
 function mergedTimers(versions: Versions, merged: Uint8Array | undefined): Timer[] {
   return timerNamesIn(versions).flatMap((name) => timerAmong(versions, name, merged).timer ?? [])
-}
-
-/** Whether a tick has changed the state of `other`, but not that of `version`. */
-function lacksTickOf(version: Sibling, other: Sibling): boolean {
-  const { ancestors } = historyOf(version)
-  return historyOf(other).timers.some(({ changedState }) => changedState && !hasDot(ancestors, changedState))
 }
 
 /** Whether `ahead` has the timer of `behind`, and has advanced it since. */
