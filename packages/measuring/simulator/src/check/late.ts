@@ -3,7 +3,7 @@
 
 import type { Key, Millis, NodeId } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
-import type { Checker, Operation } from './story.ts'
+import { type Checker, type Operation, successOf } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { nameOf } from './versions.ts'
 
@@ -26,12 +26,12 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
     const resumed = waitedUntil.get(`${node} ${key} ${tag}`)
     if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed)
       return false
-    // The write may be that of a first attempt at this very node, whose client is still connected. Only its retry was answered.
-    const isAwaited = ({ node: origin, request, answers }: Operation): boolean =>
-      origin === node &&
-      request.key === key &&
-      tagOf(request) === tag &&
-      (answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
+    // The write may be that of a first attempt whose client is still connected, to this node or to one that has forwarded it. Only its retry was answered.
+    const isAwaited = (attempt: Operation): boolean =>
+      (attempt.node === node || successOf(attempt)?.coordinator === node) &&
+      attempt.request.key === key &&
+      tagOf(attempt.request) === tag &&
+      (attempt.answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
     return !byCall.values().some(isAwaited)
   }
   for (const event of only('paused', 'crashed', 'phase', 'received', 'stored')) {
