@@ -431,6 +431,7 @@ it('ignores ditto marks in any column, but keeps a note of several lines in one 
     'node,start,end,note,site\na,0,,",x\nb,1800,5400,",y',
     'node,start,end,site,os\na,0,,",bsd\nb,1800,5400,south,"',
     'node,start,end,site,os\na,0,,north,"\nb,1800,5400,",bsd',
+    'node,note,start,end\na,"\nseen 2 times, slow, lost\n",0,\nb,,1800,5400',
     'node,note,start,end\na,"; seen 2 times,\nthen lost",0,\nb,,1800,5400'
   ])
     assert.deepEqual(reader(t, readTrace)(text), SESSIONS, text)

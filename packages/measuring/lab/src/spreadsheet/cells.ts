@@ -20,11 +20,11 @@ export interface Row {
 /** Spreadsheets write the result of a failed formula as `#N/A`, `#DIV/0!` or `#NAME?`, which is no comment. */
 const FORMULA_ERROR = /#(?:(?:DIV\/0|VALUE|REF|NUM|NULL)!|NAME\?)/
 const COMMENT = new RegExp(`^[^\\S\\n]*(?!#N/A|${FORMULA_ERROR.source})#[^\\n]*`)
-/** Two lone quotes in the last column mean "as above", and do not enclose the rows of numbers between them. */
-const LAST_DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *$/
-/** So do two in any columns, if a whole row of at least three further cells lies between them. */
+/** A lone quote in the last column means "as above". It does not enclose the rows of numbers up to the next such quote. */
+const LAST_DITTO_MARKS = /" *\n(?=[^"]*\d)[^"]*[,;\t|] *" *(?:[,;\t|]|$)/
+/** So does one in another column, if a whole row of at least three further cells follows before the next. */
 const OTHER_DITTO_MARKS =
-  /"(?= *[,;\t|\n])(?=[^"]*\d)(?=[^"]*\n)(?=(?:[^",;\t|]*[,;\t|]){2})[^"]*[,;\t|\n] *" *(?:[,;\t|]|$)/
+  /" *[,;\t|](?=[^"]*\d)(?=[^"]*\n)(?=(?:[^",;\t|]*[,;\t|]){2})[^"]*(?:[,;\t|\n] *" *[,;\t|]|\n(?:[^",;\t|\n]*[,;\t|]){3,} *" *$)/
 const DITTO_MARKS = new RegExp(`${LAST_DITTO_MARKS.source}|${OTHER_DITTO_MARKS.source}`)
 const QUOTED_CELL = /"(?<=(?:^|[,;\t|]) *")[^"]*(?:""[^"]*)*"(?= *(?:[,;\t|]|$))/
 const ROW = new RegExp(
