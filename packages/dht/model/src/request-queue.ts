@@ -9,7 +9,7 @@
 //   SURGE_MS                    surging      as the window allows, the newest first          none
 //   OVERLOAD_MS                 overloaded   the same                                        those that have waited STALE_MS
 //
-// Until a client has been lost, OVERLOAD_MS is replaced by PATIENT_MS. Clients that wait, such as an import, gain nothing from a refusal.
+// Clients that wait, such as an import, gain nothing from a refusal. So until one has given up or been turned away, overload begins only at PATIENT_MS.
 //
 // Starting the newest first keeps most answers quick, where the oldest first would make all of them late (Maurer, "Fail at Scale", 2015). Sources take
 // turns, and the requests of one connection keep their order.
