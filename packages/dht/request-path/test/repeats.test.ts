@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import {
   type Attempt,
   type Caller,
+  CLOCK_SKEW_MS,
   type ClientRequest,
   type ClientResponse,
   decodeValue,
@@ -119,6 +120,20 @@ describe('a retry at the same coordinator', () => {
     assert.deepEqual(cluster.held('B', 'plain'), before)
   })
 
+  it('gets WRITE_QUORUM_UNMET again, even if no quorum can be read by then', () => {
+    const { cluster, begin } = counting()
+    const send = (elapsedMs: number) => {
+      const id = begin('A', ADD, { elapsedMs })
+      cluster.rest(20_000)
+      return cluster.response(id)
+    }
+    for (const node of 'BCD') cluster.breakDisk(node)
+    const answer = send(0)
+    assert.equal(told(answer), 'WRITE_QUORUM_UNMET')
+    for (const node of 'BCD') cluster.kill(node)
+    assert.deepEqual(send(20_000), answer)
+  })
+
   it('of a get that changed nothing is answered afresh', () => {
     const { cluster, first, retry } = counting()
     assert.deepEqual(values(first('A', LOOK)), [0])
@@ -139,6 +154,54 @@ it('a retry does not get the refusal of a late attempt that the next coordinator
   assert.equal(told(answer), 'ok')
   cluster.forge('D', 'A', { type: 'request', id: 1, request: put, caller: caller(0) })
   assert.deepEqual(cluster.request('A', put, { ...caller(cluster.now - 1_100), id: 'A' }), answer)
+})
+
+describe('the retry of a refused write', () => {
+  const put = { op: 'put', key: 'k', value: encodeValue('new') } as const
+
+  /** A has refused the first attempt. From then on, the handler accepts everything. */
+  function refused(deployer = 'A') {
+    let decision: 'accept' | 'refuse' = 'accept'
+    const cluster = new Cluster('ABCD', { handlers: () => ({ decision, handlers: ['onUpdate'] }) })
+    cluster.placementChanged(deployer === 'A' ? 'ABCD' : 'BACD')
+    assert.equal(told(cluster.request(deployer, { op: 'put', key: 'k', code: 'moody' })), 'ok')
+    cluster.placementChanged('ABCD')
+    cluster.rest(2 * CLOCK_SKEW_MS)
+    const firstSentAt = cluster.now
+    const send = (at: string, elapsedMs = cluster.now - firstSentAt) => {
+      const id = cluster.begin(at, put, { id: at, attempt: { id: 'one', scope: '', elapsedMs } })
+      cluster.rest(10_000)
+      return cluster.response(id)
+    }
+    decision = 'refuse'
+    const refusal = send('D')
+    assert.equal(told(refusal), 'REFUSED')
+    decision = 'accept'
+    return { cluster, send, refusal }
+  }
+
+  it('gets the same refusal, even if its coordinator has written since', () => {
+    const { cluster, send, refusal } = refused()
+    assert.equal(told(cluster.put('A', 'k', 'other')), 'ok')
+    for (const at of 'ABCD') assert.deepEqual(send(at), refusal)
+  })
+
+  it('gets the answer of the next coordinator, if the origin has moved on and that one has written', () => {
+    const { cluster, send } = refused()
+    cluster.mute('D', 'A')
+    const answer = send('D', 0)
+    assert.equal(told(answer), 'ok')
+    for (const at of 'ABC') assert.deepEqual(send(at), answer)
+  })
+
+  it('is not carried out by another node after some other write of that node', () => {
+    const { cluster, send } = refused('B')
+    cluster.mute('B', 'A')
+    assert.equal(told(cluster.put('B', 'k', 'other')), 'ok')
+    cluster.heal('B', 'A')
+    cluster.rest(100)
+    assert.deepEqual(send('A'), UNKNOWN)
+  })
 })
 
 it('a retry that finds no room does not promise that nothing is written', () => {

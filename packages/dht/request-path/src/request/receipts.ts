@@ -17,6 +17,9 @@
 // A retry may also overtake its first attempt, which then arrives late, and perhaps at another coordinator. So the write of a retry leaves
 // a receipt in the record (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
 //
+// An origin that misses a refusal moves on, and the next coordinator may make the write. So the retry of a write reads the object before it
+// gets a remembered refusal, and is in doubt if another node has written meanwhile.
+//
 // A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
 // method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
 // retry must not run after later ones.
@@ -58,6 +61,7 @@ import {
   TransitMap,
   withUnknownOutcome
 } from '@halley/model'
+import { effectOf } from '@halley/model/retries'
 import { REPEAT_COUNTS } from '../counts.ts'
 import { isLimit } from './declining.ts'
 import { mayWriteUnasked } from './permission.ts'
@@ -88,6 +92,8 @@ interface OpenRequest {
   readonly firstSentAt: Millis | undefined
   /** Later attempts that wait for this one. */
   readonly waiting: OpenRequest[]
+  /** The remembered refusal of an earlier attempt. The turn only reads, to see whether that still holds. */
+  refusal?: Failure
   /** Another request has named it as its predecessor. */
   isFollowed?: true
   /** The first side effect that it has begun. */
@@ -156,7 +162,7 @@ export class Repeats {
       if (first !== undefined) {
         if (first.digest !== digestOfRequest(request, attempt)) return answer(turn, idReused(caller))
         this.counts.add('repeatsAnswered')
-        return answer(turn, first.response)
+        return this.#replay(entry, first.response)
       }
       const inFlight = this.#byName.get(name)
       if (inFlight !== undefined) {
@@ -174,10 +180,22 @@ export class Repeats {
     run(turn, request, caller, predecessor?.turn)
   }
 
+  #replay(entry: OpenRequest, response: ClientResponse): void {
+    const { turn, request, caller, firstSentAt } = entry
+    const isRetriedWrite = firstSentAt !== undefined && !isGetOrCall(request)
+    if (!isRetriedWrite || response.ok || effectOf(response.failure) !== 'none')
+      return this.#init.answer(turn, response)
+    entry.refusal = response.failure
+    this.#byTurn.set(turn, entry)
+    this.#init.run(turn, request, caller)
+  }
+
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
   read(turn: number, object: Read, now: Millis): Failure | undefined {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
+    if (entry.refusal !== undefined)
+      return this.#mayBeWrittenElsewhere(entry, object.record, now) ? this.#outcomeUnknown() : entry.refusal
     entry.record = object.record
     entry.hasReceipt = this.#wasOvertaken(entry, object.record, now)
     if (entry.hasReceipt) return this.#outcomeUnknown()
@@ -196,12 +214,18 @@ export class Repeats {
     return fingerprints.includes(fingerprintOf(caller, attempt))
   }
 
-  #isInDoubt({ firstSentAt, caller }: OpenRequest, { record, list }: Read, now: Millis): boolean {
+  #isInDoubt(entry: OpenRequest, { record, list }: Read, now: Millis): boolean {
+    const { firstSentAt, caller } = entry
     if (firstSentAt === undefined) return false
     const cleared = new Map(caller.cleared)
     const isNext = list === undefined || list.find((node) => !cleared.has(node)) === this.#init.self
-    if (firstSentAt < this.#completeSince || !isNext) return true
-    return this.#hasOtherWriter(record, firstSentAt, now, [...cleared.values()])
+    return firstSentAt < this.#completeSince || !isNext || this.#mayBeWrittenElsewhere(entry, record, now)
+  }
+
+  /** Whether a node that has not cleared the retry may have written the object since its first attempt. */
+  #mayBeWrittenElsewhere({ firstSentAt, caller }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
+    const cleared = [...new Map(caller.cleared).values()]
+    return firstSentAt !== undefined && this.#hasOtherWriter(record, firstSentAt, now, cleared)
   }
 
   /** Whether another node may have written the object after `time`. @param except names of last writes, whose nodes do not count */
@@ -216,8 +240,9 @@ export class Repeats {
 
   /** The name of this node's last write in what the turn has read, or '' if there is none. Undefined if this node cannot clear the turn's retry. */
   clearance(turn: number): string | undefined {
-    const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
-    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt) return undefined
+    const { firstSentAt, record, hasReceipt, refusal } = this.#byTurn.get(turn) ?? {}
+    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt || refusal)
+      return undefined
     const actor = Object.keys(record?.context ?? {}).findLast(this.#init.isOwnActor)
     return record === undefined || actor === undefined ? '' : nameOfLastWrite(record, actor)
   }
@@ -240,9 +265,10 @@ export class Repeats {
   ended(turn: number, outcome: ClientResponse, now: Millis): ClientResponse {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return outcome
-    const response = withDoubt(entry, outcome)
-    const { names, caller, attempt, waiting } = entry
+    const { names, caller, attempt, waiting, refusal } = entry
     this.#byTurn.delete(turn)
+    if (refusal !== undefined) return outcome
+    const response = withDoubt(entry, outcome)
     for (const name of names) this.#byName.delete(name)
     if (isFinal(entry, response)) {
       const answer = {
