@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, decodeValue, encodeValue, type NodeId } from '@halley/model'
 import type { GroupMessage, GroupMessageBody } from '../src/group-messages.ts'
+import { membersOn } from '../src/groups/local-groups.ts'
+import type { GroupView } from '../src/origin/status-poll.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
@@ -188,4 +190,58 @@ test('former members that return do not keep the clients from a leader that they
   }
   for (const node of [...'abg']) cluster.start(node)
   assert.equal(answerIn(cluster.request('g', GET)), 'v')
+})
+
+/** While c is down, d takes the place of the list's last node. */
+function changedWithoutC(list: string): Cluster {
+  const cluster = started(true)
+  cluster.stop('c')
+  cluster.listOf = () => [...list]
+  cluster.pass(10_000)
+  const [group] = cluster.answer<readonly GroupView[]>('d', (core, done) => core.statusPoll(done))
+  assert.deepEqual(group?.members.map(({ node }) => node).sort(), [...list.slice(0, 3)].sort())
+  return cluster
+}
+
+const membersAt = (cluster: Cluster, node: NodeId): number => membersOn(cluster.disks.get(node)!)
+
+for (const [role, former, staying] of [
+  ['follower', 'b', 'a'],
+  ['leader', 'a', 'b']
+] as const) {
+  const list = `${staying}dc${former}`
+
+  test(`a former ${role} names its successor to a member that has missed the change`, () => {
+    const cluster = changedWithoutC(list)
+    cluster.stop(staying)
+    cluster.start('c')
+    cluster.pass(15_000)
+    assert.equal(answerIn(cluster.request('d', GET)), 'v')
+  })
+
+  test(`a former ${role} is dismissed once that member has caught up`, () => {
+    const cluster = changedWithoutC(list)
+    cluster.start('c')
+    cluster.pass(15_000)
+    assert.equal(membersAt(cluster, former), 0)
+  })
+
+  test(`a former ${role} is dismissed at once if it leaves, or if all nodes are trusted`, () => {
+    for (const isOpen of [true, false]) {
+      const cluster = changedWithoutC(list)
+      assert.equal(membersAt(cluster, former), 1)
+      cluster.isOpen = isOpen
+      if (isOpen) cluster.left.add(former)
+      cluster.pass(3_000)
+      assert.equal(membersAt(cluster, former), 0)
+    }
+  })
+}
+
+test('a former member that is down is not waited for', () => {
+  const cluster = started(true)
+  cluster.stop('c')
+  cluster.sent.length = 0
+  cluster.pass(25_000)
+  assert.ok(cluster.sent.some(({ to, message }) => to === 'c' && message.type === 'dismiss'))
 })

@@ -162,8 +162,8 @@ export class Reconfiguration {
   stray(member: MemberId): void {
     const { leader, member: own } = this.#init
     const isInvited = this.#newcomers.has(nodeOf(member)) && !this.#dismissed.has(member)
-    if (leader.isSettled && member !== own && !leader.followers.has(member) && !isInvited)
-      this.#dismiss(member)
+    if (!leader.isSettled || member === own || leader.followers.has(member) || isInvited) return
+    if (!this.#isNeededAsWitness(member)) this.#dismiss(member)
   }
 
   /** The node is about to stop. A voter is excused if the group keeps a majority without it, or cannot replace it. */
@@ -419,15 +419,26 @@ export class Reconfiguration {
     return this.#isPassedOver(node) ? [] : [undefined]
   }
 
-  /** Dismisses the members that neither vote nor are about to. */
+  /** Dismisses the members that neither vote nor are about to, and are not needed as witnesses. */
   #dismissUnneeded(): void {
     const { members, followers } = this.#init.leader
     const voters = allVoters(members)
     for (const member of followers.keys()) {
       if (voters.includes(member) || this.#newcomers.get(nodeOf(member))?.member === member) continue
+      if (this.#isNeededAsWitness(member)) continue
       followers.delete(member)
       this.#dismiss(member)
     }
+  }
+
+  /**
+   * On an open network, a voter that has missed a change believes a new voter only if a witness names it (witnesses.ts). Should the leader be lost,
+   * the former member may be the only one.
+   */
+  #isNeededAsWitness(former: MemberId): boolean {
+    const { leader, mayExport } = this.#init
+    const areTrusted = leader.members.voters.every((voter) => mayExport(nodeOf(voter)))
+    return !areTrusted && !leader.areMembersKnown && !this.#isLeaving(nodeOf(former))
   }
 
   #dismiss(member: MemberId): void {

@@ -174,6 +174,12 @@ export class Leader {
     return this.#commit >= Math.max(index, this.#first) && members.outgoing === undefined
   }
 
+  /** Whether the log of every voter names the present members. */
+  get areMembersKnown(): boolean {
+    const { index, members } = this.#log.configuration
+    return this.#all(({ member, match }) => match >= index || !isVoter(members, member))
+  }
+
   get isHandingOver(): boolean {
     return this.#transfer !== undefined
   }
