@@ -159,6 +159,17 @@ describe('siblings that are not merged', () => {
     assert.deepEqual(await k.answers(), ['1: b'])
   })
 
+  test('take the timer all the same if the write that has cleared it changed nothing', async () => {
+    await using k = await objectWith(code(1))
+    await k.split()
+    await send(k.left, { mark: 'a', set: { late: { after: '10m' } } })
+    await send(k.right, { clear: 'late' })
+    await send(k.right, { mark: 'b' })
+    await k.heal()
+    await k.network.advance('15m')
+    assert.deepEqual(await k.answers(), ['1: a late', '1: b late'])
+  })
+
   test('stay apart if one version has no room for their timers', async () => {
     const timers = (side: string) =>
       Object.fromEntries(Array.from({ length: 10 }, (_, at) => [side + at, { after: '5m' }]))
