@@ -4,7 +4,6 @@ import { describe, it } from 'node:test'
 import {
   type Attempt,
   type Caller,
-  CLOCK_SKEW_MS,
   type ClientRequest,
   type ClientResponse,
   decodeValue,
@@ -13,7 +12,8 @@ import {
   OUTCOME_UNKNOWN,
   RECEIPTS,
   REMEMBERED_MS,
-  receiptsIn
+  receiptsIn,
+  withUnknownOutcome
 } from '@halley/model'
 import { Cluster } from '../../../../test/support/cluster.ts'
 import { RememberedAnswers } from '../src/request/remembered-answers.ts'
@@ -160,13 +160,11 @@ describe('the retry of a refused write', () => {
   const put = { op: 'put', key: 'k', value: encodeValue('new') } as const
 
   /** A has refused the first attempt. From then on, the handler accepts everything. */
-  function refused(deployer = 'A') {
+  function refused() {
     let decision: 'accept' | 'refuse' = 'accept'
     const cluster = new Cluster('ABCD', { handlers: () => ({ decision, handlers: ['onUpdate'] }) })
-    cluster.placementChanged(deployer === 'A' ? 'ABCD' : 'BACD')
-    assert.equal(told(cluster.request(deployer, { op: 'put', key: 'k', code: 'moody' })), 'ok')
-    cluster.placementChanged('ABCD')
-    cluster.rest(2 * CLOCK_SKEW_MS)
+    assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'moody' })), 'ok')
+    cluster.rest(100)
     const firstSentAt = cluster.now
     const send = (at: string, elapsedMs = cluster.now - firstSentAt) => {
       const id = cluster.begin(at, put, { id: at, attempt: { id: 'one', scope: '', elapsedMs } })
@@ -175,9 +173,9 @@ describe('the retry of a refused write', () => {
     }
     decision = 'refuse'
     const refusal = send('D')
-    assert.equal(told(refusal), 'REFUSED')
+    assert.ok(!refusal.ok && refusal.failure.code === 'REFUSED')
     decision = 'accept'
-    return { cluster, send, refusal }
+    return { cluster, send, refusal, inDoubt: { ok: false, failure: withUnknownOutcome(refusal.failure) } }
   }
 
   it('gets the same refusal, even if its coordinator has written since', () => {
@@ -186,21 +184,23 @@ describe('the retry of a refused write', () => {
     for (const at of 'ABCD') assert.deepEqual(send(at), refusal)
   })
 
-  it('gets the answer of the next coordinator, if the origin has moved on and that one has written', () => {
-    const { cluster, send } = refused()
+  it('does not promise that nothing was written if the origin has moved on to the next coordinator', () => {
+    const { cluster, send, inDoubt } = refused()
     cluster.mute('D', 'A')
-    const answer = send('D', 0)
-    assert.equal(told(answer), 'ok')
-    for (const at of 'ABC') assert.deepEqual(send(at), answer)
+    assert.equal(told(send('D', 0)), 'ok')
+    for (const at of 'ABC') assert.deepEqual(send(at), inDoubt)
   })
 
-  it('is not carried out by another node after some other write of that node', () => {
-    const { cluster, send } = refused('B')
-    cluster.mute('B', 'A')
-    assert.equal(told(cluster.put('B', 'k', 'other')), 'ok')
-    cluster.heal('B', 'A')
-    cluster.rest(100)
-    assert.deepEqual(send('A'), UNKNOWN)
+  it('nor if the object cannot be read', () => {
+    const { cluster, send, inDoubt } = refused()
+    for (const node of 'BCD') cluster.kill(node)
+    assert.deepEqual(send('A'), inDoubt)
+  })
+
+  it('gets the refusal from memory alone if it does not say that it is a retry', () => {
+    const { cluster, send, refusal } = refused()
+    for (const node of 'BCD') cluster.kill(node)
+    assert.deepEqual(send('A', 0), refusal)
   })
 })
 

@@ -132,6 +132,10 @@ export class Coordinator {
       wall,
       isOwnActor: (actor) => init.replication.shared.replica.hasWrittenAs(actor),
       run: (turn, request, caller, after) => this.#runUnlessStalled(turn, request, caller, after),
+      recheck: (turn, request, caller) => {
+        this.#note(turn, 'recalled')
+        objects.arrive(turn, request, caller, init.now())
+      },
       answer: (turn, response) => {
         if (response.ok || response.failure !== OUT_OF_TURN) this.#note(turn, 'recalled')
         this.respond(turn, response)

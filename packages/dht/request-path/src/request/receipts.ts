@@ -18,7 +18,7 @@
 // a receipt in the record (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
 //
 // An origin that misses a refusal moves on, and the next coordinator may make the write. So the retry of a write reads the object before it
-// gets a remembered refusal, and is in doubt if another node has written meanwhile.
+// gets a remembered refusal. If another node has written meanwhile, or the read fails, the refusal says that the outcome is unknown.
 //
 // A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
 // method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
@@ -74,6 +74,8 @@ export interface RepeatsInit {
   readonly isOwnActor: (actor: Actor) => boolean
   /** Carries the request out. `ended` has to follow. @param after the turn of its predecessor, if that is in flight */
   readonly run: (turn: number, request: ClientRequest, caller: Caller, after?: number) => void
+  /** Reads the object for a request whose refusal is remembered. `read` and `ended` follow. */
+  readonly recheck: (turn: number, request: ClientRequest, caller: Caller) => void
   /** Answers the request without carrying it out. */
   readonly answer: (turn: number, response: ClientResponse) => void
   /** The request waits for an earlier attempt. Its origin must not ask another coordinator meanwhile. */
@@ -187,7 +189,7 @@ export class Repeats {
       return this.#init.answer(turn, response)
     entry.refusal = response.failure
     this.#byTurn.set(turn, entry)
-    this.#init.run(turn, request, caller)
+    this.#init.recheck(turn, request, caller)
   }
 
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
@@ -195,7 +197,7 @@ export class Repeats {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
     if (entry.refusal !== undefined)
-      return this.#mayBeWrittenElsewhere(entry, object.record, now) ? this.#outcomeUnknown() : entry.refusal
+      return this.#mayBeWrittenElsewhere(entry, object.record, now) ? OUTCOME_UNKNOWN : entry.refusal
     entry.record = object.record
     entry.hasReceipt = this.#wasOvertaken(entry, object.record, now)
     if (entry.hasReceipt) return this.#outcomeUnknown()
@@ -240,9 +242,8 @@ export class Repeats {
 
   /** The name of this node's last write in what the turn has read, or '' if there is none. Undefined if this node cannot clear the turn's retry. */
   clearance(turn: number): string | undefined {
-    const { firstSentAt, record, hasReceipt, refusal } = this.#byTurn.get(turn) ?? {}
-    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt || refusal)
-      return undefined
+    const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
+    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt) return undefined
     const actor = Object.keys(record?.context ?? {}).findLast(this.#init.isOwnActor)
     return record === undefined || actor === undefined ? '' : nameOfLastWrite(record, actor)
   }
@@ -267,7 +268,10 @@ export class Repeats {
     if (entry === undefined) return outcome
     const { names, caller, attempt, waiting, refusal } = entry
     this.#byTurn.delete(turn)
-    if (refusal !== undefined) return outcome
+    if (refusal !== undefined) {
+      const stillHolds = !outcome.ok && outcome.failure === refusal
+      return { ok: false, failure: stillHolds ? refusal : withUnknownOutcome(refusal) }
+    }
     const response = withDoubt(entry, outcome)
     for (const name of names) this.#byName.delete(name)
     if (isFinal(entry, response)) {
