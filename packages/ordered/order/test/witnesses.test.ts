@@ -245,3 +245,25 @@ test('a former member that is down is not waited for', () => {
   cluster.pass(25_000)
   assert.ok(cluster.sent.some(({ to, message }) => to === 'c' && message.type === 'dismiss'))
 })
+
+test('a leader that stops while a voter is down does not wait long for its dismissal', () => {
+  const cluster = started(true)
+  cluster.start('x')
+  cluster.stop('c')
+  cluster.pass(2_000)
+  const askedAt = cluster.now
+  assert.equal(
+    cluster.answer<number>('a', (core, done) => core.stop(done)),
+    0
+  )
+  assert.ok(cluster.now - askedAt < 4_000, `it took ${cluster.now - askedAt} ms`)
+})
+
+test('a former member that has lost its disk is not kept', () => {
+  const cluster = changedWithoutC('adcb')
+  cluster.disks.get('b')!.values.clear()
+  cluster.start('b')
+  cluster.sent.length = 0
+  cluster.pass(2_000)
+  assert.ok(cluster.sent.some(({ to, message }) => to === 'b' && message.type === 'dismiss'))
+})

@@ -425,7 +425,7 @@ export class Reconfiguration {
     const voters = allVoters(members)
     for (const member of followers.keys()) {
       if (voters.includes(member) || this.#newcomers.get(nodeOf(member))?.member === member) continue
-      if (this.#isNeededAsWitness(member)) continue
+      if (this.stateOf(member) !== 'lost' && this.#isNeededAsWitness(member)) continue
       followers.delete(member)
       this.#dismiss(member)
     }

@@ -7,7 +7,7 @@
 // The leader decides (reconfiguration.ts), because two members that stop together would each count on the other.
 import { HANDOVER_AT_MOST_MS, LEVELS, type Millis, type NodeId } from '@halley/model'
 import type { Send } from '../group-messages.ts'
-import { isMajority, nodeOf } from '../raft/members.ts'
+import { isMajority, isVoter, nodeOf } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import type { LocalGroups } from './local-groups.ts'
 
@@ -84,10 +84,11 @@ export class Stopping {
     const isSpare = (node: NodeId): boolean => !voters.includes(node) && !placement.isDown?.(node)
     if (this.#listOf(group)?.some(isSpare) === false) return false
     const leader = this.#leaderOf(group)
-    // The node waits for an election as long as a request would.
-    return leader === undefined
-      ? groups.leaderlessMs(group) < options.requestTimeoutMs
-      : this.#canExcuse(leader)
+    if (leader !== undefined) return this.#canExcuse(leader)
+    // A voter waits for an election as long as a request would. A former member waits briefly for its dismissal, which a witness does not get.
+    return (
+      groups.leaderlessMs(group) < (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)
+    )
   }
 
   #listOf(group: number): readonly NodeId[] | undefined {
