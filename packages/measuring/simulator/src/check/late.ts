@@ -3,7 +3,7 @@
 
 import type { Key, Millis, NodeId } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
-import { type Checker, type Operation, successOf } from './story.ts'
+import type { Checker, Operation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { nameOf } from './versions.ts'
 
@@ -18,6 +18,8 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
   const resumesAt = new Map<NodeId, Millis>()
   /** For each put that was waiting at a paused node, by `node key tag`: when that node resumed. */
   const waitedUntil = new Map<string, Millis>()
+  /** The puts that one node has passed to another, as `origin node key tag`. */
+  const forwarded = new Set<string>()
   /** The versions that were checked already. */
   const checked = new Set<string>()
   /** Judges one version with this tag that the node has made itself. The node began that write at `askedAt`. */
@@ -28,7 +30,7 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
       return false
     // The write may be that of a first attempt whose client is still connected, to this node or to one that has forwarded it. Only its retry was answered.
     const isAwaited = (attempt: Operation): boolean =>
-      (attempt.node === node || successOf(attempt)?.coordinator === node) &&
+      (attempt.node === node || forwarded.has(`${attempt.node} ${node} ${key} ${tag}`)) &&
       attempt.request.key === key &&
       tagOf(attempt.request) === tag &&
       (attempt.answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
@@ -43,6 +45,7 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
     else if (event.type === 'received' && event.message.type === 'request') {
       const { request } = event.message
       const name = `${node} ${request.key} ${tagOf(request)}`
+      forwarded.add(`${event.from} ${name}`)
       // If a message arrives twice, the first one counts.
       const until = resumesAt.get(node) ?? 0
       if (!waitedUntil.has(name)) waitedUntil.set(name, at < until ? until : Number.POSITIVE_INFINITY)
