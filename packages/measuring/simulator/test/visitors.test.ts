@@ -215,6 +215,13 @@ test('no object is "not found" while most of its homes hand it over', () => {
     write(ALL, stable)
     for (const node of passing) world.depart(node)
     for (let round = 0; round < 10; round++) read(stable, { mayFail: true, keys: PLAIN })
+    // While nodes stop, a read may briefly be stale, and return the first value.
+    assert.deepEqual(
+      problems.splice(0).filter((problem) => !/^get .*: 1$/.test(problem)),
+      []
+    )
+    pass(60_000, () => passing.every((node) => !world.host(node).isUp))
+    read(stable, { keys: PLAIN })
     assert.deepEqual(problems, [])
   }
 })
