@@ -134,6 +134,23 @@ describe('a retry at the same coordinator', () => {
     assert.deepEqual(send(20_000), answer)
   })
 
+  it('gets the error that a method threw again, even if no quorum can be read by then', () => {
+    const failure = { code: 'HANDLER_THREW', message: 'sold out' } as const
+    const cluster = new Cluster('ABCD', { handlers: () => ({ ok: false, failure }) })
+    const instance = { mode: 'call', version: 1, hash: 'ab'.repeat(32) } as const
+    const call = { op: 'call', key: 'shop/1', payload: encodeValue(['buy']), instance } as const
+    const send = (elapsedMs: number) => {
+      const id = cluster.begin('A', call, { id: 'A', attempt: { id: 'one', scope: '', elapsedMs } })
+      cluster.rest(20_000)
+      return cluster.response(id)
+    }
+    cluster.rest(100)
+    const answer = send(10)
+    assert.equal(told(answer), 'HANDLER_THREW')
+    for (const node of 'BCD') cluster.kill(node)
+    assert.deepEqual(send(20_010), answer)
+  })
+
   it('of a get that changed nothing is answered afresh', () => {
     const { cluster, first, retry } = counting()
     assert.deepEqual(values(first('A', LOOK)), [0])
