@@ -70,12 +70,14 @@ function ranOnUncheckedClock(story: Story, operation: Operation, time: Millis): 
 }
 
 /** Whether a disk has held the version as the outranked rival of an object that was deleted or had expired. */
-function hasEndedAsRival({ stores, clocks }: Story, key: Key, dot: Dot): boolean {
-  return stores.some((store) => {
-    const { record, at } = store
-    const version = store.key === key ? record.siblings.find((one) => sameDot(one.dot, dot)) : undefined
+function hasEndedAsRival({ stores, clocks, endedAt }: Story, key: Key, dot: Dot): boolean {
+  const ofKey = stores.filter((store) => store.key === key)
+  return ofKey.some(({ node, record }, index) => {
+    const version = record.siblings.find((one) => sameDot(one.dot, dot))
     if (version === undefined || !outrankedIn(record).has(version.born)) return false
-    return activeSiblings(record, clocks.latestTrusted(at)).length === 0
+    // An expiry stores nothing, so a copy is judged at the last moment at which its node held it.
+    const until = ofKey.slice(index + 1).find((next) => next.node === node)?.at ?? endedAt
+    return activeSiblings(record, clocks.latestTrusted(until)).length === 0
   })
 }
 
