@@ -97,23 +97,32 @@ test('a burst succeeds although the node takes seconds to accept its connections
   assert.deepEqual(new Set((await answers).map(({ status }) => status)), new Set([200]))
 })
 
-/** Starts more requests than the node can serve. Their clients never give up. */
+/** Adds 200 clients a second, which never give up waiting. Each asks again once it is served, so the backlog grows on a machine of any speed. */
 async function startSurge(t: TestContext) {
   // The node takes far longer to write this value as JSON than the client takes to drop it.
   await put('costly', { value: Array.from({ length: 20_000 }, (_, at) => ({ at })) })
   const agent = new Agent({ keepAlive: true })
-  const asked: Promise<unknown>[] = []
+  const clients: Promise<void>[] = []
   const statuses = new Set<number>()
-  const get = async () => statuses.add((await ask(node.http, 'HEAD', '/v1/objects/costly', { agent })).status)
-  const surge = setInterval(() => asked.push(get()), 5)
+  let isOver = false
+  async function askUntilRefused(): Promise<void> {
+    while (!isOver) {
+      const { status } = await ask(node.http, 'HEAD', '/v1/objects/costly', { agent })
+      statuses.add(status)
+      if (status !== 200) return
+    }
+  }
+  const surge = setInterval(() => clients.push(askUntilRefused()), 5)
+  async function end(): Promise<void> {
+    isOver = true
+    clearInterval(surge)
+    await Promise.all(clients)
+  }
   t.after(() => {
+    isOver = true
     clearInterval(surge)
     agent.destroy()
   })
-  async function end(): Promise<void> {
-    clearInterval(surge)
-    await Promise.all(asked)
-  }
   return { statuses, end }
 }
 
