@@ -17,6 +17,18 @@ export const DIFFERENCES: readonly Difference[] = [
     test,
     reason: 'It expects each `--resume` to leave another copy, which filled the disks of scripts of 0.7.0.'
   })),
+  {
+    file: 'packages/applications/bittorrent/test/mainline/table.test.ts',
+    test: 'refuses ids that do not match their address',
+    reason:
+      'It expects the routing table to refuse such nodes, which BEP 42 does not ask for, and which kept out every Transmission.'
+  },
+  {
+    file: 'packages/applications/bittorrent/test/mainline/node.test.ts',
+    test: 'a proven address gets the whole answer',
+    reason:
+      'It expects its client, which has such an id, to stay out of the table, and peers to fill that room in the answer.'
+  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." },
   {
     file: 'test/comet/merge-answers.test.ts',

@@ -16,11 +16,11 @@ import { BUCKET_NODES, NAMED_GATEWAYS } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
 import type { OtherGateways } from './other-gateways.ts'
 import { NODE_BYTES, type Reply, type Requester } from './reply.ts'
-import { type Contact, type RoutingTable, sortByDistance } from './table.ts'
+import { type Contact, type KnownNode, type RoutingTable, sortByDistance } from './table.ts'
 
 /** What the selection depends on, besides the query's target. */
 interface Client {
-  /** Whether the client has a private address. Other clients cannot reach a gateway that has only such an address. */
+  /** Whether the client has a private address. Other clients cannot reach a node that has only such an address. */
   readonly isLocal: boolean
   readonly isTransmission: boolean
   readonly getsOnlyGateways: boolean
@@ -85,9 +85,17 @@ export class Nearest {
 
   #select(table: RoutingTable, target: Uint8Array, family: Family, client: Client): Contact[] {
     const all = this.#gateways.answering(family)
-    const gateways = sortByDistance(client.isLocal ? all : all.filter(({ ip }) => !isLocal(ip)), target)
-    const nodesNear = (id: Uint8Array) =>
-      table.nearest(id, BUCKET_NODES + all.length).filter((node) => !all.some(({ id }) => id.equals(node.id)))
+    const isReachable = ({ ip }: Contact) => client.isLocal || !isLocal(ip)
+    const gateways = sortByDistance(all.filter(isReachable), target)
+    const isGateway = (node: Contact) => all.some(({ id }) => id.equals(node.id))
+    const nodesNear = (id: Uint8Array) => {
+      const reachable = table.nearest(id, BUCKET_NODES, (node) => isReachable(node) && !isGateway(node))
+      if (reachable.length === BUCKET_NODES) return reachable
+      return [
+        ...reachable,
+        ...table.nearest(id, BUCKET_NODES, (node) => !isReachable(node) && !isGateway(node))
+      ]
+    }
     if (client.getsOnlyGateways) {
       // Transmission announces nothing while it knows few nodes. It always gets the same ones, so that few clients hear of each other.
       const others = client.isTransmission ? nodesNear(table.self) : []
@@ -95,7 +103,11 @@ export class Nearest {
     }
     const others = nodesNear(target)
     const named = gateways.slice(0, Math.max(NAMED_GATEWAYS, BUCKET_NODES - others.length))
-    return sortByDistance([...named, ...others].slice(0, BUCKET_NODES), target)
+    const added = others.slice(0, BUCKET_NODES - named.length)
+    // A shortened answer has only the first nodes, which must not be those that have chosen their ids (BEP 42).
+    const comesFirst = (node: KnownNode) => node.isSecure && isReachable(node)
+    const first = sortByDistance([...named, ...added.filter(comesFirst)], target)
+    return [...first, ...added.filter((node) => !comesFirst(node))]
   }
 
   #versions(): number {

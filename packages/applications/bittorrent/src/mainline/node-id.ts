@@ -22,7 +22,7 @@ export function makeNodeId(ip: string, random: Uint8Array): Buffer {
   return id
 }
 
-/** Whether a node at this address may have this id. At a local address it may have any id. */
+/** Whether this id belongs to the address. At a local address, every id does. */
 export function isIdOf(id: Uint8Array, ip: string): boolean {
   return isLocal(ip) || makeNodeId(ip, id).equals(id)
 }

@@ -1,15 +1,18 @@
 // An iterative Kademlia lookup in the Mainline DHT, with which the node joins and refreshes its routing table. It asks the nearest known
 // nodes for nearer ones, three at a time, until the eight nearest have answered. The number of queries is limited, whatever the nodes
 // answer.
+//
+// Nodes whose ids do not belong to their addresses are asked too, because they may store peers. But they cannot end a lookup: it continues
+// until the eight nearest secure nodes have answered as well (BEP 42).
 import { compareDistance } from '@halley/membership'
 import { type Endpoint, type Family, isUnicast, readCompact } from '../addresses.ts'
 import { isBytes, type Response } from './krpc.ts'
 import { BUCKET_NODES, SEARCH_CONCURRENCY, SEARCH_NODES } from './limits.ts'
-import { ID_BYTES } from './node-id.ts'
+import { ID_BYTES, isIdOf } from './node-id.ts'
 import { NODE_BYTES } from './reply.ts'
-import type { Contact } from './table.ts'
+import type { Contact, KnownNode } from './table.ts'
 
-interface Candidate extends Contact {
+interface Candidate extends KnownNode {
   asked: boolean
 }
 
@@ -33,10 +36,12 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
   let over = false
 
   const add = (contact: Contact) => {
-    const name = contact.id.toString('hex')
+    const isSecure = isIdOf(contact.id, contact.ip)
+    // A node that has copied an id must not hide its owner.
+    const name = `${contact.id.toString('hex')} ${isSecure}`
     if (seen.has(name) || seen.size >= SEEN) return
     seen.add(name)
-    candidates.push({ ...contact, asked: false })
+    candidates.push({ ...contact, isSecure, asked: false })
     candidates.sort((a, b) => compareDistance(target, a.id, b.id))
   }
 
@@ -54,7 +59,8 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
   }
 
   const step = () => {
-    for (const candidate of candidates.slice(0, BUCKET_NODES)) {
+    const secure = candidates.filter(({ isSecure }) => isSecure)
+    for (const candidate of [...secure.slice(0, BUCKET_NODES), ...candidates.slice(0, BUCKET_NODES)]) {
       if (inFlight >= SEARCH_CONCURRENCY || asked >= SEARCH_NODES) break
       if (candidate.asked) continue
       candidate.asked = true

@@ -3,8 +3,9 @@
 // filling it:
 //
 //   1. A node enters the table only by answering a query of ours. A query with a forged address is not enough.
-//   2. The id of a node must belong to its address (BEP 42).
-//   3. A public address has at most one node in the table.
+//   2. A public address has at most one node in the table.
+//   3. A node is secure if its id belongs to its address (BEP 42). Others, such as Transmission, choose their ids freely. They get only the
+//      places in the table, and in the result of `nearest`, that no secure node wants.
 import { compareDistance, sharedPrefixBits } from '@halley/membership'
 import { type Endpoint, isLocal } from '../addresses.ts'
 import { BUCKET_NODES, MAX_FAILURES, QUIET_MS } from './limits.ts'
@@ -14,7 +15,12 @@ export interface Contact extends Endpoint {
   readonly id: Buffer
 }
 
-interface Entry extends Contact {
+export interface KnownNode extends Contact {
+  /** Whether its id belongs to its address (BEP 42). */
+  readonly isSecure: boolean
+}
+
+interface Entry extends KnownNode {
   heardAt: number
   failures: number
 }
@@ -31,8 +37,8 @@ export class RoutingTable {
   #buckets: Bucket[]
   /** All nodes by id, in hex. */
   readonly #known = new Map<string, Entry>()
-  /** The public addresses that have a node. */
-  readonly #addresses = new Set<string>()
+  /** The nodes at public addresses, by address. */
+  readonly #addresses = new Map<string, Entry>()
   /** Incremented whenever the result of `nearest` may change. */
   version = 0
 
@@ -47,20 +53,19 @@ export class RoutingTable {
 
   /** Whether an unknown node would enter the table if it answered. */
   wants(id: Uint8Array, { ip }: Endpoint): boolean {
-    if (this.self.equals(id) || this.#known.has(hexOf(id)) || !isIdOf(id, ip)) return false
-    if (this.#addresses.has(ip)) return false
+    if (this.self.equals(id) || this.#known.get(hexOf(id))?.ip === ip) return false
+    const isSecure = isIdOf(id, ip)
+    if (!this.#rivalsOf(id, ip).every((rival) => yields(rival, isSecure))) return false
     const index = this.#indexOf(id)
     const { entries } = this.#buckets[index]!
     if (entries.length < BUCKET_NODES || index === this.#buckets.length - 1) return true
-    return entries.some(isBad)
+    return entries.some((entry) => yields(entry, isSecure))
   }
 
   /** Reports that a node has answered. */
   heard(id: Uint8Array, { ip, port }: Endpoint, now: number): void {
     const known = this.#known.get(hexOf(id))
-    if (known !== undefined) {
-      // Another node cannot take over the id of a known one.
-      if (known.ip !== ip || known.port !== port) return
+    if (known?.ip === ip && known.port === port) {
       if (isBad(known)) this.version++
       known.heardAt = now
       known.failures = 0
@@ -68,22 +73,32 @@ export class RoutingTable {
       return
     }
     if (!this.wants(id, { ip, port })) return
-    const entry: Entry = { id: Buffer.from(id), ip, port, heardAt: now, failures: 0 }
+    for (const rival of this.#rivalsOf(id, ip)) this.#remove(rival)
+    const isSecure = isIdOf(id, ip)
+    const bucket = this.#makeRoom(id, isSecure, now)
+    if (bucket === undefined) return
+    const entry: Entry = { id: Buffer.from(id), ip, port, isSecure, heardAt: now, failures: 0 }
+    bucket.entries.push(entry)
+    bucket.changedAt = now
+    this.#known.set(hexOf(id), entry)
+    if (!isLocal(ip)) this.#addresses.set(ip, entry)
+    this.version++
+  }
+
+  /** The bucket of this id, with a free place; undefined if the bucket is full of nodes that keep theirs. */
+  #makeRoom(id: Uint8Array, isSecure: boolean, now: number): Bucket | undefined {
     for (;;) {
       const index = this.#indexOf(id)
       const bucket = this.#buckets[index]!
-      const bad = bucket.entries.findIndex(isBad)
-      if (bucket.entries.length < BUCKET_NODES || bad >= 0) {
-        if (bucket.entries.length >= BUCKET_NODES) this.#remove(bucket, bad)
-        bucket.entries.push(entry)
-        bucket.changedAt = now
-        this.#known.set(hexOf(id), entry)
-        this.version++
-        if (!isLocal(ip)) this.#addresses.add(ip)
-        return
-      }
-      if (index < this.#buckets.length - 1 || index >= ID_BYTES * 8 - 1) return
-      this.#split(now)
+      if (bucket.entries.length < BUCKET_NODES) return bucket
+      const canSplit = index === this.#buckets.length - 1 && index < ID_BYTES * 8 - 1
+      // A node that answers is replaced only as a last resort.
+      const replaced =
+        bucket.entries.find(isBad) ??
+        (canSplit ? undefined : bucket.entries.findLast((entry) => yields(entry, isSecure)))
+      if (replaced !== undefined) this.#remove(replaced)
+      else if (canSplit) this.#split(now)
+      else return undefined
     }
   }
 
@@ -102,15 +117,16 @@ export class RoutingTable {
     this.version++
   }
 
-  /** The nodes nearest to the target, without bad ones, nearest first. */
-  nearest(target: Uint8Array, max = BUCKET_NODES): Contact[] {
+  /** The secure nodes nearest to the target, nearest first. If they are too few, the nearest other ones follow. Bad nodes are left out. */
+  nearest(target: Uint8Array, max = BUCKET_NODES, accepts = (_node: Contact) => true): KnownNode[] {
+    const usable = ({ entries }: Bucket) => entries.filter((entry) => !isBad(entry) && accepts(entry))
     const start = this.#indexOf(target)
     // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
-    const later = this.#buckets.slice(start).flatMap(({ entries }) => entries)
-    const near = sortByDistance(later.filter(isAlive), target)
-    for (let index = start - 1; index >= 0 && near.length < max; index--)
-      near.push(...sortByDistance(this.#buckets[index]!.entries.filter(isAlive), target))
-    return near.slice(0, max)
+    const near = sortByDistance(this.#buckets.slice(start).flatMap(usable), target)
+    const secure = () => near.filter(({ isSecure }) => isSecure)
+    for (let index = start - 1; index >= 0 && secure().length < max; index--)
+      near.push(...sortByDistance(usable(this.#buckets[index]!), target))
+    return [...secure(), ...near.filter(({ isSecure }) => !isSecure)].slice(0, max)
   }
 
   /** Nodes without a recent sign of life, which should be pinged. */
@@ -156,11 +172,24 @@ export class RoutingTable {
     this.#buckets.push({ entries: nearer, changedAt: now })
   }
 
-  #remove({ entries }: Bucket, at: number): void {
-    const [entry] = entries.splice(at, 1)
-    this.#known.delete(hexOf(entry!.id))
-    this.#addresses.delete(entry!.ip)
+  /** The nodes that have this id or this public address. */
+  #rivalsOf(id: Uint8Array, ip: string): Entry[] {
+    const rivals = new Set([this.#known.get(hexOf(id)), this.#addresses.get(ip)])
+    return [...rivals].filter((entry) => entry !== undefined)
   }
+
+  #remove(entry: Entry): void {
+    const { entries } = this.#buckets[this.#indexOf(entry.id)]!
+    entries.splice(entries.indexOf(entry), 1)
+    this.#known.delete(hexOf(entry.id))
+    this.#addresses.delete(entry.ip)
+    this.version++
+  }
+}
+
+/** Whether a newcomer may take the place of this entry. */
+function yields(entry: Entry, isNewcomerSecure: boolean): boolean {
+  return isBad(entry) || (isNewcomerSecure && !entry.isSecure)
 }
 
 // A bad node, which has missed several queries in a row, is not returned to others. It stays in its bucket until another node replaces it.
@@ -168,15 +197,11 @@ function isBad({ failures }: Entry): boolean {
   return failures >= MAX_FAILURES
 }
 
-function isAlive(entry: Entry): boolean {
-  return !isBad(entry)
-}
-
 export function hexOf(id: Uint8Array): string {
   return Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString('hex')
 }
 
-export function sortByDistance(entries: readonly Contact[], target: Uint8Array): Contact[] {
+export function sortByDistance<T extends Contact>(entries: readonly T[], target: Uint8Array): T[] {
   return [...entries].sort((a, b) => compareDistance(target, a.id, b.id))
 }
 

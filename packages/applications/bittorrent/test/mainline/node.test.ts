@@ -156,7 +156,7 @@ test('a proven address gets the whole answer', async () => {
     await wired.swarms.announce(HASH, { ip: `127.0.1.${peer}`, port: 1 }, {})
   await wired.prove('8.8.8.8')
   const { r } = await wired.ask('get_peers', { info_hash: HASH }, '8.8.8.8')
-  assert.equal(r.values.length, 112, 'as many as fit')
+  assert.equal(r.values.length, 109, 'as many as fit beside the one node')
 })
 
 test('a read-only client gets a shortened answer at once', async () => {

@@ -63,10 +63,8 @@ test('another address cannot take over a known id', () => {
   assert.equal(table.nearest(idOf('1'))[0]!.port, 1_001)
 })
 
-test('refuses ids that do not match their address, a second node at a public address, and our own id', () => {
+test('refuses a second node at a public address, and our own id', () => {
   const table = new RoutingTable(self, 0)
-  table.heard(idOf('1', 1), at(1, '8.8.8.8'), 0)
-  assert.equal(table.size, 0)
   const fitting = Buffer.from('5fbfbff10c5d6a4ec8a88e4c6ab4c28b95eee401', 'hex')
   table.heard(fitting, at(1, '124.31.75.21'), 0)
   const second = Buffer.from(fitting)
