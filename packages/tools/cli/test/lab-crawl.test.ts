@@ -1,16 +1,22 @@
 // halley lab crawl, in networks of other programs on loopback.
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import dns from 'node:dns/promises'
 import { readFile, writeFile } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import test from 'node:test'
+import { startMainline } from '@halley/bittorrent'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { manyAddresses } from '../../../applications/bittorrent/test/loopback.ts'
 import {
   destroy,
   type ForeignNode,
-  foreignNode
+  foreignNode,
+  rawClient
 } from '../../../applications/bittorrent/test/mainline/clients.ts'
+import { MemoryItems, MemorySwarms } from '../../../applications/bittorrent/test/mainline/memory.ts'
 import { captured } from './captured.ts'
 
 const NODES = 12
@@ -39,6 +45,31 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   assert.deepEqual(manifest.variants[0].settings, part.settings)
   assert.match((await captured('lab', 'compare', out, part.folder)).out, /^ {2}limit: 100000 → 2$/m)
 })
+
+test(
+  'the whole table of a gateway is read, although it shortens its answers to a read-only node',
+  manyAddresses,
+  async (t) => {
+    const stores = { swarms: new MemorySwarms(), items: new MemoryItems() }
+    const gateway = await startMainline({ ...stores, listen: ['127.0.0.1:0'] })
+    t.after(() => gateway.stop())
+    // Seven clients for each of five buckets.
+    const [own] = gateway.contacts()
+    for (let at = 0; at < 35; at++) {
+      const id = randomBytes(20)
+      const bit = 0x80 >> (at % 5)
+      id[0] = ((own!.id[0]! ^ bit) & -bit) | (id[0]! & (bit - 1))
+      const client = await rawClient(gateway.addresses[0]!, { id, from: `127.0.0.${2 + at}` })
+      t.after(() => client.close())
+      await client.ask('ping')
+    }
+    await until(() => gateway.nodes() === 35, 'the gateway to know its clients')
+    const out = join(temporaryFolder(t), 'crawl')
+    await captured('lab', 'crawl', '--mainline', gateway.addresses[0]!, '--rate', '1000', '--out', out)
+    const lines = (await readFile(join(out, 'nodes.jsonl'), 'utf8')).trimEnd().split('\n')
+    assert.equal(lines.length, 1 + 35)
+  }
+)
 
 test('a crawl begins at each --mainline, and names one that is invalid', async (t) => {
   const strangers = [await foreignNode([]), await foreignNode([])]

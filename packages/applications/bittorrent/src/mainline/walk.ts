@@ -9,7 +9,9 @@ import { type Bencoded, encode } from '../bencode.ts'
 import { invalidAddress } from '../errors.ts'
 import { listenUdp } from '../udp.ts'
 import { dictionaryOf, isBytes, type Response, readResponse } from './krpc.ts'
+import { BUCKET_NODES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
+import { NODE_BYTES } from './reply.ts'
 import { nodesIn } from './search.ts'
 import { hexOf } from './table.ts'
 
@@ -51,6 +53,11 @@ const PACE = { burst: 20, pauseMs: 400 }
 const MARK = Buffer.from('HLcrawl')
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
+/**
+ * A read-only node cannot prove its address, so a gateway of Halley sends it no more bytes than it has sent (proofs.ts). With this padding, a
+ * query is as long as an answer with eight nodes. Only a node whose first answer had fewer gets it.
+ */
+const PADDING = Buffer.alloc(BUCKET_NODES * NODE_BYTES[4])
 
 /** A response, with the name and the version of the node's program. */
 type Answer = Response & { readonly version: Bencoded | undefined }
@@ -99,7 +106,8 @@ export async function walkMainline(
     target: Uint8Array,
     tries: typeof TRIES.first,
     traffic: Traffic,
-    signal: AbortSignal
+    signal: AbortSignal,
+    padding?: Uint8Array
   ) => {
     const waitMs = reserve(node, steadyMs())
     if (waitMs > 0) await pause(waitMs)
@@ -123,7 +131,14 @@ export async function walkMainline(
           end(answer ? { ...answer, ms: steadyMs() - began } : { outcome: 'BAD_ANSWER' })
         )
         traffic.requests++
-        const query = { a: { id: own, target }, q: 'find_node', ro: 1, t: transaction, v: VERSION, y: 'q' }
+        const query = {
+          a: { id: own, padding, target },
+          q: 'find_node',
+          ro: 1,
+          t: transaction,
+          v: VERSION,
+          y: 'q'
+        }
         socket.send(encode(query), { ip, port })
       }
       const timer = setInterval(() => {
@@ -146,12 +161,13 @@ export async function walkMainline(
       const hello = await ask(node, own, isBrief ? TRIES.brief : TRIES.first, traffic, signal)
       if ('outcome' in hello) return hello
       const { id, ms, version } = hello
+      const padding = nodesIn(hello, 4).length < BUCKET_NODES ? PADDING : undefined
       return {
         id: hexOf(id),
         ms,
         agent: isBytes(version) && version.length > 0 ? nameOf(version) : undefined,
         nearest: async (target) => {
-          const answer = await ask(node, target, TRIES.later, traffic, signal)
+          const answer = await ask(node, target, TRIES.later, traffic, signal, padding)
           if ('outcome' in answer) return answer
           const contacts = nodesIn(answer, 4)
             .filter((contact) => !MARK.equals(contact.id.subarray(-MARK.length)))

@@ -16,11 +16,14 @@ export interface Raw {
 }
 
 /** Asks one node, and answers no questions but pings where it is told to. */
-export async function rawClient(to: string, { pongs = true, from = '' } = {}): Promise<Raw> {
+export async function rawClient(
+  to: string,
+  { pongs = true, from = '', id: chosen = undefined as Buffer | undefined } = {}
+): Promise<Raw> {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(to)!
   const socket = createSocket(host!.includes(':') ? 'udp6' : 'udp4')
   await new Promise<void>((resolve) => socket.bind(0, from === '' ? host! : from, resolve))
-  const id = Buffer.from(`client ${socket.address().port}`.padEnd(20))
+  const id = chosen ?? Buffer.from(`client ${socket.address().port}`.padEnd(20))
   const waiting: ((packet: Buffer) => void)[] = []
   socket.on('message', (packet, { address, port }) => {
     const message = plain(decode(packet)) as { y: Buffer; t: Buffer }
