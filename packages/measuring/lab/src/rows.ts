@@ -1,6 +1,8 @@
 // The rows that an experiment's run reports: one for each lookup, and one for each node. They are the same for all three runners (the
 // overlay model, whole simulated nodes and real processes), so results/ can process them alike.
+
 import type { Settings } from './experiment/settings.ts'
+import type { DataSummary } from './overlay/data-log.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
 export interface LookupRow {
@@ -164,6 +166,8 @@ export interface Recorder {
   readonly objects?: (results: ObjectResults) => void
   /** Reports why the run's results cannot be trusted. */
   readonly warn?: (text: string) => void
+  /** Reports what the run has taken from a data file. */
+  readonly read?: (summary: DataSummary) => void
   /** The share of the run that is done, from 0 to 1. */
   progress(share: number): void
 }

@@ -6,6 +6,7 @@ import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { type Churn, createChurn, createDraw, type Draw } from './overlay/churn.ts'
+import type { DataLog } from './overlay/data-log.ts'
 import { createLatency, type Latency } from './overlay/latency.ts'
 import type { Session } from './overlay/trace.ts'
 import { sessionsFor } from './overlay/trace-fit.ts'
@@ -50,7 +51,7 @@ export class Script {
   #churn: Churn
   #phase: Phase
 
-  constructor(settings: Settings, seed: number, warn?: (text: string) => void) {
+  constructor(settings: Settings, seed: number, log: DataLog = {}) {
     const prng = createPrng(`lab ${seed}`)
     this.seed = seed
     this.#size = createDraw(settings.workload.sizes)
@@ -70,9 +71,9 @@ export class Script {
       this.#queue.add(at, () => this.#beginPhase(phase))
       at += phase.duration
     }
-    this.#populate(warn)
+    this.#populate(log)
     this.first = [...this.#online]
-    this.latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
+    this.latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'), log)
     this.contacts = prng.fork('contacts')
   }
 
@@ -105,10 +106,10 @@ export class Script {
     return this.#isHidden.push(this.#random.nat.chance(share)) - 1
   }
 
-  #populate(warn: ((text: string) => void) | undefined): void {
+  #populate({ warn, read }: DataLog): void {
     const { churn } = this.#phase
     if (churn.trace !== undefined) {
-      this.#trace = sessionsFor(churn.trace, this.settings, warn)
+      this.#trace = sessionsFor(churn.trace, this.settings, warn, read)
       for (const sessions of this.#trace) {
         const node = this.#create()
         if (sessions[0]?.from === 0) this.#enter(node, sessions.shift()?.to)

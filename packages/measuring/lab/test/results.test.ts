@@ -230,7 +230,7 @@ function firstFigure(more: string) {
 }
 
 /** Its first variant has no latencies. */
-function figures(more: string) {
+function figures(more: string, latency = [10, 20, 30]) {
   const { runs, ...experiment } = readExperiment(`${SMALL}${more}`, 'small.yaml', metricFault)
   const scene = { nodes: [], lookups: [] }
   const curves = { latency: [], lifetime: [], load: [], hops: [], stale: [] }
@@ -238,7 +238,7 @@ function figures(more: string) {
     runs,
     runs.map((_, at) => ({
       metrics: { success: at / 100 },
-      curves: { ...curves, latency: at < 2 ? [] : [10, 20, 30] },
+      curves: { ...curves, latency: at < 2 ? [] : latency },
       scene,
       timeline: [],
       samples: {},
@@ -247,6 +247,17 @@ function figures(more: string) {
   )
   return figuresOf({ experiment: { ...experiment, runs }, variants })
 }
+
+test('a logarithmic axis has the unit that suits its middle', () => {
+  const labelOf = (fromMs: number, toMs: number) => {
+    const curve = Array.from({ length: 101 }, (_, at) => fromMs * (toMs / fromMs) ** (at / 100))
+    return figures('sweep: { overlay.k: [1, 2, 3] }', curve).find(({ name }) => name === 'latency')?.x.label
+  }
+  assert.deepEqual(
+    [labelOf(40, 100_000), labelOf(400, 100_000), labelOf(30_000, 100_000)],
+    ['Latency (ms)', 'Latency (s)', 'Latency (min)']
+  )
+})
 
 test('no plot leaves a variant out', () => {
   for (const [count, names] of [

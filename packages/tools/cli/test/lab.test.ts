@@ -32,6 +32,16 @@ test('an experiment is run, compared with itself, and one of its lookups explain
   assert.match(known.out, /A known miss: hops.mean\. It is too small\./)
 })
 
+test('a run says in one line what it has taken from a data file', async (t) => {
+  const folder = temporaryFolder(t)
+  await writeFile(join(folder, 'trips.csv'), 'a,b,40\na,c,50\nb,c,60\n')
+  await writeFile(join(folder, 'small.yaml'), `${SMALL}latency: { model: matrix, file: trips.csv }\n`)
+  const words = ['lab', 'run', join(folder, 'small.yaml'), '--out', join(folder, 'results'), '--threads', '1']
+  const line = 'trips.csv: a list of pairs with 3 hosts, round trips for 3 of 3 pairs, mean 50 ms'
+  assert.ok((await captured(...words)).out.includes(`\nData\n  ${line}\n\n`))
+  assert.deepEqual(JSON.parse((await captured(...words, '--json')).out).data, [line], 'also of kept runs')
+})
+
 test('a bound between two seeds is undecided, and the exit code follows the mean', async (t) => {
   const folder = temporaryFolder(t)
   const file = join(folder, 'small.yaml')

@@ -61,7 +61,7 @@ const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, isOpenNetwork: true
 const RELAYS = { connects: 0.9, punches: 0.7 }
 
 export const runNodes: Runner = async (settings, seed, recorder, signal) => {
-  const script = new Script(settings, seed, recorder.warn)
+  const script = new Script(settings, seed, recorder)
   const collector = new Collector(script.objects)
   const programs =
     settings.program === undefined ? undefined : await startPrograms(settings.program, collector)

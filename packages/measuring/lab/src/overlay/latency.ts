@@ -5,6 +5,7 @@
 // the triangle inequality does not hold, as in real networks.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
+import type { DataLog } from './data-log.ts'
 import { type Matrix, readMatrix } from './matrix.ts'
 
 export interface Latency {
@@ -20,7 +21,8 @@ const SAMPLES = 20_000
 export function createLatency(
   { model, roundTrip, file }: Settings['latency'],
   nodes: number,
-  prng: Prng
+  prng: Prng,
+  log?: DataLog
 ): Latency {
   switch (model) {
     case 'constant':
@@ -32,7 +34,7 @@ export function createLatency(
     case 'world':
       return atSites(generateSites(Math.min(nodes, 1_000), prng), 3, roundTrip ?? USUAL_MS, prng)
     case 'matrix':
-      return atSites(readMatrix(file as string), 0, roundTrip, prng)
+      return atSites(readMatrix(file as string, log), 0, roundTrip, prng)
   }
 }
 

@@ -4,15 +4,25 @@
 //   above it and beside it                                 a,0,40,90                                          a,b,40
 //                                                          b,40,0,70                                          a,c,90
 //                                                          c,90,70,0                                          b,c,70
+import { basename } from 'node:path'
 import { readTime } from '../experiment/quantities.ts'
+import { beginsWithError } from '../spreadsheet/cells.ts'
+import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { MISSING, namedColumns, SHORT_UNITS, unitOf } from './header.ts'
-import { type Line, readTable } from './table.ts'
+import { type Line, readTable, type Table } from './table.ts'
 
 export interface Matrix {
   readonly size: number
   /** Milliseconds, row by row. */
   readonly rtt: Float32Array
+}
+
+/** The round trips as the file has them, with 0 for those that it lacks. */
+interface Measured extends Matrix {
+  readonly layout: 'a matrix' | 'a list of pairs'
+  /** The rows in which a spreadsheet error has replaced a host. */
+  readonly broken: readonly Line[]
 }
 
 /** A matrix of this many hosts takes 400 MB. */
@@ -23,14 +33,16 @@ const TIME = /rtt|round.?trip|latenc|ping|delay|^(?:avg|mean|median|value|ms)(?!
 const HOST = /from|^to(?![a-z])|source|src|dest|dst|target|host|node|site/i
 
 /** The two directions of a pair are averaged. Missing values are replaced by the row's median. @throws RangeError */
-export function readMatrix(path: string): Matrix {
-  const { lines: written, titles } = readTable(path)
+export function readMatrix(path: string, log: DataLog = {}): Matrix {
+  const table = readTable(path)
+  const { lines: written, titles } = table
   const mark = decimalMarkOf(written, path)
   const lines = written.map(({ number, cells }) => ({
     number,
     cells: cells.map((cell) => withPlainNumber(cell, mark))
   }))
-  const { size, rtt: measured } = asMatrix(lines, titles, path) ?? asPairs(lines, titles, path)
+  const found = asMatrix(lines, titles, path) ?? asPairs(lines, titles, path)
+  const { size, rtt: measured } = found
   const anyMs = measured.find((ms) => ms > 0)
   if (anyMs === undefined) throw new RangeError(`${path} has no round trips`)
   const between = (from: number, to: number): number => {
@@ -38,8 +50,13 @@ export function readMatrix(path: string): Matrix {
     return there > 0 && back > 0 ? (there + back) / 2 : there + back
   }
   const rtt = new Float32Array(size * size)
+  const pairs = { count: 0, sumMs: 0 }
   for (let from = 0; from < size; from++) {
     const row = Float32Array.from({ length: size }, (_, to) => between(from, to))
+    for (const ms of row.subarray(0, from)) {
+      if (ms > 0) pairs.count++
+      pairs.sumMs += ms
+    }
     const known = row.filter((ms) => ms > 0).sort()
     const [nearest = anyMs, median = anyMs] = [known[0], known[known.length >>> 1]]
     // Two nodes on the same host get the round-trip time of that host's nearest neighbour.
@@ -48,11 +65,52 @@ export function readMatrix(path: string): Matrix {
       from * size
     )
   }
+  describe(basename(path), table, found, pairs, log)
   return { size, rtt }
 }
 
+/** Says what was taken from the file, and warns of what is missing. @param pairs the pairs of different hosts that have a round trip */
+function describe(
+  name: string,
+  { lines, skipped, errorRows }: Table,
+  { size, layout, broken }: Measured,
+  pairs: { readonly count: number; readonly sumMs: number },
+  { warn, read }: DataLog
+): void {
+  const all = (size * (size - 1)) / 2
+  const withErrors = [...errorRows, ...broken.map(({ number }) => number)].sort((a, b) => a - b)
+  // Spreadsheets in other languages have other errors, such as `#BEZUG!`, which look like comments.
+  const [first, last] = [lines[0] as Line, lines.at(-1) as Line]
+  const isRow = ({ number, cells }: Line) =>
+    number > first.number &&
+    cells.length === last.cells.length &&
+    cells.slice(1).some((cell) => /^\d/.test(cell))
+  const hidden = skipped.filter(isRow).map(({ number }) => number)
+  const lost = withErrors.length + hidden.length
+  const share = `${pairs.count.toLocaleString('en-US')} of ${counted(all, 'pair')}`
+  const parts = [
+    `${layout} with ${counted(size, 'host')}`,
+    `round trips for ${share}`,
+    ...(pairs.count > 0 ? [`mean ${Number((pairs.sumMs / pairs.count).toPrecision(3))} ms`] : []),
+    ...(lost > 0 ? [`${counted(lost, 'row')} skipped`] : [])
+  ]
+  read?.({ of: 'latency', text: parts.join(', ') })
+  if (withErrors.length > 0)
+    warn?.(
+      `In ${name}, rows with a spreadsheet error are skipped (${withErrors.length}, the first in line ${withErrors[0]}).`
+    )
+  if (hidden.length > 0)
+    warn?.(
+      `In ${name}, rows that look like round trips are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0]}).`
+    )
+  if (all - pairs.count > MAX_MISSING * all)
+    warn?.(
+      `${name} has round trips for only ${share} of hosts. Each other pair gets the median of its host, which may decide the results.`
+    )
+}
+
 /** Reads the lines as a matrix, after finding out whether its first row and column name the hosts. Undefined if the lines are pairs. */
-function asMatrix(lines: readonly Line[], titles: readonly string[], path: string): Matrix | undefined {
+function asMatrix(lines: readonly Line[], titles: readonly string[], path: string): Measured | undefined {
   const [first, ...rest] = lines as [Line, ...Line[]]
   const width = (lines.at(-1) as Line).cells.length
   // R writes no cell above the names of the rows.
@@ -103,7 +161,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   const isEmptyBelow = table.every(({ cells }, at) => cells.slice(0, at).every((cell) => cell === ''))
   if (!hasZeroDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))
     throw new RangeError(`${path} is half a matrix: it needs 0 on its diagonal, or the names of its hosts`)
-  return { size, rtt }
+  return { size, rtt, layout: 'a matrix', broken: [] }
 }
 
 function isSymmetric(table: readonly Line[]): boolean {
@@ -117,7 +175,7 @@ function areNames(cells: readonly (string | undefined)[]): boolean {
 }
 
 /** Reads the lines as pairs of hosts with their round trip. Repeated measurements of a pair are averaged. */
-function asPairs(lines: readonly Line[], titles: readonly string[], path: string): Matrix {
+function asPairs(lines: readonly Line[], titles: readonly string[], path: string): Measured {
   const first = lines[0] as Line
   const hasHeader = first.cells.slice(1).every((cell) => !isTime(cell)) || first.cells.join() === '0,1,2'
   const header = hasHeader ? first.cells : []
@@ -125,19 +183,27 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   const unit = unitOf(header[time] ?? '', titles, SHORT_UNITS, path) ?? 1
   const hosts = new Map<string, number>()
   const numberOf = (name: string): number => hosts.get(name) ?? hosts.set(name, hosts.size).size - 1
-  const pairs = lines.slice(hasHeader ? 1 : 0).map(({ number, cells }) => {
-    const [one, other, cell = ''] = [hostOf(cells[from]), hostOf(cells[to]), cells[time]]
-    if (!one || !other || cells.length > first.cells.length)
-      throw new RangeError(`${path}:${number}: '${cells.join(' ')}' is not two hosts and their round trip`)
-    return [numberOf(one), numberOf(other), msOf(cell, unit, `${path}:${number}`)] as const
-  })
+  const rows = lines.slice(hasHeader ? 1 : 0)
+  const isBroken = ({ cells }: Line) => isError(cells[from]) || isError(cells[to])
+  const pairs = rows
+    .filter((row) => !isBroken(row))
+    .map(({ number, cells }) => {
+      const [one, other, cell = ''] = [hostOf(cells[from]), hostOf(cells[to]), cells[time]]
+      if (!one || !other || cells.length > first.cells.length)
+        throw new RangeError(`${path}:${number}: '${cells.join(' ')}' is not two hosts and their round trip`)
+      return [numberOf(one), numberOf(other), msOf(cell, unit, `${path}:${number}`)] as const
+    })
   const { size } = hosts
   if (size > MAX_HOSTS) throw new RangeError(`${path} has ${size} hosts; allowed are ${MAX_HOSTS}`)
   const rtt = new Float32Array(size * size)
   const measured = pairs.filter(([, , ms]) => ms > 0)
   for (const [at, all] of Map.groupBy(measured, ([one, other]) => one * size + other))
     rtt[at] = all.reduce((sum, [, , ms]) => sum + ms, 0) / all.length
-  return { size, rtt }
+  return { size, rtt, layout: 'a list of pairs', broken: rows.filter(isBroken) }
+}
+
+function isError(cell = ''): boolean {
+  return cell === '#N/A' || beginsWithError(cell)
 }
 
 /** The columns of the two hosts, and of their round trip. */

@@ -74,7 +74,12 @@ export class Membership {
   *#createFirst(): Generator<void> {
     const { trace } = this.#world.settings.churn
     if (trace !== undefined) {
-      for (const sessions of sessionsFor(trace, this.#world.settings, this.#world.recorder.warn))
+      for (const sessions of sessionsFor(
+        trace,
+        this.#world.settings,
+        this.#world.recorder.warn,
+        this.#world.recorder.read
+      ))
         yield this.#follow(this.#create(), sessions)
       return
     }

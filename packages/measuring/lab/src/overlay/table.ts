@@ -28,6 +28,8 @@ export interface Table {
   readonly comment: readonly string[]
   /** All comments, split into the same columns as the lines. */
   readonly skipped: readonly Line[]
+  /** The numbers of the lines that were left out because they begin with a spreadsheet error. */
+  readonly errorRows: readonly number[]
 }
 
 const TOTAL = /^(?:(?:grand )?totals?|sum|summe|gesamt|average|mean|median):?$/i
@@ -36,14 +38,15 @@ const SAMPLED_LINES = 20
 /** A comma comes last, because it may be a decimal comma. */
 const SEPARATORS = ['\t', ';', '|', ',']
 
-/** @param errorRows what becomes of the rows that begin with a spreadsheet error, such as `#REF!` @throws RangeError */
-export function readTable(path: string, errorRows: 'keep' | 'skip' = 'skip'): Table {
+/** @param withErrors what becomes of the rows that begin with a spreadsheet error, such as `#REF!` @throws RangeError */
+export function readTable(path: string, withErrors: 'keep' | 'skip' = 'skip'): Table {
   const bytes = readFileSync(path)
   const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'
   if (text.includes('\0')) throw new RangeError(`${path} is not a text file: save it as CSV in UTF-8`)
   const all = rowsOf(text.normalize('NFKC'))
+  const isLeftOut = ({ text }: Row) => withErrors === 'skip' && beginsWithError(text)
   const written = all
-    .filter(({ text }) => errorRows === 'keep' || !beginsWithError(text))
+    .filter((row) => !isLeftOut(row))
     .filter(({ text }) => text.trim() !== '' && !isRemark(text))
     // Files that were joined have further hints.
     .filter(({ number, text }) => (number === 1 ? !isDelimiterHint(text) : !/^\s*sep=.$/.test(text)))
@@ -61,7 +64,8 @@ export function readTable(path: string, errorRows: 'keep' | 'skip' = 'skip'): Ta
   const { from, to } = filledColumnsOf(data)
   const withoutMargins = ({ number, cells }: Line): Line => ({ number, cells: cells.slice(from, to) })
   const skipped = all.filter(({ text }) => isComment(text)).map(lineOf)
-  return { lines: data.map(withoutMargins), titles, comment, skipped: skipped.map(withoutMargins) }
+  const errorRows = all.filter(isLeftOut).map(({ number }) => number)
+  return { lines: data.map(withoutMargins), titles, comment, skipped: skipped.map(withoutMargins), errorRows }
 }
 
 /** The lines with only these columns, in this order. */

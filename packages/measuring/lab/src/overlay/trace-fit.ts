@@ -2,6 +2,7 @@
 // node, on which a run would store all objects.
 import { showDuration } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
+import type { DataLog } from './data-log.ts'
 import { readTrace, type Session } from './trace.ts'
 
 /** Shares of the usual number of nodes: with the first a trace begins too small, and with the second a network is full. */
@@ -26,9 +27,10 @@ interface Level extends Session {
 export function sessionsFor(
   path: string,
   { phases, churn }: Settings,
-  warn?: (text: string) => void
+  warn?: DataLog['warn'],
+  read?: DataLog['read']
 ): Session[][] {
-  const trace = readTrace(path, warn)
+  const trace = readTrace(path, warn, read)
   const lengthOf = (some: typeof phases) => some.reduce((sum, { duration }) => sum + duration, 0)
   const firstMeasured = Math.max(
     0,

@@ -3,10 +3,12 @@
 //
 // Recognizing a header or a unit in a comment is a guess. So the file is also read without its comments and unknown columns, and a difference is a warning.
 import { isDeepStrictEqual } from 'node:util'
+import { showDuration } from '@halley/model'
 import { readTime } from '../experiment/quantities.ts'
 import { beginsWithError } from '../spreadsheet/cells.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
 import { CRAWLED, originOfTrace, withoutPauses } from './crawled-trace.ts'
+import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
 import { isDamagedDate, isDate, orderOf, readClock, readDate } from './dates.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { ALL_UNITS, MISSING, namedColumns, unitOf, wordsOf, YES } from './header.ts'
@@ -91,8 +93,21 @@ interface Body {
 }
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
-export function readTrace(path: string, warn?: (text: string) => void): Session[][] {
-  const { sessions, names, continued, hidden, rounded, damaged } = readDespiteErrors(path, warn)
+export function readTrace(path: string, warn?: DataLog['warn'], read?: DataLog['read']): Session[][] {
+  const found = readDespiteErrors(path, warn)
+  const { sessions, names, reading, continued, hidden, rounded, damaged, rows, instants, faulty } = found
+  const lost = faulty + hidden.length + instants
+  const all = sessions.flat()
+  const endMs = all.reduce((latest, { from, to }) => Math.max(latest, Number.isFinite(to) ? to : from), 0)
+  const skipped = lost > 0 ? `, ${counted(lost, 'row')} skipped` : ''
+  read?.({
+    of: 'churn',
+    text: `${counted(all.length, 'session')} of ${counted(names.length, 'node')} in ${showDuration(endMs)}${skipped}; read as ${reading}`
+  })
+  if (instants > MAX_MISSING * rows)
+    warn?.(
+      `In the trace ${path}, ${instants} of the ${rows} sessions are skipped because they have no length.`
+    )
   if (hidden[0] !== undefined)
     warn?.(
       `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].number}). To replay them, remove the # or move its column to the right.`
@@ -124,10 +139,10 @@ function readDespiteErrors(path: string, warn?: (text: string) => void) {
   const table = readTable(path, 'keep')
   const isFaulty = ({ cells }: Line) => beginsWithError(cells[0] ?? '')
   const faulty = table.lines.filter(isFaulty)
-  if (faulty[0] === undefined) return chooseReading(table, path, warn)
+  if (faulty[0] === undefined) return { ...chooseReading(table, path, warn), faulty: 0 }
   const trial = orRefusal(() => chooseReading(table, path))
   const isHarmless = !(trial instanceof RangeError) && !trial.names.some(beginsWithError)
-  if (isHarmless) return chooseReading(table, path, warn)
+  if (isHarmless) return { ...chooseReading(table, path, warn), faulty: 0 }
   warn?.(
     `In the trace ${path}, rows that begin with a spreadsheet error are skipped (${faulty.length}, the first in line ${faulty[0].number}).`
   )
@@ -135,7 +150,7 @@ function readDespiteErrors(path: string, warn?: (text: string) => void) {
   const rest = readTable(path, 'skip')
   const lines = rest.lines.filter((line) => !isFaulty(line))
   if (lines.length === 0) throw new RangeError(`${path} has no sessions`)
-  return chooseReading({ ...rest, lines }, path, warn)
+  return { ...chooseReading({ ...rest, lines }, path, warn), faulty: faulty.length }
 }
 
 function chooseReading(table: Table, path: string, warn?: (text: string) => void) {
@@ -271,7 +286,8 @@ function sessionsOf({ header, rows, titles, isCrawled }: Body, table: Table, pat
     .filter((cell) => !isOpenEnd(cell) && isDamagedDate(cell))
     .map((cell) => ({ cell, ms: readDate(cell, order) }))
     .find(({ ms }) => !Number.isNaN(ms))
-  return { sessions, names: [...nodes.keys()], reading, continued, hidden, rounded, damaged }
+  const counts = { rows: parsed.length, instants: parsed.length - lasting.length }
+  return { sessions, names: [...nodes.keys()], reading, continued, hidden, rounded, damaged, ...counts }
 }
 
 /** Whether the # of a comment is outside the cells of a session. It may then begin a note, and not be meant to hide the row. */

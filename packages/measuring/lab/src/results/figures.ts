@@ -270,12 +270,18 @@ function distribution(
   }
   const largest = Math.max(...variants.map((variant) => quantiles(variant).at(-1)?.x ?? 0))
   if (largest <= (curve === 'load' ? 1 : 0)) return undefined
-  const { unit, factor } = unitFor(`${curve}.max`, largest)
-  const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
   // The lowest quantiles do not count for the choice of the scale.
-  const values = series.flatMap(({ points }) => points.slice(5).map(({ x }) => x))
+  const values = variants.flatMap((variant) =>
+    quantiles(variant)
+      .slice(5)
+      .map(({ x }) => x)
+  )
+  const least = Math.min(...values)
   // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
-  const scale = curve === 'load' && Math.min(...values) < 1 ? 'linear' : scaleFor(values)
+  const scale = curve === 'load' && least < 1 ? 'linear' : scaleFor(values)
+  // A logarithmic axis takes its unit from its middle, or its first ticks would read 0.001 min.
+  const { unit, factor } = unitFor(`${curve}.max`, scale === 'log' ? Math.sqrt(least * largest) : largest)
+  const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
   const x: Axis = { label: axisLabel(quantity, unit), scale, isWhole: curve === 'load' }
   const y: Axis = { label: `CDF of ${counted} (%)`, from: 0, to: 100 }
   const note = `The share of the ${counted} with at most this value, up to p99.`

@@ -14,7 +14,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { availableParallelism, cpus } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { wallMs } from '@halley/clock'
@@ -133,6 +133,7 @@ async function complete(
   const isInterrupted = missing > 0 || results.some(({ objects }) => objects?.isPartial)
   const runs = experiment.runs.filter((_, at) => finished.has(tasks[at] as Task))
   const study = {
+    data: summariesOf(done, results, data),
     ...{ experiment: { ...experiment, runs }, on, version, caveats, variants: variantsOf(runs, results) },
     ...(isInterrupted && { interrupted: new Date(wallMs()).toISOString() })
   }
@@ -160,6 +161,17 @@ async function runHere(tasks: readonly Task[], progress: Progress, options: RunO
     progress.finish(task, finished)
     if (finished.objects?.isPartial) return
   }
+}
+
+/** A line for each data file. It has the name of the file's copy, so that the report is the same on every machine. */
+function summariesOf(tasks: readonly Task[], results: readonly Finished[], copies: Data): string[] {
+  const lines = tasks.flatMap(({ settings }, at) =>
+    (results[at]?.data ?? []).map(({ of, text }) => {
+      const path = of === 'latency' ? settings.latency.file : settings.phases[0]?.churn.trace
+      return `${basename(copies.get(path)?.name ?? of)}: ${text}`
+    })
+  )
+  return [...new Set(lines)]
 }
 
 /** Reports an error of the system, such as a full disk, as FILE_UNWRITABLE. */

@@ -32,6 +32,7 @@ export function reportOf(study: Study, figures: readonly Figure[], sections: rea
         .map(({ text }) => `<p class="missed">${escaped(text)}</p>`)
         .join('\n')
     ),
+    section('Data', (study.data ?? []).map((text) => `<p>${escaped(text)}</p>`).join('\n')),
     section(
       'Compared with a simulation',
       notesOf(study)

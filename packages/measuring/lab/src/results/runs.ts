@@ -15,6 +15,7 @@ import { steadyMs, wallMs } from '@halley/clock'
 import type { Mutable } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
+import type { DataSummary } from '../overlay/data-log.ts'
 import {
   type LookupRow,
   type NodeRow,
@@ -43,6 +44,8 @@ export interface Finished extends Digest {
   readonly asked: readonly string[]
   /** What the runner has warned of. */
   readonly warnings: readonly string[]
+  /** What the run has taken from its data files. */
+  readonly data?: readonly DataSummary[]
   /** The size of its rows as text. */
   readonly bytes: { readonly lookups: number; readonly nodes: number }
   /** An ISO date. */
@@ -70,6 +73,7 @@ export async function execute(
   const partial = (name: string) => join(folder, `${name}.${process.pid}${PARTIAL}`)
   const tally = new Tally(settings.phases)
   const warnings: string[] = []
+  const data: DataSummary[] = []
   const lookups = new RowWriter(partial(`${id}.lookups`))
   const nodes = new RowWriter(partial(`${id}.nodes`))
   const sampler = new LookupSampler()
@@ -93,6 +97,7 @@ export async function execute(
       warnings.push(...objectWarnings(results))
     },
     warn: (text) => warnings.push(text),
+    read: (summary) => data.push(summary),
     progress
   }
   try {
@@ -113,6 +118,7 @@ export async function execute(
     scene: sampler.scene(),
     asked,
     warnings,
+    data,
     bytes,
     began: objects?.began ?? began,
     seconds

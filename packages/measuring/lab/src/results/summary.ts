@@ -5,6 +5,7 @@ import type { Place } from '../experiment/limits.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
 import { MAX_RUNS } from '../experiment/variants.ts'
+import type { DataSummary } from '../overlay/data-log.ts'
 import type { ObjectResults } from '../rows.ts'
 import { boundsOf, type Digest, intervalOf } from './metrics.ts'
 import type { Scene } from './replay.ts'
@@ -17,6 +18,8 @@ export interface Result extends Digest {
   readonly objects?: ObjectResults | undefined
   /** What the runner has warned of. */
   readonly warnings: readonly string[]
+  /** What the run has taken from its data files. */
+  readonly data?: readonly DataSummary[]
 }
 
 /** All runs with the same settings. */
@@ -32,6 +35,8 @@ export interface Study {
   /** A crawl has `network` too. */
   readonly on: Place
   readonly version: string
+  /** A line for each data file, which says what the runs have taken from it. */
+  readonly data?: readonly string[]
   /** Set if a measurement in a running network was interrupted: the date. `variants` has the runs until then. */
   readonly interrupted?: string
   /** What the results owe to earlier commands, and what they lack. */

@@ -325,6 +325,7 @@ function showStudy(lab: typeof Lab, study: Lab.Study, folder: string): string {
     experiment.title,
     columns(variants.length > MAX_COLUMNS ? transposed(table) : table),
     ...(expected.length > 0 ? ['', 'Expectations', columns(expected), ...new Set(known)] : []),
+    ...paragraph('Data', study.data ?? []),
     ...paragraph('Compared with a simulation', lab.notesOf(study)),
     ...ending(warnings, folder)
   ].join('\n')
@@ -352,6 +353,7 @@ function showJson(lab: typeof Lab, study: Lab.Study, folder: string): string {
     interrupted: study.interrupted,
     warnings: lab.warningsOf(study),
     notes: lab.notesOf(study),
+    data: study.data ?? [],
     variants: study.variants.map(({ name, settings, results }) => ({
       name,
       settings,

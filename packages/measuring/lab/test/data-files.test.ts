@@ -1,0 +1,91 @@
+// What a run says about its data files: one line for each, and a warning if much is missing.
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { runExperiment } from '../src/library.ts'
+import type { DataLog } from '../src/overlay/data-log.ts'
+import { readMatrix } from '../src/overlay/matrix.ts'
+import { readTrace } from '../src/overlay/trace.ts'
+
+function told(t: TestContext, readFile: (path: string, log: DataLog) => unknown) {
+  const path = join(temporaryFolder(t), 'data.csv')
+  return (rows: readonly string[]) => {
+    writeFileSync(path, rows.join('\n'))
+    const said = { line: '', warnings: '' }
+    readFile(path, {
+      warn: (text) => {
+        said.warnings += text
+      },
+      read: ({ text }) => {
+        said.line += text
+      }
+    })
+    return said
+  }
+}
+
+/** The ten pairs of five hosts. */
+const PAIRS = [...'abcde'].flatMap((from, at) => [...'abcde'].slice(0, at).map((to) => `${from},${to},40`))
+
+test('round trips: the line counts hosts and pairs, and over a tenth of unmeasured pairs is a warning', (t) => {
+  const read = told(t, readMatrix)
+  const line = (pairs: number) =>
+    `a list of pairs with 5 hosts, round trips for ${pairs} of 10 pairs, mean 40 ms`
+  assert.deepEqual(read(['# from, to, 2024', 'from,to,rtt', ...PAIRS, '# the end']), {
+    line: line(10),
+    warnings: ''
+  })
+  assert.deepEqual(read(PAIRS.slice(1)), { line: line(9), warnings: '' })
+  assert.match(read(PAIRS.slice(2)).warnings, /data\.csv has round trips for only 8 of 10 pairs/)
+  const matrix = read(['Round trips (s)', '0,1,NA', '1,0,2', 'NA,2,0'])
+  assert.equal(matrix.line, 'a matrix with 3 hosts, round trips for 2 of 3 pairs, mean 1500 ms')
+  assert.match(matrix.warnings, /only 2 of 3 pairs/)
+})
+
+test('round trips: a row with a spreadsheet error for a host is skipped with a warning, and makes no host', (t) => {
+  const read = told(t, readMatrix)
+  for (const row of ['#REF!,a,900', 'a,#REF!,900', '"#REF!",a,900', '#N/A,a,900', '#BEZUG!,a,900']) {
+    const { line, warnings } = read(['from,to,rtt', row, ...PAIRS])
+    assert.match(line, /5 hosts, .* 10 of 10 pairs, mean 40 ms, 1 row skipped$/, row)
+    assert.match(warnings, /data\.csv, rows .* skipped .*\(1, the first in line 2\)/, row)
+  }
+})
+
+test('a trace: the line counts sessions, nodes and skipped rows, and many sessions of no length are a warning', (t) => {
+  const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
+  const sessions = Array.from({ length: 9 }, (_, at) => `n${at % 3},${at},${at + 1}`)
+  const rows = ['node,start (min),end (min)', ...sessions, 'x,1,1']
+  const reading = 'a node in column 1, its start in column 2 (in minutes), its end in column 3 (in minutes)'
+  assert.deepEqual(read(rows), {
+    line: `9 sessions of 3 nodes in 9 min, 1 row skipped; read as ${reading}`,
+    warnings: ''
+  })
+  const { line, warnings } = read([...rows, 'y,2,2', '#REF!,1,2'])
+  assert.match(line, /3 rows skipped/)
+  assert.match(warnings, /2 of the 11 sessions are skipped/)
+})
+
+test('the report of both simulators has one line for each file, whatever the number of runs', async (t) => {
+  const folder = temporaryFolder(t)
+  const [trace, file] = [join(folder, 'sessions.csv'), join(folder, 'trips.csv')]
+  writeFileSync(trace, 'a,0,90\nb,0,90\nc,0,90')
+  writeFileSync(file, PAIRS.slice(2).join('\n'))
+  for (const [name, workload] of Object.entries({ overlay: { lookups: 3 }, nodes: { objects: 1 } })) {
+    const experiment = {
+      duration: '10 s',
+      seeds: 2,
+      churn: { trace },
+      latency: { model: 'matrix', file },
+      workload
+    }
+    const { warnings } = await runExperiment(experiment, { out: join(folder, name), threads: 1 })
+    assert.match(warnings.map(({ text }) => text).join(), /trips\.csv has round trips for only 8/, name)
+    const report = readFileSync(join(folder, name, 'report.html'), 'utf8')
+    assert.deepEqual(report.match(/(?<=<p>)\w+\.csv: \w+ \w+/g)?.sort(), [
+      'sessions.csv: 3 sessions',
+      'trips.csv: a list'
+    ])
+  }
+})
