@@ -35,6 +35,10 @@ export function familyOf(ip: string): Family {
   return ip.includes(':') ? 6 : 4
 }
 
+export function otherFamily(family: Family): Family {
+  return family === 4 ? 6 : 4
+}
+
 /** Writes a valid address, in 4 or 16 bytes. Returns the offset after it. */
 export function writeIp(ip: string, into: Uint8Array, at: number): number {
   if (ip.includes(':')) {
@@ -84,6 +88,11 @@ export function compactList(peers: readonly Endpoint[], family: Family): Buffer 
 export function readCompact(bytes: Uint8Array, at: number, family: Family): Endpoint {
   const end = at + COMPACT_BYTES[family] - 2
   return { ip: ipText(bytes.subarray(at, end)), port: (bytes[end]! << 8) | bytes[end + 1]! }
+}
+
+export function readCompactList(bytes: Uint8Array, family: Family): Endpoint[] {
+  const width = COMPACT_BYTES[family]
+  return Array.from({ length: bytes.length / width }, (_, at) => readCompact(bytes, at * width, family))
 }
 
 /**

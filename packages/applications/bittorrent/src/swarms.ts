@@ -69,6 +69,8 @@ export interface PeerQuery {
   readonly protocol?: TrackerClient['protocol'] | undefined
   /** Round-trip time from this gateway to the client, if it was measured. */
   readonly rttMs?: number | undefined
+  /** The client's peer id, if it has one. */
+  readonly peerId?: Uint8Array | undefined
 }
 
 export interface SwarmCounts {
@@ -103,6 +105,8 @@ export interface Swarms {
 export interface Offer {
   /** In compact form. */
   readonly peers: Buffer
+  /** Those of the other IP version, for an answer by HTTP (dual-stack.ts). */
+  readonly otherPeers?: Buffer | undefined
   readonly counts: SwarmCounts
   /** Seconds until the next announcement, if that is not what the policy says. */
   readonly interval?: number | undefined
@@ -117,6 +121,8 @@ export interface Admission {
 /** What the trackers need. */
 export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
+  /** How many of the peers that a client wants should be of the other IP version. Absent if a tracker object chooses them. */
+  placesForOther?(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): number
   /**
    * Takes the place of `announce` and `offer` if a tracker object decides who joins.
    * @param announcementOf is called when the peer is stored, with the interval that the object has chosen

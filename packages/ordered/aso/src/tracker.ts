@@ -21,9 +21,12 @@ export type TrackerPolicy<Own extends object = object> = Own &
   Pick<TrackerObject, 'probe'> & {
     /**
      * Makes `onGet` run for each client. `sample` is the most peers that it gets, from 0 to 1,000, which is the default. With `strict`, a refusal
-     * also keeps out clients of the DHT, and clients that want no peers.
+     * also keeps out clients of the DHT, and clients that want no peers. With `dualStack`, it gets up to `sample` peers of each IP version,
+     * and can offer both by HTTP.
      */
-    readonly perClient: true | { readonly sample?: number; readonly strict?: boolean }
+    readonly perClient:
+      | true
+      | { readonly sample?: number; readonly strict?: boolean; readonly dualStack?: boolean }
     /** Decides what the client is told. */
     onGet(caller: { readonly payload: TrackerRequest }): TrackerAnswer
   } & ThisType<Own>
@@ -40,7 +43,7 @@ export interface TrackerRequest {
   readonly infoHash: string
   /** The client that asks. */
   readonly client: TrackerClient
-  /** Up to 1,000 other peers, or the declared sample, of the client's IP version, in random order. */
+  /** Up to 1,000 other peers, or the declared sample, of the client's IP version, in random order. With `dualStack`, as many of the other version too. */
   readonly peers: TrackerPeer[]
 }
 
@@ -62,6 +65,6 @@ export interface TrackerPeer {
   readonly seed: boolean
   /** Its round-trip time to this gateway in milliseconds, if that is known. */
   readonly rttMs?: number
-  /** How many leading bits its address shares with the client's: 24 or more in the same /24. */
+  /** How many leading bits its address shares with the client's: 24 or more in the same /24, and 0 if its IP version is another. */
   readonly sharedBits: number
 }

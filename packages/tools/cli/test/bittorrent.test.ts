@@ -140,6 +140,8 @@ test('tracker: lists, settings and keys by command, which only an operator may c
     "export default { perClient: true, onGet: (): object => [{ ip: '65.66.67.68', port: 0x4546 }] }"
   )
   assert.match(await tracker('deploy', object), /^deployed tracker object \w{12}$/)
+  assert.match(await tracker('set', '--vary-interval', 'on'), /vary-interval +on/)
+  assert.match(await tracker('set', '--vary-interval', 'off'), /vary-interval +off/)
   await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
   const key = await tracker('add-key', '--ttl', '30d')
   for (const uploaded of [0, 1234])

@@ -3,15 +3,17 @@
 import type { TrackerClient } from '@halley/aso'
 import { defined, type LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
-import { type Endpoint, showEndpoint } from '../addresses.ts'
+import { type Endpoint, otherFamily, showEndpoint } from '../addresses.ts'
 import type { Offer, PeerQuery, SwarmPeer, Swarms } from '../swarms.ts'
 
 /** The peers for a client, at most `client.wanted`. A list may come with the seconds until the client's next announcement. */
 export type Choice = SwarmPeer[] & Pick<Offer, 'interval'>
 
 export interface Chooser extends Pick<Swarms, 'timing'> {
-  /** The most candidates for one client. Default: CANDIDATES. */
+  /** The most candidates of one IP version. Default: CANDIDATES. */
   readonly sample?: number | undefined
+  /** Whether the candidates include those of the other IP version. Default: false. */
+  readonly dualStack?: boolean
   choose(infoHash: Uint8Array, client: TrackerClient, candidates: SwarmPeer[]): Choice | Promise<Choice>
 }
 
@@ -24,7 +26,7 @@ type ChosenSwarms = Omit<Swarms, 'peers'> & {
 
 /** @param times keeps the peers' round-trip times, for a store that does not */
 export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<string, number>): ChosenSwarms {
-  const { timing, sample } = chooser
+  const { timing, sample, dualStack } = chooser
   const timed = (peer: SwarmPeer): SwarmPeer => {
     const rttMs = times?.peek(showEndpoint(peer))
     return rttMs === undefined ? peer : { ...peer, rttMs }
@@ -41,14 +43,22 @@ export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<str
     sample: store.sample.bind(store),
     peers(infoHash, requester, want) {
       if (want.max === 0) return []
-      const choose = (all: readonly SwarmPeer[]) => {
-        const candidates = candidatesOf(requester, all, sample).map(timed)
-        return chooser.choose(infoHash, clientOf(requester, want, all), candidates)
+      const choose = (own: readonly SwarmPeer[], other: readonly SwarmPeer[] = []) => {
+        const candidates = [own, other].flatMap((peers) => candidatesOf(requester, peers, sample)).map(timed)
+        return chooser.choose(infoHash, clientOf(requester, want, own), candidates)
       }
       const found = drawFrom(store, infoHash, requester, want, sample)
+      if (dualStack) {
+        const drawOther = async () => drawFrom(store, infoHash, requester, ofOtherFamily(want), sample)
+        return Promise.all([found, drawOther()]).then((both) => choose(...both))
+      }
       return found instanceof Promise ? found.then(choose) : choose(found)
     }
   }
+}
+
+export function ofOtherFamily(want: PeerQuery): PeerQuery {
+  return { ...want, family: otherFamily(want.family) }
 }
 
 /** The peers from which a client's candidates are taken. */

@@ -17,20 +17,32 @@ const REASON_LENGTH = 200
 export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]): TrackerPeer[] {
   const own = ipBytes(client.ip)
   const other = new Uint8Array(own.length)
+  const sharedBitsOf = (ip: string) => {
+    if (familyOf(ip) !== familyOf(client.ip)) return 0
+    writeIp(ip, other, 0)
+    return sharedPrefixBits(own, other)
+  }
   const peers: TrackerPeer[] = []
   for (const { ip, port, seed, rttMs } of candidates) {
     const at = Math.floor(Math.random() * (peers.length + 1))
-    writeIp(ip, other, 0)
-    const sharedBits = sharedPrefixBits(own, other)
+    const sharedBits = sharedBitsOf(ip)
     peers.push(peers[at]!)
     peers[at] = rttMs === undefined ? { ip, port, seed, sharedBits } : { ip, port, seed, sharedBits, rttMs }
   }
   return peers
 }
 
-/** @returns the choice, or the refusal that the client gets @throws BittorrentError SWARM_REFUSED */
-export function readReply(reply: Value | undefined, client: TrackerClient): Choice | BittorrentError {
-  if (Array.isArray(reply)) return offeredIn(reply, client)
+/**
+ * @param takesBoth whether the client is also sent peers of the other IP version
+ * @returns the choice, or the refusal that the client gets
+ * @throws BittorrentError SWARM_REFUSED
+ */
+export function readReply(
+  reply: Value | undefined,
+  client: TrackerClient,
+  takesBoth = false
+): Choice | BittorrentError {
+  if (Array.isArray(reply)) return offeredIn(reply, client, takesBoth)
   const { peers, refuse, interval } = (isPlainObject(reply) ? reply : {}) as Record<string, Value | undefined>
   const { least, most } = INTERVAL_SECONDS
   if (interval !== undefined && !(typeof interval === 'number' && interval >= least && interval <= most))
@@ -39,12 +51,12 @@ export function readReply(reply: Value | undefined, client: TrackerClient): Choi
   if (typeof refuse === 'string' && refuse !== '')
     return refused([...refuse].slice(0, REASON_LENGTH).join(''), seconds)
   if (refuse === undefined && Array.isArray(peers))
-    return Object.assign(offeredIn(peers, client), { interval: seconds })
+    return Object.assign(offeredIn(peers, client, takesBoth), { interval: seconds })
   throw mistake("onGet has to return an array of peers, { peers, interval } or { refuse: 'a reason' }")
 }
 
-/** The object may name peers that have never announced themselves. Those of the other IP version are skipped. */
-function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] {
+/** The object may name peers that have never announced themselves. */
+function offeredIn(items: readonly Value[], client: TrackerClient, takesBoth: boolean): SwarmPeer[] {
   const offered = new Map<string, SwarmPeer>()
   for (const [at, item] of items.entries()) {
     if (offered.size === client.wanted) break
@@ -54,7 +66,7 @@ function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] 
         `item ${at} of what onGet returned is not a peer, such as { ip: '192.0.2.1', port: 6881 }`
       )
     const peer = { ip: canonicalIp(ip), port, seed: seed === true }
-    if (familyOf(peer.ip) === familyOf(client.ip)) offered.set(showEndpoint(peer), peer)
+    if (takesBoth || familyOf(peer.ip) === familyOf(client.ip)) offered.set(showEndpoint(peer), peer)
   }
   return [...offered.values()]
 }

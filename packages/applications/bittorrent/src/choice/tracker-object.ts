@@ -34,6 +34,8 @@ export type TrackerCode = {
   readonly sample?: number
   /** Whether its refusal also keeps out clients of the DHT, and clients that want no peers. Gateways before 0.8.0 ignore it. */
   readonly strict?: boolean
+  /** Whether it sees and offers the peers of both IP versions. Gateways before 0.9.0 ignore it. */
+  readonly dualStack?: boolean
 }
 
 /** Enough to sort the candidates many times, and about 50 ms for an endless loop. */
@@ -101,12 +103,14 @@ function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<T
   const {
     sample = CANDIDATES,
     strict,
+    dualStack,
     ...unknown
-  } = (options ?? {}) as Pick<TrackerCode, 'sample' | 'strict'>
+  } = (options ?? {}) as Pick<TrackerCode, 'sample' | 'strict' | 'dualStack'>
   if (!Number.isInteger(sample) || sample < 0 || sample > CANDIDATES || Object.keys(unknown).length > 0)
     throw mistake(`perClient has to be true, or { sample: N } with N from 0 to ${CANDIDATES}`)
-  if (strict !== undefined && typeof strict !== 'boolean')
-    throw mistake('perClient.strict has to be true or false')
+  for (const [name, value] of Object.entries({ strict, dualStack }))
+    if (value !== undefined && typeof value !== 'boolean')
+      throw mistake(`perClient.${name} has to be true or false`)
   const perClient = state.perClient === true || options !== undefined
   if (isStrict && !perClient && !hasOnUpdate)
     throw mistake('it needs "perClient: true" to choose peers, or an onUpdate to keep them')
@@ -115,7 +119,7 @@ function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<T
     perClient,
     keepsPeers,
     probe: state.probe === true,
-    ...defined({ sample: options && sample, strict })
+    ...defined({ sample: options && sample, strict, dualStack })
   }
 }
 
@@ -139,6 +143,7 @@ export class ObjectChooser implements Chooser {
   readonly timing: Chooser['timing']
   readonly sample: number | undefined
   readonly strict: boolean
+  readonly dualStack: boolean
   readonly #code: string
   readonly #options: RunnerOptions
   readonly #turns: Turns
@@ -151,12 +156,13 @@ export class ObjectChooser implements Chooser {
   #isClosed = false
 
   constructor(
-    { code, probe, sample, strict = false }: Pick<TrackerCode, 'code' | 'probe' | 'sample' | 'strict'>,
+    { code, probe, sample, strict = false, dualStack = false }: Omit<TrackerCode, 'perClient' | 'keepsPeers'>,
     options: RunnerOptions
   ) {
     this.timing = probe ? 'probe' : 'cheap'
     this.sample = sample
     this.strict = strict
+    this.dualStack = dualStack
     this.#code = code
     this.#turns = new Turns(options.load)
     this.#options = options
@@ -236,7 +242,7 @@ export class ObjectChooser implements Chooser {
       throw mistake(`an object without onUpdate cannot use comet.${action.type}`)
     })
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
-    const answer = readReply(outcome.reply, client)
+    const answer = readReply(outcome.reply, client, this.dualStack && client.protocol === 'http')
     // A client that wants no peers is offered none, so it must not use up the object's turns or quotas.
     if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)

@@ -1,11 +1,27 @@
 // The trackers' table of swarms, with a chooser in front of it. Near peers are chosen once the client is stored. A tracker object may refuse the
 // client, so it is asked first.
-import { compactList, type Endpoint, holderOf, showEndpoint } from '../addresses.ts'
+import {
+  compactList,
+  type Endpoint,
+  type Family,
+  familyOf,
+  holderOf,
+  otherFamily,
+  showEndpoint
+} from '../addresses.ts'
+import { clientName } from '../dual-stack.ts'
 import { BittorrentError, isRefusal, tolerateOutage } from '../errors.ts'
 import type { Load } from '../load/backlog.ts'
-import { type Announcement, type Offer, type PeerQuery, swarmName, type TrackerSwarms } from '../swarms.ts'
+import {
+  type Announcement,
+  type Offer,
+  type PeerQuery,
+  type SwarmPeer,
+  swarmName,
+  type TrackerSwarms
+} from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
-import { type Choice, candidatesOf, chosenSwarms, clientOf, drawFrom } from './chooser.ts'
+import { type Choice, candidatesOf, chosenSwarms, clientOf, drawFrom, ofOtherFamily } from './chooser.ts'
 import { NEAR_PEERS } from './near-peers.ts'
 import type { ObjectChooser, Verdict } from './tracker-object.ts'
 import { Turns } from './turns.ts'
@@ -16,6 +32,7 @@ export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
   return {
     ...withoutPeers(table),
     timing,
+    placesForOther: table.placesForOther.bind(table),
     async offer(infoHash, requester, want) {
       // The choice is wrapped, so that a far client's delay does not hold up the queue.
       const choose = async () => ({ choice: peers(infoHash, requester, want) })
@@ -33,8 +50,7 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
     timing: object.timing,
     async admit(infoHash, peer, want, announcementOf) {
       const name = swarmName(infoHash, want.family) + showEndpoint(peer)
-      const draw = () =>
-        candidatesOf(peer, drawFrom(table, infoHash, peer, want, object.sample), object.sample)
+      const draw = () => candidatesFor(object, table, infoHash, peer, want)
       const apply = (verdict: Verdict) => {
         // A client for which the object has failed stays, or a mistake would empty all swarms.
         const interval = verdict instanceof BittorrentError ? undefined : verdict.interval
@@ -59,6 +75,24 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
       return { offer: offerOf(table, infoHash, verdict, want), outage }
     }
   }
+}
+
+/** A client that has announced itself by both IP versions is one candidate, so that the object can count clients. */
+function candidatesFor(
+  { sample, dualStack }: ObjectChooser,
+  table: SwarmTable,
+  infoHash: Uint8Array,
+  client: Endpoint,
+  want: PeerQuery
+): SwarmPeer[] {
+  const draw = (query: PeerQuery) =>
+    candidatesOf(client, drawFrom(table, infoHash, client, query, sample), sample)
+  const own = draw(want)
+  if (!dualStack) return own
+  const nameOf = (peer: Endpoint, peerId = table.peerIdOf(infoHash, peer)) =>
+    peerId === undefined ? showEndpoint(peer) : clientName(peerId, peer.port)
+  const known = new Set([nameOf(client, want.peerId), ...own.map((peer) => nameOf(peer))])
+  return [...own, ...draw(ofOtherFamily(want)).filter((peer) => !known.has(nameOf(peer)))]
 }
 
 const LEAVES: Announcement = { event: 'stopped' }
@@ -89,8 +123,14 @@ function withoutPeers(table: SwarmTable): TrackerSwarms {
 }
 
 function offerOf({ index }: SwarmTable, infoHash: Uint8Array, choice: Choice, { family }: PeerQuery): Offer {
+  const listOf = (wanted: Family) =>
+    compactList(
+      choice.filter(({ ip }) => familyOf(ip) === wanted),
+      wanted
+    )
   return {
-    peers: compactList(choice, family),
+    peers: listOf(family),
+    otherPeers: listOf(otherFamily(family)),
     counts: index.countsOf(index.find(infoHash)),
     interval: choice.interval
   }

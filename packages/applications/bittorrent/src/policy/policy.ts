@@ -189,8 +189,13 @@ export class Policy implements Rules {
       return [name, typeof value === typeof unset ? value : unset]
     })
     const settings = Object.fromEntries(entries) as Settings
+    const varyInterval = this.#map.get('varyInterval') === true
     // Two operators may have turned both on at the same time.
-    return { ...settings, joinDht: settings.joinDht && !settings.private }
+    return {
+      ...settings,
+      joinDht: settings.joinDht && !settings.private,
+      ...(varyInterval && { varyInterval })
+    }
   }
 
   #takeSecret(): void {

@@ -11,6 +11,8 @@ export interface Settings {
   readonly joinDht: boolean
   /** A scrape without an info-hash lists all swarms. */
   readonly fullScrape: boolean
+  /** Each interval is up to a tenth shorter or longer, at random. Absent while it is off. */
+  readonly varyInterval?: boolean
 }
 
 export const DEFAULT_SETTINGS: Settings = {

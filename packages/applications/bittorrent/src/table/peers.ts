@@ -22,13 +22,14 @@
 // A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its head is the peer to offer next:
 //
 //   head ──▶ A ⇄ B ⇄ C ⇄ (A)       after `take` has offered two peers:       head ──▶ C ⇄ A ⇄ B ⇄ (C)
+import type { Family } from '../addresses.ts'
 import { copy, Rows } from '../ledger/rows.ts'
 import { localWordOf, Table } from '../ledger/table.ts'
 import { KEY_BYTES } from '../policy/keys.ts'
 import { HASH_BYTES, type SwarmCounts } from '../swarms.ts'
 import type { Sessions } from './sessions.ts'
 
-/** How a peer is reached. Peers are only offered others of their kind. */
+/** How a peer is reached. Each kind has its own lists. */
 export const KINDS = { 4: 0, 6: 1, browser: 2 } as const
 /** Added to the kind of an address, this gives the kind of its spares. */
 export const SPARE = 3
@@ -92,6 +93,12 @@ export class SwarmIndex extends Rows {
 
   peersOf(swarm: number): number {
     return this.words[(swarm >> 2) + SEEDS]! + this.words[(swarm >> 2) + LEECHERS]!
+  }
+
+  peersOfFamily(swarm: number, family: Family): number {
+    const lengthOf = (kind: number) =>
+      this.words[this.listOf(swarm, kind, true) + 1]! + this.words[this.listOf(swarm, kind, false) + 1]!
+    return lengthOf(KINDS[family]) + lengthOf(KINDS[family] + SPARE)
   }
 
   isPublic(swarm: number): boolean {

@@ -11,9 +11,11 @@ import {
   type Endpoint,
   type Family,
   familyOf,
+  otherFamily,
   readCompact,
   writeCompact
 } from '../addresses.ts'
+import { placesForOther } from '../dual-stack.ts'
 import { BittorrentError, tolerateOutage } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
@@ -138,7 +140,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
 
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer {
     const swarm = this.index.find(infoHash)
-    const rows = this.#pick(swarm, infoHash, requester, want)
+    const rows = this.#pick(swarm, KINDS[want.family], this.#find(infoHash, requester), want)
     const width = COMPACT_BYTES[want.family]
     const peers = Buffer.allocUnsafe(rows.length * width)
     const { bytes } = this.#peers
@@ -146,10 +148,19 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return { peers, counts: this.index.countsOf(swarm) }
   }
 
+  placesForOther(infoHash: Uint8Array, requester: Endpoint, { max, family }: PeerQuery): number {
+    const swarm = this.index.find(infoHash)
+    const other = this.index.peersOfFamily(swarm, otherFamily(family))
+    if (other === 0) return 0
+    const own = this.index.peersOfFamily(swarm, family) - Number(this.has(infoHash, requester))
+    return placesForOther(max, family, { own, other })
+  }
+
   /** The peer ids of other browsers, and the counts of the swarm. */
   browsers(infoHash: Uint8Array, browser: Uint8Array, want: Omit<PeerQuery, 'family'>) {
     const swarm = this.index.find(infoHash)
-    const ids = this.#pick(swarm, infoHash, { browser }, want).map((row) => this.#idOf(row))
+    const self = this.#find(infoHash, { browser })
+    const ids = this.#pick(swarm, KINDS.browser, self, want).map((row) => this.#idOf(row))
     return { ids, counts: this.index.countsOf(swarm) }
   }
 
@@ -162,7 +173,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
 
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): SwarmPeer[] {
     const { bytes } = this.#peers
-    return this.#pick(this.index.find(infoHash), infoHash, requester, want).map((row) => {
+    const self = this.#find(infoHash, requester)
+    return this.#pick(this.index.find(infoHash), KINDS[want.family], self, want).map((row) => {
       const { ip, port } = readCompact(bytes, row + PEER.address, want.family)
       const seed = (bytes[row + PEER.flags]! & FLAGS.SEED) !== 0
       const rttMs = this.#times.of(bytes, row)
@@ -352,12 +364,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#ledger.write(table)
   }
 
-  /** The rows of the peers to offer. */
-  #pick(swarm: number, infoHash: Uint8Array, requester: Member, want: Omit<PeerQuery, 'family'>): number[] {
+  /** The rows of the peers to offer. @param self the row of the client */
+  #pick(swarm: number, kind: number, self: number, want: Omit<PeerQuery, 'family'>): number[] {
     const rows: number[] = []
     if (swarm === 0) return rows
-    const self = this.#find(infoHash, requester)
-    const kind = kindOf(requester)
     this.#fill(rows, swarm, kind, self, want)
     if (kind === KINDS.browser) return rows
     const listed = rows.length

@@ -6,7 +6,7 @@
 
 import { Shares } from '@halley/membership'
 import { LruMap } from '@halley/model'
-import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
+import { type Endpoint, familyOf, holderOf, isLocal, isUnicast, otherFamily } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isOutage, isRefusal, refused, tolerateOutage } from '../errors.ts'
 import { OVERLOADED } from '../load/backlog.ts'
@@ -24,6 +24,7 @@ import type {
 import { SwarmTable } from '../table/swarm-table.ts'
 import type { Traffic } from '../table/traffic.ts'
 import {
+  INTERVAL_VARIATION,
   MAX_IN_FLIGHT,
   MAX_KEYED_ADDRESSES,
   MAX_PEERS,
@@ -143,7 +144,10 @@ export class TrackerCore {
   #despiteOutage(offer: Offer, asked: AnnounceRequest, outage: unknown): Offer {
     if (offer.peers.length === 0 || asked.event === 'completed') throw outage
     this.counts.add('trackerFailures')
-    return { ...offer, interval: Math.min(offer.interval ?? this.rules.settings.interval, MIN_SECONDS) }
+    return {
+      ...offer,
+      interval: this.vary(Math.min(offer.interval ?? this.rules.settings.interval, MIN_SECONDS))
+    }
   }
 
   /** Admits an announcement from this address, as `enter` does. */
@@ -192,7 +196,26 @@ export class TrackerCore {
   }
 
   #offer(peer: Endpoint, asked: AnnounceRequest): Offer | Promise<Offer> {
-    return this.swarms.offer(asked.infoHash, peer, queryOf(peer, asked))
+    const { swarms } = this
+    const { infoHash, protocol } = asked
+    const want = queryOf(peer, asked)
+    const places = protocol === 'http' ? (swarms.placesForOther?.(infoHash, peer, want) ?? 0) : 0
+    if (places === 0) return swarms.offer(infoHash, peer, want)
+    return Promise.all([
+      swarms.offer(infoHash, peer, { ...want, max: want.max - places }),
+      swarms.offer(infoHash, peer, { ...want, max: places, family: otherFamily(want.family) })
+    ]).then(([own, other]) => ({ ...own, otherPeers: other.peers }))
+  }
+
+  /** Seconds until the client's next announcement. The interval of a tracker object is passed on as it is. */
+  intervalOf(offer: Offer): number {
+    return offer.interval ?? this.vary(this.rules.settings.interval)
+  }
+
+  /** Varies an interval at random, if the policy says so. Clients that have started together then drift apart. */
+  vary(seconds: number): number {
+    if (!this.rules.settings.varyInterval) return seconds
+    return Math.round(seconds * (1 + INTERVAL_VARIATION * (2 * Math.random() - 1)))
   }
 
   /** @throws BittorrentError TRACKER_REFUSED */
@@ -310,15 +333,18 @@ export class TrackerCore {
   /** Seconds after which a client that got this error should return. */
   retrySecondsOf(error: unknown): number {
     const { interval } = this.rules.settings
-    if (isTransient(error)) return Math.min(interval, MIN_SECONDS)
-    if (!isRefusal(error)) return Math.min(interval, RETRY_SECONDS.fault)
-    return (error.details.interval as number | undefined) ?? Math.min(interval, RETRY_SECONDS.policy)
+    if (isTransient(error)) return this.vary(Math.min(interval, MIN_SECONDS))
+    if (!isRefusal(error)) return this.vary(Math.min(interval, RETRY_SECONDS.fault))
+    return (
+      (error.details.interval as number | undefined) ?? this.vary(Math.min(interval, RETRY_SECONDS.policy))
+    )
   }
 }
 
-function queryOf({ ip }: Endpoint, { event, isSeed, protocol, rttMs, max = -1 }: AnnounceRequest): PeerQuery {
+function queryOf({ ip }: Endpoint, asked: AnnounceRequest): PeerQuery {
+  const { event, isSeed, protocol, rttMs, peerId, max = -1 } = asked
   const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
-  return { max: wanted, family: familyOf(ip), seedsFirst: !isSeed, protocol, rttMs }
+  return { max: wanted, family: familyOf(ip), seedsFirst: !isSeed, protocol, rttMs, peerId }
 }
 
 /** The counts of a scrape by info-hash, as the HTTP and WebSocket trackers send them (BEP 48). */

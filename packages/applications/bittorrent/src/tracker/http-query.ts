@@ -8,6 +8,7 @@ import type { AnnounceRequest } from './core.ts'
 import { MAX_SCRAPES } from './limits.ts'
 
 export interface HttpAnnouncement extends AnnounceRequest {
+  readonly peerId: Uint8Array
   readonly port: number
   /** Whether the client wants peers in compact form (BEP 23). */
   readonly compact: boolean

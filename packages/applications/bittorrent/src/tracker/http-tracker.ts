@@ -1,8 +1,17 @@
 // The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in bencode. Errors are answered with status 200
 // and a failure reason, as BEP 3 requires. It hands WebSockets to web-tracker.ts.
 import type { Server, ServerResponse } from 'node:http'
-import { COMPACT_BYTES, familyOf, ipBytes, readCompact } from '../addresses.ts'
+import {
+  compactList,
+  type Endpoint,
+  type Family,
+  familyOf,
+  ipBytes,
+  otherFamily,
+  readCompactList
+} from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
+import { clientName } from '../dual-stack.ts'
 import { refused } from '../errors.ts'
 import { createHttpServer, releaseConnection } from '../http.ts'
 import type { GatewayLoad } from '../load/gateway-load.ts'
@@ -24,6 +33,7 @@ export interface HttpOptions {
   readonly web?: WebTracker | undefined
 }
 
+const NONE = Buffer.alloc(0)
 const USAGE = encode({ 'failure reason': 'GET /announce and /scrape' })
 
 /** Creates the server, which does not listen yet. */
@@ -89,18 +99,31 @@ async function announce(core: TrackerCore, ip: string, { query, passkey }: Track
     { ip, port: announcement.port },
     { ...announcement, passkey, protocol: 'http' }
   )
-  const { peers, counts, interval = core.rules.settings.interval } = offer
-  // The peers are all of the family that the client used for its request.
-  const compact = familyOf(ip) === 4 ? { peers } : { peers: Buffer.alloc(0), peers6: peers }
+  const { counts, otherPeers = NONE } = offer
+  const family = familyOf(ip)
+  const others = withoutClient(core, otherPeers, otherFamily(family), announcement)
+  const lists = family === 4 ? { 4: offer.peers, 6: others } : { 4: others, 6: offer.peers }
+  const compact = { peers: lists[4], ...((family === 6 || lists[6].length > 0) && { peers6: lists[6] }) }
   return {
-    ...intervals(interval),
+    ...intervals(core, core.intervalOf(offer)),
     complete: counts.seeds,
     incomplete: counts.leechers,
     downloaded: counts.completed,
     // BEP 24.
     'external ip': ipBytes(ip),
-    ...(peerList(core, ip, peers, announcement) ?? compact)
+    ...(peerList(core, lists, announcement) ?? compact)
   }
+}
+
+/** Leaves the client's own address out of the peers of its other IP version. */
+function withoutClient(core: TrackerCore, peers: Buffer, family: Family, client: HttpAnnouncement): Buffer {
+  if (peers.length === 0) return peers
+  const name = clientName(client.peerId, client.port)
+  const isOther = (peer: Endpoint) => {
+    const peerId = core.swarms.peerIdOf(client.infoHash, peer)
+    return peerId === undefined || clientName(peerId, peer.port) !== name
+  }
+  return compactList(readCompactList(peers, family).filter(isOther), family)
 }
 
 /**
@@ -109,16 +132,14 @@ async function announce(core: TrackerCore, ip: string, { query, passkey }: Track
  */
 function peerList(
   core: TrackerCore,
-  ip: string,
-  bytes: Buffer,
+  lists: Record<Family, Buffer>,
   { infoHash, compact, ids }: HttpAnnouncement
 ): { peers: Encodable } | undefined {
   if (compact) return undefined
-  const width = COMPACT_BYTES[familyOf(ip)]
-  const peers = Array.from({ length: bytes.length / width }, (_, at) => {
-    const peer = readCompact(bytes, at * width, familyOf(ip))
-    return { ...peer, 'peer id': ids ? core.swarms.peerIdOf(infoHash, peer) : undefined }
-  })
+  const peers = [...readCompactList(lists[4], 4), ...readCompactList(lists[6], 6)].map((peer) => ({
+    ...peer,
+    'peer id': ids ? core.swarms.peerIdOf(infoHash, peer) : undefined
+  }))
   return ids && peers.some((peer) => peer['peer id'] === undefined) ? undefined : { peers }
 }
 
@@ -126,13 +147,14 @@ function peerList(
 function failureOf(core: TrackerCore, error: unknown): Encodable {
   return {
     'failure reason': core.reasonOf(error),
-    ...intervals(core.retrySecondsOf(error)),
+    ...intervals(core, core.retrySecondsOf(error)),
     ...(isTransient(error) && { 'retry in': '1' })
   }
 }
 
-function intervals(interval: number) {
-  return { interval, 'min interval': Math.min(interval, MIN_SECONDS) }
+/** aria2 returns after `min interval`, so that varies too. */
+function intervals(core: TrackerCore, interval: number) {
+  return { interval, 'min interval': Math.min(interval, core.vary(MIN_SECONDS)) }
 }
 
 function respond(response: ServerResponse, status: number, body: Buffer): void {

@@ -3,6 +3,8 @@
 
 /** The intervals between announcements that an operator may choose. */
 export const INTERVAL_SECONDS = { least: 1, most: 86_400 } as const
+/** With `varyInterval`, the fraction by which an interval may be shorter or longer. */
+export const INTERVAL_VARIATION = 0.1
 /** A peer expires after one and a half intervals, but not sooner than this: libtorrent waits five minutes, whatever it is told. */
 export const MIN_LIFETIME_MS = 450_000
 /** Shortest time between two announcements that clients are asked to keep, in seconds. */
@@ -12,10 +14,13 @@ export const RETRY_SECONDS = { fault: 300, policy: 1_800 } as const
 
 /** Peers in an answer if the client does not ask for a number (BEP 3). */
 export const PEERS_DEFAULT = 50
-/** Maximum number of peers in an answer, which is what libtorrent asks for. */
+/** Maximum number of peers in an answer, which is what libtorrent asks for. By UDP with IPv4, the packet then has 1,248 bytes with its headers. */
 export const MAX_PEERS = 200
-/** Maximum number of peers by UDP with IPv6: as many as fit into a packet after 20 bytes of header (BEP 15). */
-export const MAX_UDP_PEERS_6 = 78
+/**
+ * Maximum number of peers by UDP with IPv6, whose routers drop a packet that is too large. Every path carries 1,280 bytes (RFC 8200). The
+ * headers of IPv6, UDP and BEP 15 take 40, 8 and 20 of them, and a peer takes 18.
+ */
+export const MAX_UDP_PEERS_6 = 67
 /** A larger total of a client's bytes is a counter that has overflowed: a petabyte. */
 export const MAX_REPORTED_BYTES = 2 ** 50
 

@@ -180,11 +180,12 @@ export class UdpTracker {
     this.#core.counts.full('announcements by UDP', 'the oldest ones are dropped')
   }
 
-  #announced(request: Buffer, { peers, counts, interval }: Offer): Buffer {
+  #announced(request: Buffer, offer: Offer): Buffer {
+    const { peers, counts } = offer
     const packet = Buffer.allocUnsafe(20 + peers.length)
     packet.writeUInt32BE(ANNOUNCE)
     packet.writeInt32BE(transactionOf(request), 4)
-    packet.writeUInt32BE(interval ?? this.#core.rules.settings.interval, 8)
+    packet.writeUInt32BE(this.#core.intervalOf(offer), 8)
     packet.writeUInt32BE(capped(counts.leechers), 12)
     packet.writeUInt32BE(capped(counts.seeds), 16)
     packet.set(peers, 20)

@@ -192,7 +192,7 @@ export class WebTracker {
     // The rule is that of `TrackerCore.offerInOutage`.
     if (outage !== undefined && (ids.length === 0 || event === 'completed')) throw outage
     this.#core.counts.add(outage === undefined ? 'trackerAnnouncements' : 'trackerFailures')
-    const interval = Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds)
+    const interval = this.#core.vary(Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds))
     const answer = { interval, complete: counts.seeds, incomplete: counts.leechers }
     this.#reply(connection, { action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
     await Promise.all(ids.map((to, at) => this.#signal(request, to, 'offer', offers[at] as Signal)))

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { compactOf } from '../../src/addresses.ts'
 import { decode } from '../../src/bencode.ts'
-import { ANSWER_BYTES } from '../../src/mainline/limits.ts'
+import { ANSWER_BYTES, TRANSACTION_BYTES } from '../../src/mainline/limits.ts'
 import { encodeInFull, NODE_BYTES, peersThatFit } from '../../src/mainline/reply.ts'
 import { plain } from './wired.ts'
 
@@ -53,6 +53,13 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', () =
     ),
     { seed: 5, numRuns: 1_000 }
   )
+})
+
+test('the largest answer, which has an item, fits the 1,280 bytes that every path of IPv6 carries', () => {
+  const item = { v: Buffer.from(`996:${'v'.repeat(996)}`), k: bytes(32), sig: bytes(64) }
+  const reply = { id: bytes(20), token: bytes(4), nodes6: bytes(8 * NODE_BYTES[6]), item, seq: -(2n ** 63n) }
+  const { length } = encodeInFull(bytes(TRANSACTION_BYTES), reply, bytes(18), 6)
+  assert.ok(40 + 8 + length <= 1_280, `${length} bytes`)
 })
 
 test('an item of the largest size is sent without nodes and peers', () => {

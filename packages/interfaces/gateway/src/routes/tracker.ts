@@ -49,7 +49,9 @@ const SETTINGS = {
   private: '`true`: clients need a key',
   allowedOnly: '`true`: only the torrents of the allow list are served',
   joinDht: '`true`: the DHT serves the trackers’ swarms. Not with `private`',
-  fullScrape: '`true`: a scrape without an info-hash lists all swarms'
+  fullScrape: '`true`: a scrape without an info-hash lists all swarms',
+  varyInterval:
+    '`true`: each interval is up to a tenth shorter or longer, at random. A response omits it while it is off'
 }
 const LIST = { list: '`allow` or `deny`' }
 const LINES = 'a list of info-hashes or magnet links, or a text with one in each line'

@@ -98,6 +98,11 @@ function addSet(parent: Command, terminal: Terminal): Command {
       'tell clients to announce at this interval, which is 30m in a new network',
       durationArgument
     )
+    .option(
+      '--vary-interval <on|off>',
+      'make each interval up to a tenth shorter or longer, so that bursts of announcements spread out',
+      switchArgument
+    )
     .option('--private <on|off>', 'require every client to present a passkey', switchArgument)
     .option('--allowed-only <on|off>', 'serve only the torrents on the allow list', switchArgument)
     .option('--join-dht <on|off>', 'share swarms between the DHT and the trackers', switchArgument)
@@ -108,8 +113,8 @@ function addSet(parent: Command, terminal: Terminal): Command {
     )
     .examples('halley tracker set --interval 15m', 'halley tracker set --private on --allowed-only on')
     .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
-      const { interval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
-      const body = { interval, private: isPrivate, allowedOnly, joinDht, fullScrape }
+      const { interval, varyInterval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
+      const body = { interval, varyInterval, private: isPrivate, allowedOnly, joinDht, fullScrape }
       if (Object.values(body).every((value) => value === undefined))
         command.error('name a setting, such as --interval 15m')
       const settings = await request<Settings>(options, { method: 'POST', path: '/settings', body })
@@ -353,7 +358,8 @@ function settingRows(settings: Settings): [string, string][] {
     ['private', show(settings.private)],
     ['allowed-only', show(settings.allowedOnly)],
     ['join-dht', show(settings.joinDht)],
-    ['full-scrape', show(settings.fullScrape)]
+    ['full-scrape', show(settings.fullScrape)],
+    ['vary-interval', show(settings.varyInterval === true)]
   ]
 }
 

@@ -37,7 +37,7 @@ export function Tracker({ access }: { readonly access: Access }) {
               facts={{
                 Clients: settings.private ? `only with a key (${grouped(value.keys)} valid)` : 'anybody',
                 Torrents: `${settings.allowedOnly ? `${grouped(value.allowed)} allowed` : 'all'}, ${grouped(value.denied)} denied`,
-                Interval: `${grouped(settings.interval)} s`,
+                Interval: `${grouped(settings.interval)} s${settings.varyInterval ? ' ± 10 %' : ''}`,
                 DHT: settings.joinDht ? 'serves the same swarms' : 'has its own swarms',
                 'Full scrape': settings.fullScrape ? 'on' : 'off'
               }}
