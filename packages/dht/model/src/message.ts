@@ -117,8 +117,8 @@ type MessageContent =
       readonly regions: readonly Region[]
       readonly sums: Uint8Array
     }
-  /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. */
-  | { readonly type: 'sums'; readonly parts: readonly Uint8Array[] }
+  /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. `fetches`: the node lacks many copies, and will fetch them itself. */
+  | { readonly type: 'sums'; readonly parts: readonly Uint8Array[]; readonly fetches?: true }
   /** Asks for the keys in these regions, in the order of their positions, starting after the key `after`. Answered by `listing`. */
   | { readonly type: 'list'; readonly n: number; readonly regions: readonly Region[]; readonly after?: Key }
   /** The keys, and for each the digest of its record, which has 8 bytes. `more`: further keys follow the last one. */
@@ -127,6 +127,8 @@ type MessageContent =
       readonly keys: readonly Key[]
       readonly digests: Uint8Array
       readonly more: boolean
+      /** The bytes of each copy. */
+      readonly sizes?: readonly number[]
     }
   /**
    * Asks a node that is not a home of the object to keep a copy for `forMs`. The copy has about `bytes` bytes, and follows in a `write` if

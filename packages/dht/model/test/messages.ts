@@ -347,6 +347,18 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a comparison',
     { type: 'compare', id: 22, n: 3, regions: [1, 0b1_0110], sums: new Uint8Array(24).fill(9) }
   ],
+  ['sums of a node that fetches', { type: 'sums', id: 22, parts: [new Uint8Array(12)], fetches: true }],
+  [
+    'listing with sizes',
+    {
+      type: 'listing',
+      id: 24,
+      keys: ['k', 'ä'],
+      digests: new Uint8Array(16),
+      more: false,
+      sizes: [5, 70_000]
+    }
+  ],
   ['sums', { type: 'sums', id: 22, parts: [new Uint8Array(0), new Uint8Array(192).fill(3)] }],
   ['a question for a list', { type: 'list', id: 23, n: 20, regions: [2 ** 21 - 1] }],
   ['a question for the rest of a list', { type: 'list', id: 24, n: 1, regions: [1], after: 'k' }],

@@ -45,6 +45,7 @@ import { countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
 import { FailureDetector } from './repair/failure-detector.ts'
 import { HomeRanges } from './repair/home-ranges.ts'
+import { Inbound, isOverload } from './repair/inbound.ts'
 import { Leftovers } from './repair/leftovers.ts'
 import { Absence, Quarantine } from './repair/long-absence.ts'
 import { Outages } from './repair/outages.ts'
@@ -58,7 +59,8 @@ import { Roles } from './replica/roles.ts'
 import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
-import { RecentWait, Throttle } from './throttle.ts'
+import { RecentWait, Throttle, WINDOW_PER_PIECE } from './throttle.ts'
+import { Window } from './window.ts'
 
 /** Inputs that concern only the background work. */
 export type BackgroundInput =
@@ -111,6 +113,7 @@ export class Background {
   readonly homeRanges: HomeRanges
   readonly recentWait = new RecentWait()
   readonly #init: BackgroundInit & BackgroundParts
+  readonly #window: Window
   readonly #serving: Serving
   readonly #exchanges: Exchanges
   readonly #leftovers: Leftovers
@@ -132,7 +135,20 @@ export class Background {
     const prng = createPrng(`${self}/${init.boot}`)
     // A handover has a time limit, so it does not yield.
     const waitMs = (): Millis => (this.#isVacating ? 0 : this.recentWait.longestMs(init.now()))
-    const throttle = new Throttle({ ...init, waitMs, free: () => this.#advance() })
+    const throttle = new Throttle({
+      ...init,
+      waitMs,
+      window: () => this.#window.size,
+      free: () => this.#advance()
+    })
+    this.#window = new Window({
+      maxSize: options.transfersAtOnce * WINDOW_PER_PIECE.copies,
+      now: init.now,
+      isFilled: (size) => throttle.running >= options.transfersAtOnce + size / 2,
+      isServing: () => throttle.isServing && !this.#isVacating,
+      isBusy: () => throttle.isYielding
+    })
+    const inbound = new Inbound()
     const listings = new Listings(emit)
     const isVisitor = (): boolean => init.standings.isVisitor(self)
     const isClosed = (): boolean => this.#isVacating || isVisitor()
@@ -201,6 +217,8 @@ export class Background {
     this.#serving = new Serving({
       ...parts,
       handoff,
+      inbound,
+      offered: (peer, n, surplus) => this.#exchanges.offered(peer, n, surplus),
       requestBegan: () => this.requestBegan(),
       roles,
       senders,
@@ -212,6 +230,7 @@ export class Background {
       ...parts,
       roles,
       senders,
+      inbound,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {
         if (this.#leftovers.count === 0) this.#absence.compared(parts.now())
@@ -299,6 +318,12 @@ export class Background {
   requestBegan(): void {
     this.#init.throttle.requestBegan()
     this.#serving.queue.requestBegan()
+  }
+
+  /** A background RPC of this node has ended. */
+  rpcEnded(peer: NodeId, tookMs: Millis, answer: Message | undefined): void {
+    const isServed = answer !== undefined && !(answer.type === 'failed' && isOverload(answer.failure))
+    this.#window.record({ peer, tookMs, isRefused: !isServed || !this.#init.movesInBulk(peer) })
   }
 
   /** Whether a request has begun lately. */

@@ -123,6 +123,8 @@ export interface Listing {
 export interface ListedKey {
   readonly key: Key
   readonly digest: Bits64
+  /** The bytes that the copy takes, in any number of parts. A peer of an earlier release does not list them. */
+  readonly held?: readonly { readonly bytes: number }[] | undefined
 }
 
 /** One page of a listing. */

@@ -79,6 +79,8 @@ export interface ReplicationInit {
   readonly isStalled?: Parts['isStalled']
   /** Whether the node's release can answer a read with `same`. Default: yes. */
   readonly comparesCopies?: (node: NodeId) => boolean
+  /** Default: yes. */
+  readonly movesInBulk?: Parts['movesInBulk']
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
   readonly tenures?: Tenures
@@ -165,7 +167,13 @@ export class Replication {
     const preferences = new PreferenceLists(options, (key, isFull) =>
       emit({ type: 'locate', key, ...(isFull && { isFull }) })
     )
-    const rpcs = new Rpcs({ boot, slowMs: options.replicaTimeoutMs, now, send })
+    const rpcs = new Rpcs({
+      boot,
+      slowMs: options.replicaTimeoutMs,
+      now,
+      send,
+      backgroundEnded: (to, tookMs, answer) => this.#background.rpcEnded(to, tookMs, answer)
+    })
     const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
     const parts: Parts = {
       self,
@@ -183,6 +191,7 @@ export class Replication {
       rpcDeadline,
       isDown,
       isStalled: init.isStalled,
+      movesInBulk: init.movesInBulk ?? (() => true),
       isPurgeable,
       waitMs: () => this.#waitMs,
       now,

@@ -68,6 +68,8 @@ export interface RpcsInit {
   readonly slowMs: Millis
   readonly now: () => Millis
   readonly send: (to: NodeId, message: Message) => void
+  /** A background RPC has ended, with or without an answer. Called before its caller learns of that. */
+  readonly backgroundEnded?: (to: NodeId, tookMs: Millis, answer: Message | undefined) => void
 }
 
 export class Rpcs {
@@ -127,7 +129,7 @@ export class Rpcs {
     const isLate = this.#init.now() - asked.askedAt > this.#init.slowMs
     if (!(isLate && asked.isRequest) && this.#slow.peek(from) !== isLate) this.#slow.set(from, isLate)
     if (rpc === undefined) return this.#takeLate(answer.id)?.(answer)
-    this.#close(rpc)
+    this.#close(rpc, answer)
     rpc.caller.answered(answer)
   }
 
@@ -224,10 +226,12 @@ export class Rpcs {
     return late
   }
 
-  #close(rpc: PendingRpc): void {
+  #close(rpc: PendingRpc, answer?: Message): void {
     rpc.cancel()
-    if (rpc.caller.background) this.#background--
     this.#pending.delete(rpc.id)
+    if (!rpc.caller.background) return
+    this.#background--
+    this.#init.backgroundEnded?.(rpc.to, this.#init.now() - rpc.askedAt, answer)
   }
 }
 

@@ -2,15 +2,16 @@
 // that serves it. `Throttle` limits the background work that this node starts. `BackgroundQueue` limits the background RPCs of other nodes:
 // a node that runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is busy.
 import {
-  CountMap,
   type Deadline,
   earliest,
   type Failure,
+  getOrInsert,
   type Message,
   type MessageId,
   type Millis,
   type NodeId,
-  type Prng
+  type Prng,
+  siblingBytes
 } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationOptions } from './options.ts'
@@ -62,7 +63,12 @@ export interface ThrottleInit {
   readonly now: () => Millis
   /** Called when a piece of work has ended, if `begin` returned false since the last call. */
   readonly free: () => void
+  /** How many further copies may be in flight (window.ts). Default: none. */
+  readonly window?: () => number
 }
+
+/** The window has at most this many copies for each of `transfersAtOnce`, and they have at most this many bytes. By default 1,024 copies in 4 MiB. */
+export const WINDOW_PER_PIECE = { copies: 64, bytes: 256 * 1024 }
 
 /** A node is busy if it serves requests, and work waits this long for its CPU. */
 const BUSY_MS = 4
@@ -84,12 +90,15 @@ const WAITS_OF_A_PIECE = 4
  *   busy               one piece at a time, at intervals that grow with that wait
  *
  * The pieces add to the wait themselves. So they settle at the rate that the requests leave room for, however fast the node is.
+ *
+ * Copies of known size may also be in flight in the window. It shrinks with the wait as well, and is closed on a busy node.
  */
 export class Throttle {
   readonly #init: ThrottleInit
   #requestAt = Number.NEGATIVE_INFINITY
   #begunAt = Number.NEGATIVE_INFINITY
   #running = 0
+  readonly #inWindow = { copies: 0, bytes: 0 }
   /** Work was told to wait until `resumeAt`. */
   #isPausing = false
   /** `begin` returned false since the last call of `free`. */
@@ -107,7 +116,7 @@ export class Throttle {
   /** Whether another piece of work may begin now. If so, it counts as begun, and `ended` has to follow. */
   begin(): boolean {
     const now = this.#init.now()
-    const atOnce = Math.max(1, this.#init.options.transfersAtOnce * (1 - this.#waitMs / BUSY_MS))
+    const atOnce = Math.max(1, this.#init.options.transfersAtOnce * this.#share)
     if (this.#running === 0 && now < this.#resumeAt) this.#isPausing = true
     else if (this.#running < atOnce) {
       this.#begunAt = now
@@ -120,6 +129,30 @@ export class Throttle {
 
   ended(): void {
     this.#running--
+    this.#freed()
+  }
+
+  /**
+   * Begins the work on one copy: in the window if that has room, and otherwise as a piece.
+   *
+   * @param bytes Infinity if the size is unknown
+   * @returns the function to call when the work has ended, or undefined if it may not begin now
+   */
+  beginCopy(bytes: number): (() => void) | undefined {
+    const used = this.#inWindow
+    const maxBytes = this.#init.options.transfersAtOnce * WINDOW_PER_PIECE.bytes
+    const fits = used.copies < this.window && used.bytes + bytes <= maxBytes
+    if (!fits) return this.begin() ? () => this.ended() : undefined
+    used.copies++
+    used.bytes += bytes
+    return () => {
+      used.copies--
+      used.bytes -= bytes
+      this.#freed()
+    }
+  }
+
+  #freed(): void {
     if (!this.#hasRefused) return
     this.#hasRefused = false
     this.#init.free()
@@ -137,9 +170,19 @@ export class Throttle {
     return true
   }
 
-  /** Pieces of work in progress. */
+  /** Pieces of work in progress, and copies in the window. */
   get running(): number {
-    return this.#running
+    return this.#running + this.#inWindow.copies
+  }
+
+  /** How many copies the window may have at the moment. */
+  get window(): number {
+    return Math.floor((this.#init.window?.() ?? 0) * this.#share)
+  }
+
+  /** Whether requests wait for the CPU at all. */
+  get isYielding(): boolean {
+    return this.#waitMs > 0
   }
 
   get isServing(): boolean {
@@ -149,6 +192,11 @@ export class Throttle {
   /** How long requests wait for the CPU. */
   get #waitMs(): Millis {
     return this.isServing ? this.#init.waitMs() : 0
+  }
+
+  /** The share of the usual amount of work that may be in progress. */
+  get #share(): number {
+    return Math.max(0, 1 - this.#waitMs / BUSY_MS)
   }
 
   /** When the next piece may begin, so that pieces are in progress for `repairPercent` of the time. */
@@ -170,7 +218,7 @@ const QUEUE_FULL: Failure = {
   message: `${QUEUE_LENGTH} RPCs like this one are already waiting`
 }
 
-export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free'> {
+export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free' | 'window'> {
   readonly counts: ReplicationCounts
   /** Answers the RPC, and calls `answered` with the same id, once. */
   readonly serve: (from: NodeId, message: Message) => void
@@ -179,7 +227,7 @@ export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free'> {
 
 /**
  * The queue of other nodes' background RPCs. They are served in order, under a separate throttle. Delayed answers act as backpressure on
- * the callers.
+ * the callers. Its window is always as large as a caller's can be.
  *
  * The next RPC is served after MAX_INTERVAL_MS even if the throttle stays closed. Those being served may be waiting for another node, whose
  * RPCs in turn wait here: two nodes that are back from a long absence ask each other about every copy (repair/long-absence.ts).
@@ -192,13 +240,14 @@ export class BackgroundQueue {
   readonly #init: BackgroundQueueInit
   readonly #throttle: Throttle
   readonly #queue: { readonly from: NodeId; readonly message: Message }[] = []
-  /** RPCs being served, and how often: one that arrived twice is answered twice. */
-  readonly #served = new CountMap<string>()
+  /** For each RPC being served, what frees its place in the throttle. One that arrived twice has two places. */
+  readonly #served = new Map<string, (() => void)[]>()
   #servedAt: Millis = 0
 
   constructor(init: BackgroundQueueInit) {
     this.#init = init
-    this.#throttle = new Throttle({ ...init, free: () => this.#advance() })
+    const window = (): number => init.options.transfersAtOnce * WINDOW_PER_PIECE.copies
+    this.#throttle = new Throttle({ ...init, window, free: () => this.#advance() })
   }
 
   arrived(from: NodeId, message: Message): void {
@@ -213,11 +262,11 @@ export class BackgroundQueue {
   /** An answer was sent. If it was to an RPC from this queue, the next one may be served. */
   answered(to: NodeId, id: MessageId): void {
     // All answers pass here, and most are to requests.
-    if (this.#served.total === 0) return
+    if (this.#served.size === 0) return
     const name = nameOf(to, id)
-    if (this.#served.of(name) === 0) return
-    this.#served.add(name, -1)
-    this.#throttle.ended()
+    const places = this.#served.get(name)
+    if (places?.length === 1) this.#served.delete(name)
+    places?.pop()?.()
   }
 
   /** A request has begun, here or at another node that needs this one. */
@@ -238,15 +287,23 @@ export class BackgroundQueue {
 
   #advance(): void {
     const now = this.#init.now()
-    while (this.#queue.length > 0) {
-      const hasPlace = this.#throttle.begin()
-      if (!hasPlace && now < this.#servedAt + MAX_INTERVAL_MS) return
-      const { from, message } = this.#queue.shift() as { from: NodeId; message: Message }
-      if (hasPlace) this.#served.add(nameOf(from, message.id), 1)
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+      const { from, message } = next
+      const ended = this.#throttle.beginCopy(bytesHeldBy(message))
+      if (ended === undefined && now < this.#servedAt + MAX_INTERVAL_MS) return
+      this.#queue.shift()
+      if (ended !== undefined) getOrInsert(this.#served, nameOf(from, message.id), () => []).push(ended)
       this.#servedAt = now
       this.#init.serve(from, message)
     }
   }
+}
+
+/** The memory that an RPC about one copy holds while it is served. A copy that is read is sent at once. Infinity for RPCs about many keys. */
+function bytesHeldBy(message: Message): number {
+  if (message.type === 'read' || message.type === 'versions') return 0
+  if (message.type !== 'write') return Number.POSITIVE_INFINITY
+  return message.record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
 }
 
 function nameOf(node: NodeId, id: MessageId): string {

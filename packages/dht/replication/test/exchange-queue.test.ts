@@ -70,7 +70,21 @@ describe('when a home is back', () => {
     queue.startRound([plan('B'), plan('C')])
     for (let times = 0; times < 100; times++) queue.makeUrgent([plan('C'), plan('C', 2)])
     assert.equal(queue.size, 4)
-    assert.equal(turns(queue), 'CCBC')
+    assert.equal(turns(queue), 'CBC')
+  })
+
+  it('its exchanges for one N run as one, which belongs to the round as long as all of them do', () => {
+    const queue = new ExchangeQueue(1_000)
+    const plans = [plan('C', 7), plan('B'), plan('C', 4, 6), { ...plan('C'), n: 5 }]
+    queue.replan(plans)
+    const joined = queue.next(0, nobody) as ExchangePlan
+    assert.deepEqual(joined.regions, [4, 6, 7])
+    assert.equal(turns(queue), 'BC')
+    assert.equal(queue.includes(joined), true)
+    queue.makeUrgent([joined])
+    queue.replan(plans.slice(1))
+    assert.equal(queue.includes(joined), false)
+    assert.deepEqual(queue.next(0, nobody), plan('C', 4, 6))
   })
 
   it('its exchanges are held again if it was away after their turn', () => {

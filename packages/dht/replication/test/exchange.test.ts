@@ -117,6 +117,8 @@ describe('an exchange', () => {
     homes.kill('B')
     const before = homes.keys('B').length
     assert.ok(before < 600, `${before} copies are there`)
+    // The reads that were in flight are still answered.
+    homes.pass(10)
     homes.traffic.clear()
     homes.restart('B')
     homes.pass(10 * MINUTE)

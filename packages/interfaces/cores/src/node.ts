@@ -224,6 +224,7 @@ export class Node {
       isAlone: () => this.peers.isAlone,
       isStalled: (node) => this.stalls.of(node) !== undefined,
       comparesCopies: (node) => this.peers.versions.reads(node, LEVELS.release08),
+      movesInBulk: (node) => this.peers.versions.reads(node, LEVELS.release09),
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })

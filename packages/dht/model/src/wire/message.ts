@@ -54,13 +54,15 @@ const TYPES = {
 /** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */
 const [FULL_RECORD, EARLY_RECORD] = [31, 36]
 
+/** The same for `sums` with `fetches`. */
+const FETCHING_SUMS = 38
+
 /** The second flag is `hint` in a write, and `knows` in a read. */
 const [BACKGROUND, HINT, KNOWS] = [1, 2, 2]
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
-  if (message.type !== 'record') to.byte(TYPES[message.type])
-  else to.byte(message.full ? FULL_RECORD : message.early ? EARLY_RECORD : TYPES.record)
+  to.byte(typeOf(message))
   to.varint(message.id)
   switch (message.type) {
     case 'request':
@@ -96,6 +98,13 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
   }
 }
 
+function typeOf(message: Message): number {
+  if (message.type === 'record' && message.full) return FULL_RECORD
+  if (message.type === 'record' && message.early) return EARLY_RECORD
+  if (message.type === 'sums' && message.fetches) return FETCHING_SUMS
+  return TYPES[message.type]
+}
+
 /** @param record reads the record of a `write`, which is its last part */
 export function readMessage(from: Reader, record = readRecord): Message {
   const type = from.byte()
@@ -127,6 +136,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'failed', id, failure: readFailure(from) }
     case TYPES.ordered:
       return { type: 'ordered', id, body: from.view('the body', FRAME_BYTES) }
+    case FETCHING_SUMS:
+      return { type: 'sums', id, ...RARE_MESSAGES.sums.read(from, 'sums'), fetches: true }
     default:
       return readRare(from, type, id)
   }

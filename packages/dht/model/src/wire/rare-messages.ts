@@ -88,17 +88,21 @@ const COMPARE: Fields<'compare'> = {
   }
 }
 
-/** more · the keys · 8 bytes for each */
+const [MORE, SIZES] = [1, 2]
+
+/** flags · the keys · 8 bytes for each · the size of each */
 const LISTING: Fields<'listing'> = {
-  write(to, { keys, digests, more }) {
-    BOOLEAN.write(to, more)
+  write(to, { keys, digests, more, sizes }) {
+    to.byte((more ? MORE : 0) | (sizes === undefined ? 0 : SIZES))
     KEYS.write(to, keys)
     to.raw(digests)
+    for (const size of sizes ?? []) to.varint(size)
   },
   read(from) {
-    const more = BOOLEAN.read(from, 'more')
+    const flags = from.flags('the listing', MORE | SIZES)
     const keys = KEYS.read(from, 'keys')
-    return { keys, digests: from.raw(8 * keys.length), more }
+    const listing = { keys, digests: from.raw(8 * keys.length), more: (flags & MORE) !== 0 }
+    return flags & SIZES ? { ...listing, sizes: keys.map(() => from.varint('a size')) } : listing
   }
 }
 

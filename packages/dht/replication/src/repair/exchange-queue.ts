@@ -1,6 +1,6 @@
 // Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other replica, in all regions of
 // the key space that both store (are homes of), for each replication factor N in use. A plan describes one such exchange. Urgent exchanges
-// come first.
+// come first, and those with one peer run as one: in a ring they are many, and each would begin with some idle round trips.
 //
 // A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
 // backed off exponentially. But the differences may also be copies that one side refuses, and these must not delay the repair of others. So
@@ -12,7 +12,8 @@ import {
   type NodeId,
   type Range,
   type Region,
-  regionOf
+  regionOf,
+  regionStart
 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { ExchangeEnd, ExchangePlan, Rest } from './exchange.ts'
@@ -73,7 +74,7 @@ export class ExchangeQueue {
 
   /** Whether the plan belongs to this round. */
   includes(plan: ExchangePlan): boolean {
-    return this.#round.has(nameOf(plan))
+    return partsOf(plan).every((part) => this.#round.has(nameOf(part)))
   }
 
   /** The rest of the round becomes urgent. */
@@ -86,7 +87,7 @@ export class ExchangeQueue {
    * run.
    */
   makeUrgent(plans: readonly ExchangePlan[]): void {
-    for (const plan of plans) {
+    for (const plan of plans.flatMap(partsOf)) {
       const name = nameOf(plan)
       if (!this.#urgent.has(name)) this.#urgent.set(name, plan)
     }
@@ -106,6 +107,11 @@ export class ExchangeQueue {
       if (!isDown(plan.peer) && !mustWait) return plan
       this.#hasSkipped = true
     }
+  }
+
+  /** Whether the last exchanges with the peer have shown differences, but brought nothing. */
+  isFruitless(peer: NodeId): boolean {
+    return (this.#backoffs.get(peer)?.fruitless ?? 0) >= MAX_FRUITLESS
   }
 
   /** Where the plan's next exchange begins, if the last one has stopped at its limits. */
@@ -152,9 +158,14 @@ export class ExchangeQueue {
   }
 
   #nextUrgent(): ExchangePlan | undefined {
-    const [plan] = this.#urgent.values()
-    if (plan !== undefined) this.#urgent.delete(nameOf(plan))
-    return plan
+    const [first] = this.#urgent.values()
+    if (first === undefined) return undefined
+    const { peer, n } = first
+    const parts = [...this.#urgent.values()].filter((plan) => plan.peer === peer && plan.n === n)
+    for (const part of parts) this.#urgent.delete(nameOf(part))
+    if (parts.length === 1) return first
+    const regions = parts.flatMap((part) => part.regions).sort((a, b) => regionStart(a) - regionStart(b))
+    return { peer, n, regions, parts }
   }
 
   #setRound(plans: readonly ExchangePlan[]): void {
@@ -163,6 +174,10 @@ export class ExchangeQueue {
     for (const peer of this.#backoffs.keys()) if (!peers.has(peer)) this.#backoffs.delete(peer)
     for (const name of this.#rests.keys()) if (!this.#round.has(name)) this.#rests.delete(name)
   }
+}
+
+function partsOf(plan: ExchangePlan): readonly ExchangePlan[] {
+  return plan.parts ?? [plan]
 }
 
 function nameOf({ peer, n, regions }: ExchangePlan): string {

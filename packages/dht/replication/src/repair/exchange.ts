@@ -7,6 +7,9 @@
 //
 // A region is a part of the key space, and its sum is the hash and the number of the copies in it (replica/hash-tree.ts).
 //
+// A node that lacks many copies fetches them itself, from one home at a time, so that each arrives once. It says so in its answer to a comparison, and
+// is then sent none that it lacks.
+//
 // The three steps run concurrently, as the throttle allows. Nothing is remembered of an exchange that fails: the next one finds what
 // still differs. One that stops at its limits leaves its `Rest`, with which the next one begins. Otherwise copies that cannot be transferred
 // would use up the limits every time, and hide all differences behind them.
@@ -14,6 +17,7 @@ import {
   type Bits64,
   compareBits64,
   defined,
+  digestOf,
   inRegion,
   type Key,
   LISTED_KEYS,
@@ -24,14 +28,18 @@ import {
 } from '@halley/model'
 import type { ListedKey, Listing, Page } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
+import type { Copy } from '../replica/copy.ts'
 import { partsOf, type Sum, sameSum } from '../replica/hash-tree.ts'
-import { compareSums, listKeys } from './queries.ts'
+import type { Inbound } from './inbound.ts'
+import { bytesOf, compareSums, listKeys } from './queries.ts'
 
 /** What to compare: the copies with N = `n` in regions that both nodes are homes of. */
 export interface ExchangePlan {
   readonly peer: NodeId
   readonly n: number
   readonly regions: readonly Region[]
+  /** If the plan joins several of a round: those. */
+  readonly parts?: readonly ExchangePlan[]
 }
 
 /** What an exchange has yet to compare and list. */
@@ -39,8 +47,13 @@ export interface Rest {
   /** Regions whose sums are still to be compared. It is a stack, so the descent is depth first. */
   readonly toCompare: readonly Region[]
   readonly toList: readonly Region[]
-  /** The rest of a listing that took more than one page. */
-  readonly nextPage: { readonly regions: readonly Region[]; readonly after: Key } | undefined
+  readonly nextPages: readonly NextPage[]
+}
+
+/** The rest of a listing that took more than one page. */
+interface NextPage {
+  readonly regions: readonly Region[]
+  readonly after: Key
 }
 
 /** How an exchange ended. */
@@ -64,6 +77,9 @@ export interface ExchangeEnd {
 }
 
 export interface ExchangeInit extends BackgroundParts {
+  readonly inbound: Inbound
+  /** The peer has said that it fetches the copies that it lacks. */
+  readonly peerFetches: () => void
   /** Makes both copies equal, and then calls `done`, once. */
   readonly transfer: (difference: Difference, done: (outcome: Transfer) => void) => void
   readonly over: (end: ExchangeEnd) => void
@@ -78,8 +94,8 @@ const FEW_KEYS = 8
 /** The maximum number of regions in one RPC. */
 const REGIONS_PER_BATCH = 64
 
-/** While this many differing keys wait to be moved, no more are looked for. */
-const MAX_QUEUED_KEYS = 256
+/** From this many copies, a transfer is a bulk transfer: a node is being filled. */
+export const BULK_KEYS = 128
 
 /** The limits of one exchange. A peer that lies about its sums costs no more than that. */
 const MAX_RPCS = 4_096
@@ -90,11 +106,14 @@ export class Exchange {
   readonly #init: ExchangeInit
   readonly #toCompare: Region[]
   readonly #toList: Region[]
-  #nextPage: Rest['nextPage']
+  readonly #nextPages: NextPage[]
   /** Whether the rest of the last exchange is done, and the plan itself has begun. */
   #hasBegunPlan = false
   readonly #toTransfer: Difference[] = []
-  #isRpcPending = false
+  /** Keys that another node may be sending (inbound.ts). They come last. */
+  readonly #postponed: Difference[] = []
+  #peerFetches = false
+  #pendingRpcs = 0
   #transferring = 0
   #rpcs = 0
   #hasDiffered = false
@@ -110,16 +129,16 @@ export class Exchange {
     this.#init = init
     this.#toCompare = [...(rest?.toCompare ?? [])]
     this.#toList = [...(rest?.toList ?? [])]
-    this.#nextPage = rest?.nextPage
+    this.#nextPages = [...(rest?.nextPages ?? [])]
   }
 
   /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
-    if (!this.#hasBegunPlan && this.#isIdle && !this.#hasRegions && this.#toTransfer.length === 0) {
+    if (!this.#hasBegunPlan && this.#isIdle && !this.#hasRegions && this.#transfers.length === 0) {
       this.#hasBegunPlan = true
       this.#toCompare.push(...this.plan.regions.toReversed())
     }
-    while (!this.#isOver && this.#hasWork && this.#init.throttle.begin()) this.#work()
+    for (let hasBegun = true; hasBegun && !this.#isOver && this.#hasWork; ) hasBegun = this.#beginNext()
     if (!this.#isOver && this.#isIdle && !this.#hasWork) this.#end()
   }
 
@@ -130,7 +149,7 @@ export class Exchange {
   }
 
   get #isIdle(): boolean {
-    return !this.#isRpcPending && this.#transferring === 0
+    return this.#pendingRpcs === 0 && this.#transferring === 0
   }
 
   get #isAtLimit(): boolean {
@@ -139,35 +158,73 @@ export class Exchange {
 
   get #hasWork(): boolean {
     if (this.#hasFailed || this.#isCancelled) return false
-    if (this.#toTransfer.length > 0) return true
-    if (this.#isRpcPending || this.#isAtLimit) return false
-    return this.#hasRegions
+    return this.#mayAsk || this.#transfers.length > 0
+  }
+
+  /** The queue that the next transfer is taken from. */
+  get #transfers(): Difference[] {
+    const hasFoundAll = this.#pendingRpcs === 0 && (this.#isAtLimit || !this.#hasRegions)
+    return hasFoundAll && this.#toTransfer.length === 0 ? this.#postponed : this.#toTransfer
+  }
+
+  /** Keys are looked for only as far ahead as the transfers need: one page, and two round trips of the window. */
+  get #mayAsk(): boolean {
+    const ahead = this.#toTransfer.length + this.#pendingRpcs * LISTED_KEYS
+    return this.#hasRegions && !this.#isAtLimit && ahead < LISTED_KEYS + 2 * this.#init.throttle.window
   }
 
   get #hasRegions(): boolean {
-    return this.#nextPage !== undefined || this.#toList.length > 0 || this.#toCompare.length > 0
+    return this.#nextPages.length > 0 || this.#toList.length > 0 || this.#toCompare.length > 0
   }
 
-  #work(): void {
-    const mayAsk = !this.#isRpcPending && !this.#isAtLimit && this.#toTransfer.length < MAX_QUEUED_KEYS
+  /** Returns false if the throttle has no room. */
+  #beginNext(): boolean {
+    const { throttle, inbound } = this.#init
+    if (this.#mayAsk && throttle.begin()) {
+      this.#ask()
+      return true
+    }
+    const queue = this.#transfers
+    const [next] = queue
+    if (next === undefined) return false
+    if (queue !== this.#postponed && this.#isBulkFetch(next) && inbound.isExpected(next.key)) {
+      this.#postponed.push(queue.shift() as Difference)
+      return true
+    }
+    const ended = throttle.beginCopy(next.bytes)
+    if (ended === undefined) return false
+    queue.shift()
+    this.#transferring++
+    if (queue === this.#postponed) this.#transferUnlessArrived(next, ended)
+    else this.#transfer(next, ended)
+    return true
+  }
+
+  #isBulkFetch({ here }: Difference): boolean {
+    return here === undefined && this.#differing >= BULK_KEYS
+  }
+
+  #ask(): void {
+    const page = this.#nextPages.shift()
     const isTimeToList =
       this.#toList.length >= REGIONS_PER_BATCH || (this.#toList.length > 0 && this.#toCompare.length === 0)
-    if (mayAsk && this.#nextPage !== undefined) this.#list(this.#nextPage.regions, this.#nextPage.after)
-    else if (mayAsk && isTimeToList) this.#list(this.#toList.splice(0, REGIONS_PER_BATCH).sort(byPosition))
-    else if (mayAsk && this.#toCompare.length > 0)
-      this.#compare(this.#toCompare.splice(-REGIONS_PER_BATCH).reverse())
-    else this.#transfer()
+    if (page !== undefined) this.#list(page.regions, page.after)
+    else if (isTimeToList) this.#list(this.#toList.splice(0, REGIONS_PER_BATCH).sort(byPosition))
+    else this.#compare(this.#toCompare.splice(-REGIONS_PER_BATCH).reverse())
   }
 
   #compare(regions: readonly Region[]): void {
     this.#beginRpc()
     const { peer, n } = this.plan
     this.#init.counts.add('sumsCompared', regions.length)
-    compareSums(this.#init, peer, { n, regions }, (parts) => {
-      this.#isRpcPending = false
+    compareSums(this.#init, peer, { n, regions }, (parts, fetches) => {
+      if (fetches) {
+        this.#peerFetches = true
+        this.#init.peerFetches()
+      }
       if (parts?.length !== regions.length) this.#hasFailed = true
       else for (const [at, region] of regions.entries()) this.#descend(region, parts[at] as readonly Sum[])
-      this.#done()
+      this.#endRpc()
     })
   }
 
@@ -186,9 +243,10 @@ export class Exchange {
     for (const [at, part] of parts.entries()) {
       const here = this.#init.trees.tree(this.plan.n).sum(part)
       const there = theirs[at] as Sum
-      if (sameSum(here, there)) continue
-      const isSmall =
-        (here.count <= FEW_KEYS && there.count <= FEW_KEYS) || here.count === 0 || there.count === 0
+      if (sameSum(here, there) || (there.count === 0 && this.#peerFetches)) continue
+      // If one side has nothing, all keys differ. Many are still divided, so that several listings can run at a time.
+      const isOneSided = here.count === 0 || there.count === 0
+      const isSmall = Math.max(here.count, there.count) <= (isOneSided ? BULK_KEYS : FEW_KEYS)
       if (isSmall || partsOf(part).length === 0) this.#toList.push(part)
       else this.#toCompare.push(part)
     }
@@ -196,7 +254,6 @@ export class Exchange {
 
   #list(regions: readonly Region[], after?: Key): void {
     this.#beginRpc()
-    this.#nextPage = undefined
     const { peer, n } = this.plan
     const listing: Listing = { n, regions, max: LISTED_KEYS, ...defined({ after }) }
     listKeys(this.#init, peer, listing, (there) => {
@@ -210,42 +267,63 @@ export class Exchange {
 
   /** @param compared undefined if the peer has sent no valid page */
   #listed(regions: readonly Region[], compared: ComparedPages | undefined): void {
-    this.#isRpcPending = false
     if (compared === undefined) this.#hasFailed = true
     else {
-      this.#differing += compared.differences.length
-      this.#toTransfer.push(...compared.differences)
-      if (compared.after !== undefined) this.#nextPage = { regions, after: compared.after }
+      const differences = compared.differences.filter(
+        ({ there }) => there !== undefined || !this.#peerFetches
+      )
+      this.#differing += differences.length
+      this.#toTransfer.push(...differences)
+      if (compared.after !== undefined) this.#nextPages.push({ regions, after: compared.after })
     }
-    this.#done()
+    this.#endRpc()
   }
 
-  #transfer(): void {
-    const difference = this.#toTransfer.shift() as Difference
-    this.#transferring++
+  #transferUnlessArrived(difference: Difference, ended: () => void): void {
+    const { key, there } = difference
+    const transfer = (): void => this.#transfer(difference, ended)
+    const onCopy = ({ record }: Copy): void => {
+      if (compareBits64(digestOf(key, record), there as Bits64) !== 0) return transfer()
+      this.#learned++
+      this.#endTransfer(ended)
+    }
+    this.#init.replica.read(key, { onCopy, refused: transfer })
+  }
+
+  /** @param ended frees the place in the throttle */
+  #transfer(difference: Difference, ended: () => void): void {
+    const { inbound } = this.#init
+    if (this.#isBulkFetch(difference)) inbound.fetchBegan(difference.key)
     this.#init.transfer(difference, (outcome) => {
-      this.#transferring--
+      inbound.fetchEnded(difference.key)
       this.#init.counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
       if (outcome === 'learned') this.#learned++
       if (outcome === 'failed') this.#stuck++
       if (outcome === 'failed' && this.#init.isDown(this.plan.peer)) this.#hasFailed = true
-      this.#done()
+      this.#endTransfer(ended)
     })
   }
 
+  #endTransfer(ended: () => void): void {
+    this.#transferring--
+    ended()
+    this.advance()
+  }
+
   #beginRpc(): void {
-    this.#isRpcPending = true
+    this.#pendingRpcs++
     this.#rpcs++
   }
 
-  #done(): void {
+  #endRpc(): void {
+    this.#pendingRpcs--
     this.#init.throttle.ended()
     this.advance()
   }
 
   #end(): void {
     this.#isOver = true
-    const rest = { toCompare: this.#toCompare, toList: this.#toList, nextPage: this.#nextPage }
+    const rest = { toCompare: this.#toCompare, toList: this.#toList, nextPages: this.#nextPages }
     this.#init.over({
       hasFailed: this.#hasFailed,
       hasDiffered: this.#hasDiffered,
@@ -268,6 +346,8 @@ export interface Difference {
   readonly key: Key
   readonly here?: Bits64
   readonly there?: Bits64
+  /** Of both copies together. Infinity if the peer has not listed sizes. */
+  readonly bytes: number
 }
 
 interface ComparedPages {
@@ -293,16 +373,19 @@ function comparePages(
   const end = endOf(here, there)
   const isPastEnd = (position: Bits64): boolean =>
     end !== undefined && compareBits64(position, end.position) > 0
-  const ours = new Map(here.keys.map(({ key, digest }) => [key, digest]))
+  const ours = new Map(here.keys.map((listed) => [listed.key, listed]))
   const differences: Difference[] = []
-  for (const { key, digest, position } of theirs) {
+  for (const listed of theirs) {
+    const { key, digest, position } = listed
     if (isPastEnd(position)) continue
     const own = ours.get(key)
     ours.delete(key)
-    if (own === undefined) differences.push({ key, there: digest })
-    else if (compareBits64(own, digest) !== 0) differences.push({ key, here: own, there: digest })
+    if (own === undefined) differences.push({ key, there: digest, bytes: bytesOf(listed) })
+    else if (compareBits64(own.digest, digest) !== 0)
+      differences.push({ key, here: own.digest, there: digest, bytes: bytesOf(own) + bytesOf(listed) })
   }
-  for (const [key, digest] of ours) if (!isPastEnd(positionOf(key))) differences.push({ key, here: digest })
+  for (const [key, own] of ours)
+    if (!isPastEnd(positionOf(key))) differences.push({ key, here: own.digest, bytes: bytesOf(own) })
   return { differences, after: end?.key }
 }
 

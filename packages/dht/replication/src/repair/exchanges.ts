@@ -2,7 +2,7 @@
 // the copies that differ. One exchange runs at a time. A plan describes one, and a round has a plan for each other home and each N in use.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
-//   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, in quick succession
+//   the ranges changed, a home is back, a home has many more copies ──► urgent ones, in quick succession
 import {
   compareBits64,
   type Deadline,
@@ -13,13 +13,15 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  type Ranges
+  type Ranges,
+  type Region
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
-import type { Roles } from '../replica/roles.ts'
+import { contains, type Roles } from '../replica/roles.ts'
 import type { Senders } from '../replica/senders.ts'
 import { jittered } from '../throttle.ts'
 import {
+  BULK_KEYS,
   type Difference,
   Exchange,
   type ExchangeEnd,
@@ -28,11 +30,13 @@ import {
   type Transfer
 } from './exchange.ts'
 import { ExchangeQueue, plansOf } from './exchange-queue.ts'
+import type { Inbound } from './inbound.ts'
 import { askVersions } from './queries.ts'
 
 export interface ExchangesInit extends BackgroundParts {
   readonly roles: Roles
   readonly senders: Senders
+  readonly inbound: Inbound
   /** Every exchange of a round has run, and none failed. */
   readonly roundCompleted: () => void
 }
@@ -70,7 +74,11 @@ export class Exchanges {
     this.#cachedPlans = undefined
     this.#queue.replan(this.#plans())
     // A stand-in whose home is back would otherwise fetch all remaining copies, only to drop them again.
-    if (this.#current !== undefined && !this.#queue.includes(this.#current.plan)) this.#current.cancel()
+    const current = this.#current
+    if (current !== undefined && !this.#queue.includes(current.plan)) {
+      this.#queue.makeUrgent(current.plan.parts?.filter((part) => this.#queue.includes(part)) ?? [])
+      current.cancel()
+    }
     this.#schedule()
   }
 
@@ -89,6 +97,22 @@ export class Exchanges {
     if (plans.length === 0) return
     this.#queue.makeUrgent(plans)
     this.#schedule()
+  }
+
+  /**
+   * A peer's comparison shows that it has more copies in these regions. If they are many, this node fetches them itself, and returns true. Otherwise
+   * all other homes would send it the same copies at the same time. If fetching from that peer has been in vain, the peer has to send them.
+   */
+  offered(peer: NodeId, n: number, surplus: ReadonlyMap<Region, number>): boolean {
+    if (surplus.size === 0 || this.#queue.isFruitless(peer)) return false
+    const plans = this.#plans().filter((plan) => plan.peer === peer && plan.n === n)
+    let lacking = 0
+    for (const [region, count] of surplus)
+      if (plans.some(({ regions }) => regions.some((shared) => contains(shared, region)))) lacking += count
+    if (lacking < BULK_KEYS) return false
+    this.#queue.makeUrgent(plans)
+    this.#schedule()
+    return true
   }
 
   /** The index was read after the start: from now on there is something to compare. */
@@ -168,10 +192,17 @@ export class Exchanges {
     const init: ExchangeInit = {
       ...this.#init,
       transfer: (difference, done) => this.#transfer(plan, difference, done),
+      peerFetches: () => this.#leaveToPeer(),
       over: (end) => this.#ended(plan, end)
     }
     this.#current = new Exchange(plan, init, this.#queue.restOf(plan))
     this.#current.advance()
+  }
+
+  /** The peer's own exchange will repair both sides. Only a node that is catching up itself continues, to fetch what it lacks. */
+  #leaveToPeer(): void {
+    this.#isRoundFlawless = false
+    if (!this.#isCurrentUrgent) this.#current?.cancel()
   }
 
   /**
@@ -260,10 +291,14 @@ export class Exchanges {
     this.#current = undefined
     if (end.hasFailed) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
+    const isFilling = end.learned >= BULK_KEYS
     if (!end.isCancelled) {
       this.#queue.ended(plan, end, this.#init.now())
-      if (end.rest !== undefined && end.learned > 0) this.#queue.makeUrgent([plan])
+      const isCutShort = end.rest !== undefined && end.learned > 0
+      const wasDisturbed = isFilling && (end.hasFailed || end.stuck > 0)
+      if (isCutShort || wasDisturbed) this.#queue.makeUrgent([plan])
     }
-    this.#schedule()
+    if (isFilling && this.#queue.isUrgent) this.#nextAt = this.#init.now()
+    else this.#schedule()
   }
 }

@@ -38,6 +38,7 @@ import type { BackgroundParts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import { jittered } from '../throttle.ts'
 import { gapsBetween } from './home-ranges.ts'
+import { bytesOf } from './queries.ts'
 import type { Vouching } from './vouching.ts'
 
 export interface LeftoversInit extends BackgroundParts {
@@ -52,6 +53,7 @@ const PAGE_KEYS = 64
 interface Candidate {
   readonly key: Key
   readonly n: number
+  readonly bytes: number
   /** The copy was found as purgeable, otherwise as a leftover. */
   readonly isPurgeable: boolean
 }
@@ -66,7 +68,8 @@ export class Leftovers {
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []
   #isListing = false
-  #checking = 0
+  /** The candidates that are being checked, each with what frees its place in the throttle. */
+  readonly #checking = new Map<Candidate, () => void>()
 
   constructor(init: LeftoversInit) {
     this.#init = init
@@ -120,17 +123,21 @@ export class Leftovers {
   /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     const { throttle } = this.#init
-    for (;;) {
-      const mayList = this.#candidates.length === 0 && this.#listings.length > 0 && !this.#isListing
-      if (!mayList && this.#candidates.length === 0) return
-      if (!throttle.begin()) return
-      if (mayList) this.#list(this.#listings.shift() as Listing)
-      else this.#check(this.#candidates.shift() as Candidate)
+    for (let next = this.#candidates[0]; next !== undefined; next = this.#candidates[0]) {
+      const ended = throttle.beginCopy(next.bytes)
+      if (ended === undefined) return
+      this.#candidates.shift()
+      this.#checking.set(next, ended)
+      this.#check(next)
     }
+    if (this.#listings.length > 0 && !this.#isListing && throttle.begin())
+      this.#list(this.#listings.shift() as Listing)
   }
 
   get #isSweeping(): boolean {
-    return this.#isListing || this.#checking > 0 || this.#listings.length > 0 || this.#candidates.length > 0
+    return (
+      this.#isListing || this.#checking.size > 0 || this.#listings.length > 0 || this.#candidates.length > 0
+    )
   }
 
   // The index is still being read after the start, so it is not known yet what is here.
@@ -181,7 +188,8 @@ export class Leftovers {
     listings.ask(listing, ({ keys, more }) => {
       this.#isListing = false
       const isPurgeable = listing.goneBy !== undefined
-      for (const { key } of keys) this.#candidates.push({ key, n: listing.n, isPurgeable })
+      for (const listed of keys)
+        this.#candidates.push({ key: listed.key, n: listing.n, bytes: bytesOf(listed), isPurgeable })
       if (more !== undefined) this.#listings.unshift({ ...listing, after: more })
       throttle.ended()
       this.advance()
@@ -193,9 +201,9 @@ export class Leftovers {
   #check(candidate: Candidate): void {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n, isPurgeable } = candidate
-    this.#checking++
     // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one that was refused.
-    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasRefused(key)) return this.#done()
+    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasRefused(key))
+      return this.#done(candidate)
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)
       const others = homes.filter((home) => home !== self)
@@ -206,7 +214,7 @@ export class Leftovers {
       const up = others.filter((home) => !isDown(home))
       const down = others.length - up.length
       // A leftover is dropped only by a node that is not a home. A purgeable copy is dropped only by a home, when all homes are up.
-      if (isListUnreliable || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done()
+      if (isListUnreliable || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done(candidate)
       else this.#askHomes(candidate, homes, up, down)
     })
   }
@@ -226,21 +234,21 @@ export class Leftovers {
     const { self, replica, vouching, standings, isPurgeable, isVisitor } = this.#init
     const { key, n } = candidate
     replica.read(key, {
-      refused: () => this.#done(),
+      refused: () => this.#done(candidate),
       onCopy: ({ record }) => {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
-        if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
+        if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done(candidate)
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
           if (confirmation === 'obsolete') {
             // Two newcomers could claim this of the last copy.
             const isCredible = up.every((home) => standings.hasProved(home))
-            return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done()
+            return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done(candidate)
           }
-          if (confirmation === 'no' || down > 0) return this.#done()
+          if (confirmation === 'no' || down > 0) return this.#done(candidate)
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
-          if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done()
-          if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done()
+          if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done(candidate)
+          if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done(candidate)
           this.#confirmHomes(candidate, homes, record)
         })
       }
@@ -254,26 +262,28 @@ export class Leftovers {
     const { key, n } = candidate
     const askedAt = now()
     preferences.find(key, askedAt, (list) => {
-      if (now() - askedAt > options.preferenceAgeMs) return this.#done()
-      if (!this.#homesOn(list, n).every((home) => homes.includes(home))) return this.#done()
+      if (now() - askedAt > options.preferenceAgeMs) return this.#done(candidate)
+      if (!this.#homesOn(list, n).every((home) => homes.includes(home))) return this.#done(candidate)
       leases.vouched(key)
       this.#drop(candidate, record)
     })
   }
 
-  #drop({ key, isPurgeable }: Candidate, record: ObjectRecord): void {
+  #drop(candidate: Candidate, record: ObjectRecord): void {
+    const { key, isPurgeable } = candidate
     const { replica, counts } = this.#init
-    if (this.#isProtected(key)) return this.#done()
+    if (this.#isProtected(key)) return this.#done(candidate)
     const stored = (): void => {
       counts.add(isPurgeable ? 'reclaimed' : 'leftoversDropped')
-      this.#done()
+      this.#done(candidate)
     }
-    replica.write(key, { forget: record }, { stored, refused: () => this.#done() })
+    replica.write(key, { forget: record }, { stored, refused: () => this.#done(candidate) })
   }
 
-  #done(): void {
-    this.#checking--
-    this.#init.throttle.ended()
+  #done(candidate: Candidate): void {
+    const ended = this.#checking.get(candidate)
+    this.#checking.delete(candidate)
+    ended?.()
     this.advance()
   }
 }

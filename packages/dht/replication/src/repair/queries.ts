@@ -10,20 +10,23 @@ import {
   type NodeId,
   unpackBits64
 } from '@halley/model'
-import type { Listing, Page } from '../effects.ts'
+import type { ListedKey, Listing, Page } from '../effects.ts'
 import type { BackgroundParts, Parts } from '../parts.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 
-/** Compares the hash trees (replica/hash-tree.ts). `done` gets the node's sums of the parts of each region, or none for a region that is equal. */
+/**
+ * Compares the hash trees (replica/hash-tree.ts). `done` gets the node's sums of the parts of each region, or none for a region that is equal.
+ * It also learns whether the node has found that it lacks many copies, and will fetch them itself.
+ */
 export function compareSums(
   { trees, rpcs, rpcDeadline }: Parts,
   node: NodeId,
   { n, regions }: Pick<Listing, 'n' | 'regions'>,
-  done: (parts: Sum[][] | undefined) => void
+  done: (parts: Sum[][] | undefined, fetches?: boolean) => void
 ): void {
   const sums = packSums(regions.map((region) => trees.tree(n).sum(region)))
   rpcs.query(node, rpcDeadline(), { type: 'compare', n, regions, sums }, (answer) =>
-    done(answer?.type === 'sums' ? answer.parts.map(unpackSums) : undefined)
+    answer?.type === 'sums' ? done(answer.parts.map(unpackSums), answer.fetches) : done(undefined)
   )
 }
 
@@ -43,10 +46,18 @@ export function listKeys(
 function pageIn(answer: Message | undefined): Page | undefined {
   if (answer?.type !== 'listing') return undefined
   const digests = unpackBits64(answer.digests)
-  const keys = answer.keys.map((key, at) => ({ key, digest: digests[at] as Bits64 }))
+  const keys = answer.keys.map((key, at) => {
+    const bytes = answer.sizes?.[at]
+    return { key, digest: digests[at] as Bits64, held: bytes === undefined ? undefined : [{ bytes }] }
+  })
   const last = answer.keys.at(-1)
   if (!answer.more) return { keys }
   return last === undefined ? undefined : { keys, more: last }
+}
+
+/** The size of a listed copy. Infinity if it is unknown. */
+export function bytesOf({ held = [] }: ListedKey): number {
+  return held.length === 0 ? Number.POSITIVE_INFINITY : held.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
 /** The versions of a key that a node knows. */

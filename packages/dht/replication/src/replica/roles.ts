@@ -122,7 +122,7 @@ export class Roles {
   }
 }
 
-function contains(outer: Region, inner: Region): boolean {
+export function contains(outer: Region, inner: Region): boolean {
   const levels = regionBits(inner) - regionBits(outer)
   return levels >= 0 && inner >>> levels === outer
 }

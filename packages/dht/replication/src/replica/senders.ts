@@ -100,6 +100,9 @@ const PEERS = 4_096
 /** The maximum number of offers that are being checked with other nodes at a time. */
 const INQUIRIES = 256
 
+/** Background work leaves some of them to requests, and waits for its turn. The throttles limit how many offers wait. */
+const BACKGROUND_INQUIRIES = 224
+
 export class Senders {
   readonly #init: SendersInit
   /** The nodes that have been down, and whether each still is. */
@@ -107,6 +110,7 @@ export class Senders {
   /** Until then, an object may have been created by nodes that were out of this one's reach. */
   #apartUntil: Millis | undefined
   #inquiries = 0
+  readonly #waitingInquiries: (() => void)[] = []
 
   constructor(init: SendersInit) {
     this.#init = init
@@ -182,6 +186,8 @@ export class Senders {
   #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
     const { self, options, replica, rpcs, isDown, counts, now, wall } = this.#init
     const { from, key, background = false } = offer
+    if (background && this.#inquiries >= BACKGROUND_INQUIRIES)
+      return void this.#waitingInquiries.push(() => this.#inquire(offer, own, list, n, decided))
     if (this.#inquiries >= INQUIRIES) return decided(TOO_MANY)
     const isHome = isAmongFirst(n, list, self, isDown)
     const up = list.filter((node) => !isDown(node))
@@ -195,6 +201,7 @@ export class Senders {
     const answered = (): void => {
       if (--pending > 0) return
       this.#inquiries--
+      this.#resumeInquiries()
       const isReplica = isAmongFirst(n, list, from, (node) => findings.absent.has(node) || isDown(node))
       const refusal = isReplica ? undefined : isHome ? this.#refusalOf(offer, findings, list) : NOT_A_REPLICA
       if (refusal !== undefined) counts.add('peersRefused')
@@ -215,6 +222,11 @@ export class Senders {
         answered()
       })
     answered()
+  }
+
+  #resumeInquiries(): void {
+    while (this.#inquiries < BACKGROUND_INQUIRIES && this.#waitingInquiries.length > 0)
+      this.#waitingInquiries.shift()?.()
   }
 
   /** Applies the table at the top, at a home, to the offer of a node that is no replica. */

@@ -14,13 +14,16 @@ import {
   type NodeId,
   type ObjectRecord,
   packBits64,
+  type Region,
   sameRecord
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
+import { FETCHING, type Inbound } from '../repair/inbound.ts'
 import { HOMES_MISSING, homesMissing, type MissingHomes } from '../repair/missing-homes.ts'
+import { bytesOf } from '../repair/queries.ts'
 import { BackgroundQueue } from '../throttle.ts'
-import type { Change } from './copy.ts'
+import type { Change, Copy } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
 import type { Roles } from './roles.ts'
 import type { Senders } from './senders.ts'
@@ -29,6 +32,9 @@ export interface ServingInit extends BackgroundParts {
   readonly roles: Roles
   readonly senders: Senders
   readonly handoff: Handoff
+  readonly inbound: Inbound
+  /** The peer has so many more copies than this node in each region. Returns whether this node is going to fetch them. */
+  readonly offered: (peer: NodeId, n: number, surplus: ReadonlyMap<Region, number>) => boolean
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
@@ -170,17 +176,21 @@ export class Serving {
 
   /** Answered by `sums`: for each region whose sum differs, the sums of its parts. */
   #compare(from: NodeId, { id, n, regions, sums }: Rpc<'compare'>): void {
-    const { trees } = this.#init
+    const { trees, offered, movesInBulk } = this.#init
     if (!trees.ready) return this.#answer(from, { type: 'failed', id, failure: READING_INDEX })
     const tree = trees.tree(n)
     const theirs = unpackSums(sums)
+    const surplus = new Map<Region, number>()
     const parts = regions.map((region, at) => {
       const here = tree.sum(region)
-      if (sameSum(here, theirs[at] as Sum)) return new Uint8Array(0)
+      const there = theirs[at] as Sum
+      if (sameSum(here, there)) return new Uint8Array(0)
+      if (there.count > here.count) surplus.set(region, there.count - here.count)
       const below = partsOf(region)
       return packSums(below.length === 0 ? [here] : below.map((part) => tree.sum(part)))
     })
-    this.#answer(from, { type: 'sums', id, parts })
+    const fetches = offered(from, n, surplus) && movesInBulk(from)
+    this.#answer(from, { type: 'sums', id, parts, ...(fetches && { fetches }) })
   }
 
   /** Answered by `listing`, or `failed`. */
@@ -189,19 +199,21 @@ export class Serving {
     if ('code' in regions) return this.#answer(from, { type: 'failed', id, failure: regions })
     const listing = { n, regions, ...(after === undefined ? {} : { after }), max: LISTED_KEYS }
     this.#init.listings.ask(listing, ({ keys, more }) => {
+      const sizes = keys.map((listed) => Math.min(bytesOf(listed), Number.MAX_SAFE_INTEGER))
       this.#answer(from, {
         type: 'listing',
         id,
         keys: keys.map(({ key }) => key),
         digests: packBits64(keys.map(({ digest }) => digest)),
-        more: more !== undefined
+        more: more !== undefined,
+        ...(this.#init.movesInBulk(from) && { sizes })
       })
     })
   }
 
   /** What this node knows of the key. Answered by `known`, or `failed`. */
   #versions(from: NodeId, { id, n, key }: Rpc<'versions'>): void {
-    const { replica, doubted, since } = this.#init
+    const { replica, inbound, doubted, since } = this.#init
     const answerWith = ({ context, siblings }: ObjectRecord): void =>
       this.#answer(from, {
         type: 'known',
@@ -221,7 +233,9 @@ export class Serving {
       else answerWith(found)
     }
     // The other node may drop its copy because of this one, so it is read from the disk itself.
-    replica.read(key, { onCopy: ({ record }) => answerWith(record), refused }, true)
+    const onCopy = ({ record }: Copy): void =>
+      isEmptyRecord(record) && !inbound.expect(key) ? refused(FETCHING) : answerWith(record)
+    replica.read(key, { onCopy, refused }, true)
   }
 }
 

@@ -617,8 +617,8 @@ const ANTI_ENTROPY: readonly Mutation[] = [
     what: 'drops its copy although a home does not have it',
     caughtBy: 'back-while-the-others-vouched.txt',
     file: 'dht/replication/src/repair/leftovers.ts',
-    find: "if (confirmation === 'no' || down > 0) return this.#done()",
-    replace: 'if (down > 0) return this.#done()'
+    find: "if (confirmation === 'no' || down > 0) return this.#done(candidate)",
+    replace: 'if (down > 0) return this.#done(candidate)'
   },
   {
     what: 'drops its copy before the last home has answered',
