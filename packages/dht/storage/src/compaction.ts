@@ -21,7 +21,7 @@ import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
 import { toText } from './keys.ts'
 import { COMPACTION_KEYS, COMPACTION_SPARE_BYTES, MAP_BYTES } from './limits.ts'
-import { checkInBackground } from './lmdb/check.ts'
+import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
 import { closeLog, commitBatches } from './log/recovery.ts'
 import { type Change, SPACES } from './port.ts'
@@ -74,9 +74,9 @@ async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
   const { file } = original
   const draft = draftOf(file)
   const snapshot = original.snapshot()
-  await checkInBackground(file).finally(() => snapshot.close())
+  await checkDatabaseFile(file, true).finally(() => snapshot.close())
   await original.copyTo(draft)
-  await checkInBackground(draft).catch((error: unknown) => {
+  await checkDatabaseFile(draft, true).catch((error: unknown) => {
     throw new Error('the copy is damaged, and the database is as it was; check the disk', { cause: error })
   })
   // LMDB maps its lock file into memory. If a full disk has no room for a page of it, the process ends with SIGBUS.

@@ -25,6 +25,7 @@ import { FORMAT, FORMAT_WITHOUT_LOG, LATEST_FORMAT, noteFormat } from './format.
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
+import { preload } from './lmdb/read-ahead.ts'
 import { checkFreeSpace } from './lmdb/room.ts'
 import { createLoggedEngine } from './log/logged-engine.ts'
 import { SPACES, type Storage } from './port.ts'
@@ -80,22 +81,24 @@ export async function openLmdbStorage(options: LmdbOptions): Promise<Storage> {
 async function openExisting(options: LmdbOptions, release: () => Promise<void>): Promise<Storage> {
   const { folder, nodeId, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
   const file = join(folder, FILE)
-  checkDatabaseFile(file, walk)
+  await checkDatabaseFile(file, walk)
   // A crash may have interrupted a compaction.
   await removeDraft(file)
   if (compact) await compactFile(file, () => openEngine(file, mapSizeBytes))
   const base = await openEngine(file, mapSizeBytes)
   let engine: Engine = base
+  const stopPreloading = preload(file)
   try {
     const actor = await checkFormat(file, base)
     await checkNodeId(folder, base, nodeId)
     engine = await createLoggedEngine(base, join(folder, LOG_FILE))
-    const storage = createStorage(engine, actor, release)
+    const storage = createStorage(engine, actor, () => stopPreloading().then(release))
     for (const key of vital) checkVital(file, storage, key)
     if (nodeId !== undefined)
       await adopt(base, file, async () => options.whenCopied?.(storage, isBackup(base)))
     return storage
   } catch (error) {
+    await stopPreloading()
     await engine.close()
     throw error
   }

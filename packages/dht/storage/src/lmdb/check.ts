@@ -18,23 +18,19 @@ import { REMEDY, StorageError } from '../errors.ts'
 import { fileError } from '../folder/files.ts'
 
 /** All pages of a file up to this size are checked at every start, which takes about a millisecond for a megabyte. */
-const WALK_BYTES = 256 * 1024 * 1024
-
-/**
- * Throws NOT_A_DATABASE, NEWER_FORMAT, TRUNCATED, DAMAGED or NO_PERMISSION unless LMDB can open the file safely.
- * @param walk whether to check all pages of a large file, too
- */
-export function checkDatabaseFile(file: string, walk: boolean): void {
-  for (const _ of checkPages(file, walk));
-}
+export const WALK_BYTES = 256 * 1024 * 1024
 
 /** Pages that are checked without a pause, which takes about a millisecond. */
 const PAGES_AT_ONCE = 256
 
-/** Checks all pages while the node keeps serving. If the database is in use, a snapshot has to keep its pages from being reused. */
-export async function checkInBackground(file: string): Promise<void> {
+/**
+ * Rejects with NOT_A_DATABASE, NEWER_FORMAT, TRUNCATED, DAMAGED or NO_PERMISSION unless LMDB can open the file safely. The event loop runs
+ * meanwhile. If the database is in use, a snapshot has to keep its pages from being reused.
+ * @param walk whether to check all pages of a large file, too
+ */
+export async function checkDatabaseFile(file: string, walk: boolean): Promise<void> {
   let pages = 0
-  for (const _ of checkPages(file, true)) if (++pages % PAGES_AT_ONCE === 0) await setImmediate()
+  for (const _ of checkPages(file, walk)) if (++pages % PAGES_AT_ONCE === 0) await setImmediate()
 }
 
 /** Yields after each page. */

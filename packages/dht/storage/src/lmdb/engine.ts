@@ -26,13 +26,14 @@
 import { type FileHandle, open as openFile } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { defined } from '@halley/model'
-import { type Database, open, type RootDatabase, type Transaction } from 'lmdb'
+import { type Database, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from 'lmdb'
 import type { Engine, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { createPrivately, PRIVATE_DATABASE } from '../folder/files.ts'
 import { borrowBytes } from '../keys.ts'
 import { MAP_BYTES, PAGE_BYTES } from '../limits.ts'
 import { bySpace, type Change, type Entry, SPACES, type Space } from '../port.ts'
+import { needsReadAhead } from './read-ahead.ts'
 import { type DatabaseSize, SpaceReserve, type WriteSize } from './room.ts'
 
 type Tree = Database<Uint8Array, Uint8Array>
@@ -86,20 +87,8 @@ export async function openLmdbEngine(
   mapSizeBytes = MAP_BYTES,
   { name: file = path, pageSize = PAGE_BYTES, flush = FLUSH }: LmdbEngineOptions = {}
 ): Promise<LmdbEngine> {
-  const root: RootDatabase<Uint8Array, Uint8Array> = open({
-    path,
-    noSubdir: true,
-    overlappingSync: false,
-    eventTurnBatching: false,
-    mapSize: mapSizeBytes,
-    pageSize,
-    maxDbs: SPACES.length + 1,
-    ...PRIVATE_DATABASE,
-    ...BYTES
-  })
+  const { root, trees, own } = await openTrees(path, { mapSize: mapSizeBytes, pageSize })
   silenceFailedCommits(root)
-  const trees = bySpace((space): Tree => root.openDB({ name: space, ...BYTES }))
-  const own: Tree = root.openDB({ name: 'halley', ...BYTES })
 
   const pageBytes = (own.getStats() as unknown as Stats).pageSize
   const room = new SpaceReserve(path, await openFile(path, 'r+'), pageBytes)
@@ -253,6 +242,38 @@ export async function openLmdbEngine(
   }
 }
 
+/** Opens the trees of the spaces, and that of the notes (`own`). LMDB cannot switch read-ahead on later, so it may have to open them twice. */
+async function openTrees(path: string, sizes: Pick<RootDatabaseOptions, 'mapSize' | 'pageSize'>) {
+  const opened = (noReadAhead: boolean) => {
+    const root: RootDatabase<Uint8Array, Uint8Array> = open({
+      path,
+      noSubdir: true,
+      overlappingSync: false,
+      eventTurnBatching: false,
+      // lmdb-js documents this option, but its types lack it.
+      ...{ noReadAhead },
+      maxDbs: SPACES.length + 1,
+      ...sizes,
+      ...PRIVATE_DATABASE,
+      ...BYTES
+    })
+    const trees = bySpace((space): Tree => root.openDB({ name: space, ...BYTES }))
+    const own: Tree = root.openDB({ name: 'halley', ...BYTES })
+    return { root, trees, own }
+  }
+  const first = opened(true)
+  let entries = 0
+  let bytes = 0
+  for (const tree of Object.values(first.trees)) {
+    const stats = tree.getStats() as unknown as Stats
+    entries += stats.entryCount
+    bytes += pagesOf(stats) * stats.pageSize
+  }
+  if (!needsReadAhead(entries, bytes)) return first
+  await first.root.close()
+  return opened(false)
+}
+
 /** Reads from LMDB. If it finds a damaged page, this throws DAMAGED. */
 function reading<T>(file: string, read: () => T): T {
   try {
@@ -316,6 +337,7 @@ interface TreeStats {
 }
 
 interface Stats extends TreeStats {
+  readonly entryCount: number
   readonly pageSize: number
   readonly lastPageNumber: number
   /** The tree that holds the other trees. */
