@@ -143,3 +143,15 @@ test('a spool that cannot be written ends the copy, and closes the snapshot', as
   await until(() => stream.closed)
   assert.deepEqual([world.ended, world.snapshots], [['no space left'], 0])
 })
+
+test('the event loop runs between the frames, however fast the client reads', async (t) => {
+  const world = database(t)
+  let inThisTurn = 0
+  let most = 0
+  world.onFrame = () => {
+    if (inThisTurn++ === 0) setImmediate(() => (inThisTurn = 0))
+    most = Math.max(most, inThisTurn)
+  }
+  assert.ok(WHOLE.equals(await buffer(await world.begin())))
+  assert.equal(most, 1)
+})

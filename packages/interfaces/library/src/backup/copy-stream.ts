@@ -10,6 +10,7 @@ import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
 import type { DiskHealth } from '../health/disk-health.ts'
 
 /** What the nodes of `createNode` have besides their public interface. */
@@ -107,6 +108,8 @@ class Copy extends Readable {
       const frame = this.#nextFrame()
       if (frame === undefined) return null
       this.#frame = frame
+      // A socket that a fast client drains takes every write at once, and would never give the event loop a turn.
+      await setImmediate()
     }
     const piece = this.#frame.subarray(0, PIECE_BYTES)
     this.#frame = this.#frame.subarray(PIECE_BYTES)

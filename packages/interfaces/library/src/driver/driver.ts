@@ -476,7 +476,7 @@ export class Driver {
       case 'storage.load':
       case 'storage.list':
       case 'storage.timers':
-        if (this.#slices.isUsedUp) return this.#slices.defer(() => this.#read(effect, storage, request))
+        if (this.#mustWait(effect)) return this.#slices.defer(() => this.#read(effect, storage, request))
         return this.#read(effect, storage, request)
       case 'storage.remember':
         return storeUptime(storage, effect.uptime)
@@ -565,6 +565,14 @@ export class Driver {
     if (effect.type === 'sandbox.resume') return job.run(effect, effect.resumption)
     const resolved = this.#init.classes?.().sources.resolve(effect.invocation) ?? effect.invocation
     return resolved instanceof Promise ? runWhenResolved(job, effect, resolved) : job.run(effect, resolved)
+  }
+
+  /**
+   * Whether the read has to wait for a later turn. Each input begins a new slice, and a caller that awaits one page after the other, as an export
+   * does, brings any number of inputs in one turn. So listings also wait once the turn is long.
+   */
+  #mustWait({ type }: Read): boolean {
+    return this.#slices.isUsedUp || (type !== 'storage.load' && this.#alarm.isLate)
   }
 
   #read(effect: Read, storage: Storage, request: string | undefined): void {
