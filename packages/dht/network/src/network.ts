@@ -44,6 +44,7 @@ import { Silence } from './peers/silence.ts'
 import type {
   ClusterClash,
   ClusterView,
+  IpFamily,
   Network,
   NetworkEvents,
   NodeId,
@@ -67,7 +68,7 @@ import { DialBack } from './reach/dial-back.ts'
 import { directUpgrader } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
 import { farEndOf, withoutName } from './reach/names.ts'
-import { ipOf, isLoopbackIp } from './reach/own-networks.ts'
+import { familyOf, ipOf, isLoopbackIp } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
 import { isDirect, Reachability } from './reach/reachability.ts'
 import { Relay } from './reach/relay.ts'
@@ -102,7 +103,7 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly announce?: readonly string[]
   /** The agent string that this node reports. Default: `halley`. */
   readonly agent?: string
-  /** Whether to ask the router to forward the port of the first address in `listen` (UPnP). */
+  /** Whether to ask the router to forward the port of the first IPv4 address in `listen` (UPnP). */
   readonly upnp?: boolean
   /** Whether to find nodes on the local network by multicast. */
   readonly mdns?: boolean
@@ -169,7 +170,10 @@ export async function createLibp2pNetwork(
   for (const address of listen) requireListenable(parseAddress(address), transports)
   requireDialable(announce.map(parseAddress), transports)
   const dialable = requireDialable(bootstrap, transports)
-  reachability = new Reachability(host, dialBack, announce)
+  reachability = new Reachability(host, dialBack, announce, {
+    listening: () => host.services.transportManager.getAddrs(),
+    isVisitor: () => network.isVisitor
+  })
   const network = new Libp2pNetwork(host, tuning, options, {
     dialBack,
     reachability,
@@ -338,7 +342,7 @@ class Libp2pNetwork implements Network {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
       // Members of a ring keep idle connections, because they watch each other. So does an unreachable node, which peers could redial only by a relay.
       mayPart: (peer) =>
-        cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.isClosed
+        cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.dependsOn(peer)
     })
     this.#links = new Lanes({
       libp2p: host,
@@ -492,7 +496,11 @@ class Libp2pNetwork implements Network {
     const host = this.#host
     const few = streamLimit(STREAMS_PER_CONNECTION)
     await host.handle([HALLEY_PROTOCOL, LARGE_PROTOCOL], (...from) => this.#links.accept(...from), few)
-    await host.handle(DIAL_BACK_PROTOCOL, (...from) => this.#dialBack.accept(host, ...from), few)
+    await host.handle(
+      DIAL_BACK_PROTOCOL,
+      (...from) => this.#dialBack.accept(host, ...from, this.#reachability.invitations),
+      few
+    )
     await host.handle(MOVED_PROTOCOL, (...from) => this.#moves.accept(...from), few)
     await host.handle(PARTING_PROTOCOL, (...from) => this.#idle.accept(...from), few)
     await host.handle(PUNCH_PROTOCOL, (...from) => this.#punch.accept(...from), few)
@@ -503,19 +511,21 @@ class Libp2pNetwork implements Network {
   }
 
   /**
-   * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port so that peers can learn their addresses for hole
-   * punching. That first port is also the one for UPnP.
+   * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port of each IP version so that peers can learn
+   * their addresses for hole punching. That of IPv4 is also the one for UPnP.
    */
   async openPorts(listen: readonly string[], ports: readonly number[], upnp: boolean): Promise<void> {
-    const first = listen.findIndex((address) => !isRelayed(address))
+    const served = new Set<IpFamily>()
     for (const [at, address] of listen.entries()) {
-      const host = ipOf(await withoutName(address, this.#events))
+      const resolved = await withoutName(address, this.#events)
+      const [host, family] = [ipOf(resolved), familyOf(resolved)]
       const port = ports[at]
       if (host === undefined || !port) continue
-      const isForNat = at === first && !isLoopbackIp(host)
+      const isForNat = !served.has(family) && !isLoopbackIp(host) && !isRelayed(address)
+      if (isForNat) served.add(family)
       if (isForNat || (this.#datagrams !== undefined && isPlainTcp(address)))
         await this.#udp.add({ host, port })
-      if (!isForNat || !upnp) continue
+      if (!isForNat || !upnp || family === 'IPv6') continue
       const isWebSocket = webSocketOf(address) !== undefined
       this.#upnp = new Upnp(port, (outer) => this.#reachability.forwarded({ port: outer, isWebSocket }))
       void this.#upnp.open()

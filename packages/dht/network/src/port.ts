@@ -132,6 +132,8 @@ export type IpFamily = 'IPv4' | 'IPv6'
 /** Whether others can dial a node. */
 export interface ReachView {
   readonly reachable: 'yes' | 'no' | 'unknown'
+  /** The same for each IP version. It is unknown while no peer is connected in that version. */
+  readonly byIpVersion?: Readonly<Record<IpFamily, ReachView['reachable']>>
   /** The address at which a node elsewhere has tried to dial this one. */
   readonly at?: string
   /** The nodes through which others reach this one. */

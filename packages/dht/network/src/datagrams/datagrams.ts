@@ -24,7 +24,7 @@ import type { Presence } from '../peers/presence.ts'
 import type { NodeId } from '../port.ts'
 import { type Endpoint, isEndpoint } from '../reach/messages.ts'
 import { farEndOf } from '../reach/names.ts'
-import { endpointOf, ipOf, isLoopbackIp } from '../reach/own-networks.ts'
+import { endpointOf, ipOf, isLoopbackIp, isPublic } from '../reach/own-networks.ts'
 import { isDirect } from '../reach/reachability.ts'
 import { isRelayed } from '../reach/relayed-transport.ts'
 import { Answerer, type ClusterTerms } from './answerer.ts'
@@ -249,10 +249,10 @@ function takesDatagrams(agent: string): boolean {
   return parsePeerVersion(agent).forms >= LEVELS.release06
 }
 
-/** Where a node with these addresses may take datagrams. Nowhere if it needs a relay. */
+/** Where a node with these addresses may take datagrams. If it needs a relay, then only at the public ones, which it has proved. */
 function listenersIn(addresses: readonly string[]): (Endpoint & { readonly isName: boolean })[] {
-  if (addresses.some(isRelayed)) return []
-  return addresses.flatMap((address) => {
+  const open = addresses.some(isRelayed) ? addresses.filter(isPublic) : addresses
+  return open.flatMap((address) => {
     const [, kind, host, port] = TCP.exec(address) ?? []
     return host === undefined ? [] : { host, port: Number(port), isName: kind === 'dns' }
   })

@@ -19,7 +19,7 @@ import type { NetworkTuning } from '../options.ts'
 import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
 import { Directory } from '../peers/directory.ts'
 import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
-import { ipOf } from '../reach/own-networks.ts'
+import { ipOf, isPublic } from '../reach/own-networks.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { signingOnce } from './ciphers.ts'
 import { withHandler, withParts } from './components.ts'
@@ -98,14 +98,19 @@ const SILENT: Logger = Object.assign(() => {}, {
 })
 
 /**
- * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. Relay
- * addresses come before direct ones: only an unreachable node has any, so its direct addresses are private and may not answer.
+ * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. A node
+ * advertises a public address only if that works, so those are next. Relay addresses come before the rest, which are private and may not answer.
  */
 function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
   if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
   const [a, b] = [first.multiaddr, second.multiaddr]
+  if (isOpen(a) !== isOpen(b)) return isOpen(a) ? -1 : 1
   if (isRelayed(a) !== isRelayed(b)) return isRelayed(a) ? -1 : 1
   return loopbackAddressLast(a, b) || publicAddressesFirst(a, b)
+}
+
+function isOpen(address: Multiaddr): boolean {
+  return isPublic(address) && !isRelayed(address)
 }
 
 /** Creates a host without starting it. */
@@ -222,7 +227,7 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
 
 /**
  * libp2p advertises a public address only once AutoNAT has confirmed it, which Halley does not run. So one that `listen` names is confirmed here.
- * Those of a wildcard are not: peers in a private network would dial them first, and a firewall may drop such dials.
+ * Those of a wildcard wait for their test (reach/reachability.ts): peers in a private network would dial them first, and a firewall may drop such dials.
  */
 function confirmNamedAddresses(host: Host, listen: readonly string[]): void {
   const { components } = host as unknown as { components: Components }

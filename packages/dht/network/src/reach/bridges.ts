@@ -21,7 +21,7 @@ import { farEndOf } from './names.ts'
 import { OwnNetworks } from './own-networks.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { RELAY_FULL } from './relay.ts'
-import { behindRelay, isRelayed, reusingRelayed } from './relayed-transport.ts'
+import { addressee, behindRelay, isRelayed, mustBeDirect, reusingRelayed } from './relayed-transport.ts'
 
 type Dial = Libp2p['dial']
 
@@ -89,26 +89,34 @@ export class Bridges {
     try {
       return await this.#dial(target, options)
     } catch (error) {
-      if (isPeerId(target)) return this.#dialThroughBridge(target, options, error)
+      if (isPeerId(target))
+        return this.#dialThroughBridge(target, await this.#storedAddresses(target), options, error)
       // A test of reachability (dial-back.ts) is forced, and is meant for that very address.
-      if (!isMultiaddr(target) || options?.force === true) throw error
+      if (options?.force === true) throw error
+      if (!isMultiaddr(target)) {
+        const peer = addressee(target)
+        if (peer === undefined || mustBeDirect(options)) throw error
+        return this.#dialThroughBridge(peer, target, options, error)
+      }
       const missing = this.#missingFamily([target])
       if (missing === undefined) throw error
       this.#noteFailure(missing, [target], error)
       // This is the address of a bootstrap node or a relay, which may have others.
       const peer = peerOf(target)
       if (peer === undefined || this.#connectedFamilies().size === 0) throw error
-      return this.#dialOrBridge(peer, options)
+      return this.#dial(peer, options).catch(async (failure: unknown) =>
+        this.#dialThroughBridge(peer, [target, ...(await this.#storedAddresses(peer))], options, failure)
+      )
     }
   }
 
   /** @param failure why the peer's own addresses have failed */
   async #dialThroughBridge(
     peer: PeerId,
+    addresses: readonly Multiaddr[],
     options: Parameters<Dial>[1],
     failure: unknown
   ): Promise<Connection> {
-    const addresses = await this.#storedAddresses(peer)
     const missing = this.#missingFamily(addresses)
     if (missing === undefined) throw failure
     this.#noteFailure(missing, addresses, failure)

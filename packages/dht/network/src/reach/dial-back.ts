@@ -1,7 +1,7 @@
 // Tests whether a node is reachable by asking a peer to dial it back, like libp2p's AutoNAT.
 //
 //     node ── { port: 4001 } ──► peer      the peer dials the request's source address, at this port
-//     node ◄── { at, isOpen } ── peer
+//     node ◄── { at, isOpen } ── peer      `also` adds the peer's own public addresses, because it advertises only those that are proved
 //
 // With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test fails and the node takes relays.
 //
@@ -68,8 +68,13 @@ export class DialBack {
     }
   }
 
-  /** Answers a peer. */
-  async accept(libp2p: Libp2p, stream: Stream, connection: Connection): Promise<void> {
+  /** Answers a peer. @param own the public addresses of this node, which the peer may try in turn */
+  async accept(
+    libp2p: Libp2p,
+    stream: Stream,
+    connection: Connection,
+    own: readonly string[] = []
+  ): Promise<void> {
     const channel = new JsonChannel(stream, 2 * DIAL_MS)
     const { port, isWebSocket } = await channel.receive(readDialBackRequest)
     const peer = connection.remotePeer.toString()
@@ -85,7 +90,7 @@ export class DialBack {
       const isOpen = await this.#dial(libp2p, `${at}${isWebSocket ? '/ws' : ''}/p2p/${peer}`)
       this.#dialling.delete(peer)
       release()
-      await channel.send({ at, isOpen })
+      await channel.send({ at, isOpen, ...(own.length > 0 && { also: own }) })
     }
     await stream.close()
   }

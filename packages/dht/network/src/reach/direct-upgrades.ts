@@ -10,7 +10,7 @@ import { isOpenAndDirect } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { Lanes } from '../links/lanes.ts'
 import { HALLEY_PROTOCOL, isOwnProtocol, LARGE_PROTOCOL } from '../protocol.ts'
-import { ipOf, OwnNetworks } from './own-networks.ts'
+import { ipOf, isPublic, OwnNetworks } from './own-networks.ts'
 import type { Punch } from './punch.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { directly, isRelayed } from './relayed-transport.ts'
@@ -79,12 +79,12 @@ function carriesData({ protocol }: Stream): boolean {
   return protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL || !isOwnProtocol(protocol)
 }
 
-/** The addresses at which a relayed peer might be dialled directly. A peer that has relay addresses is unreachable, except from its own local network. */
+/** The addresses at which a relayed peer might be dialled directly. A peer that has relay addresses is unreachable, except from its own local network and at the public addresses that it has proved. */
 export function addressesToTry(addresses: readonly Multiaddr[], own: OwnNetworks): Multiaddr[] {
   const direct = addresses.filter((address) => !isRelayed(address))
   if (direct.length === addresses.length) return direct
   return direct.filter((address) => {
     const ip = ipOf(address)
-    return ip !== undefined && own.isNear(ip) && !own.isOwn(ip)
+    return ip !== undefined && (own.isNear(ip) || isPublic(address)) && !own.isOwn(ip)
   })
 }

@@ -25,6 +25,8 @@ export interface DialBackRequest {
 export interface DialledBack {
   readonly at: string
   readonly isOpen: boolean
+  /** The peer's own public addresses, at which it asks to be tested in turn. */
+  readonly also?: readonly string[]
 }
 
 export interface PunchOffer {
@@ -55,13 +57,20 @@ export function readDialBackRequest({ port, isWebSocket = false }: Fields): Dial
 /** Undefined if the peer refuses. @param port the port that this node asked to be dialled at */
 export function readDialBackAnswer(fields: Fields, port: number): DialledBack | undefined {
   if (readRefusal(fields) !== undefined) return undefined
-  const { at, isOpen } = fields
-  const [, family, host, dialled] =
-    (typeof at === 'string' && /^\/ip([46])\/([^/]+)\/tcp\/(\d+)$/.exec(at)) || []
-  if (!isHost(host) || isIP(host) !== Number(family) || dialled !== String(port))
-    throw invalid('at', `an IP address with the TCP port ${port}`)
+  const { at, isOpen, also } = fields
+  if (tcpPortOf(at) !== String(port)) throw invalid('at', `an IP address with the TCP port ${port}`)
   if (typeof isOpen !== 'boolean') throw invalid('isOpen', 'true or false')
-  return { at: multiaddr(at as string).toString(), isOpen }
+  const answer = { at: multiaddr(at as string).toString(), isOpen }
+  if (!Array.isArray(also)) return answer
+  // There is one for each IP version.
+  return { ...answer, also: also.slice(0, 2).filter((one) => isPort(Number(tcpPortOf(one)))) }
+}
+
+/** Undefined unless the value is the multiaddr of an IP address and a TCP port. */
+function tcpPortOf(address: unknown): string | undefined {
+  const [, family, host, port] =
+    (typeof address === 'string' && /^\/ip([46])\/([^/]+)\/tcp\/(\d+)$/.exec(address)) || []
+  return isHost(host) && isIP(host) === Number(family) ? port : undefined
 }
 
 /** The client to connect to, or undefined if the sender wants to become a client. */

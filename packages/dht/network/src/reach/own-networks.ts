@@ -4,14 +4,18 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, isIPv6 } from 'node:net'
 import { LruMap } from '@halley/model'
+import { isPrivateIp } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { readInterfaces } from '../machine.ts'
+import type { IpFamily } from '../port.ts'
 import type { Endpoint } from './messages.ts'
 
 /** The size of the cache `#towards`: a node's usual limit on connections. */
 const CACHED = 1_024
 /** A socket needs some port to connect to. This is that of the discard service. */
 const ANY_PORT = 9
+
+export const FAMILIES: readonly IpFamily[] = ['IPv4', 'IPv6']
 
 export class OwnNetworks {
   /** The subnet of each address of this machine. */
@@ -59,24 +63,39 @@ export class OwnNetworks {
   /** Names the address and the interface from which this machine now sends to `ip`. Undefined if the system knows no route, or does not tell. */
   async routeTo(ip: string): Promise<string | undefined> {
     if (isLoopbackIp(ip)) return 'loopback'
-    const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4')
-    try {
-      // Connecting a UDP socket chooses its route, and sends nothing.
-      socket.connect(ANY_PORT, ip)
-      await once(socket, 'connect')
-      const { address } = socket.address()
-      return `${address} ${this.#macs.get(address)}`
-    } catch {
-      return undefined
-    } finally {
-      socket.close()
-    }
+    const address = await sourceTowards(ip)
+    return address && `${address} ${this.#macs.get(address)}`
   }
 
   /** Changes when the machine moves to another network, even if it has the same address there. */
   toString(): string {
     return [...this.#macs].join(' ')
   }
+}
+
+/** The address from which this machine sends to `ip`. Undefined if the system knows no route, or does not tell. */
+export async function sourceTowards(ip: string): Promise<string | undefined> {
+  const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4')
+  try {
+    // Connecting a UDP socket chooses its route, and sends nothing.
+    socket.connect(ANY_PORT, ip)
+    await once(socket, 'connect')
+    return socket.address().address
+  } catch {
+    return undefined
+  } finally {
+    socket.close()
+  }
+}
+
+/** An address that names no IP version, such as one of /dns or /memory, counts as IPv4. */
+export function familyOf(address: Multiaddr | string): IpFamily {
+  return /^\/(ip6|dns6)/.test(address.toString()) ? 'IPv6' : 'IPv4'
+}
+
+/** Whether a multiaddr begins with an IP address of the Internet. */
+export function isPublic(address: Multiaddr | string): boolean {
+  return isPrivateIp(ipOf(address) ?? '') === false
 }
 
 /** The IP address at the beginning of a multiaddr. */

@@ -20,7 +20,7 @@ import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
 import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
 import { farEndOf } from './names.ts'
-import { ipOf, isLoopbackIp, OwnNetworks } from './own-networks.ts'
+import { ipOf, isLoopbackIp, OwnNetworks, sourceTowards } from './own-networks.ts'
 import { UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
@@ -30,13 +30,15 @@ const PROBE_TIMEOUT_MS = 4_000
 const PUNCH_TIMEOUT_MS = 20_000
 /** The limit on concurrent punches that peers have begun. Each sends up to 80 packets a second. */
 const MAX_PUNCHES = 64
+/** Addresses for documentation, which stand for the Internet when the system is asked for a route. Nothing is sent to them. */
+const ANYWHERE = ['192.0.2.1', '2001:db8::1']
 
 export class Punch {
   readonly #host: Host
   readonly #observers: () => readonly Endpoint[]
   readonly #shares = new Shares(MAX_PUNCHES)
-  /** The node's first address beyond loopback, if it listens on one. */
-  readonly #listenIp: string | undefined
+  /** The addresses beyond loopback that the node listens on. */
+  readonly #listenIps: readonly string[]
   readonly #prepared = new WeakMap<Connection, Promise<Endpoint[]>>()
   /** Opened for the first punch. */
   #socket: Promise<UdpSocket | undefined> | undefined
@@ -44,7 +46,7 @@ export class Punch {
   /** @param observers nodes that can report this node's public address */
   constructor(host: Host, listen: readonly string[], observers: () => readonly Endpoint[]) {
     this.#host = host
-    this.#listenIp = listen.map(ipOf).find((ip) => ip !== undefined && !isLoopbackIp(ip))
+    this.#listenIps = listen.flatMap((address) => ipOf(address) ?? []).filter((ip) => !isLoopbackIp(ip))
     this.#observers = observers
   }
 
@@ -84,8 +86,8 @@ export class Punch {
 
   /** A node that listens only on loopback, or not at all, punches too. But it opens no socket for a connection within its machine. */
   async #socketFor(connection: Connection): Promise<UdpSocket | undefined> {
-    if (this.#listenIp === undefined && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
-    this.#socket ??= UdpSocket.open(this.#listenIp)
+    if (this.#listenIps.length === 0 && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
+    this.#socket ??= UdpSocket.open(onlyAddressOf(this.#listenIps))
     return this.#socket
   }
 
@@ -140,16 +142,34 @@ export class Punch {
     }
   }
 
-  /** The socket's public and local addresses. */
+  /** The socket's public and local addresses. An offer has room for only a few, so the best one of each kind comes before the others. */
   async #addresses(socket: UdpSocket): Promise<Endpoint[]> {
-    const { port } = socket
-    const seen = await Promise.all(
-      this.#observers().map((node) => socket.seenBy(node, randomBytes(8).toString('hex'), ADDRESS_TIMEOUT_MS))
-    )
-    const own = new OwnNetworks().addresses.map((host) => ({ host, port }))
-    const all = [...seen.filter((one) => one !== undefined), ...own]
+    const bound = onlyAddressOf(this.#listenIps)
+    const ask = async (node: Endpoint): Promise<Endpoint | undefined> => {
+      if (bound !== undefined && isIP(bound) !== isIP(node.host)) return undefined
+      const answer = socket.seenBy(node, randomBytes(8).toString('hex'), ADDRESS_TIMEOUT_MS)
+      // A machine without that IP version would hold up each punch until the timeout.
+      return bound !== undefined || (await sourceTowards(node.host)) !== undefined ? answer : undefined
+    }
+    const seen = (await Promise.all(this.#observers().map(ask))).filter((one) => one !== undefined)
+    const firstSeen = [4, 6].flatMap((version) => seen.find(({ host }) => isIP(host) === version) ?? [])
+    // A firewall admits answers only to the address that the machine sends from, and with IPv6 it often has several.
+    const sources = (await Promise.all(ANYWHERE.map(sourceTowards))).filter((ip) => ip !== undefined)
+    const local = (ips: readonly string[]): Endpoint[] => ips.map((host) => ({ host, port: socket.port }))
+    const all = [
+      ...firstSeen,
+      ...local(bound ? [bound] : sources),
+      ...seen,
+      ...local(new OwnNetworks().addresses)
+    ]
     return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, PUNCH_ADDRESSES)
   }
+}
+
+/** The address to which `listen` confines the socket. A wildcard, or addresses of both IP versions, leave it open to all. */
+function onlyAddressOf(listenIps: readonly string[]): string | undefined {
+  const hasWildcard = listenIps.some((ip) => ip === '0.0.0.0' || ip === '::')
+  return hasWildcard || new Set(listenIps.map(isIP)).size > 1 ? undefined : listenIps[0]
 }
 
 async function roundTripOf(connection: Connection): Promise<number> {

@@ -1,33 +1,30 @@
-// Determines whether other nodes can dial this one. If they cannot, as behind NAT, it finds reachable nodes that relay connections to it
-// (relay.ts).
+// Determines for each IP version whether other nodes can dial this one, and so which addresses it advertises.
 //
-//   1. An inbound connection proves reachability. A few peers are also asked to dial back (dial-back.ts). If there are peers in other
-//      networks, only they count, because a neighbour behind the same router can always connect.
-//   2. If a router has forwarded the port, the node advertises the address at which it was dialled.
-//   3. An unreachable node becomes a client of a few relays, and advertises its relay addresses. It does so at once if its peers see an
-//      address that is not its own, because it is then behind NAT, or if it listens only on loopback and has peers on other machines.
+//   1. An inbound connection proves reachability in its version. A few peers are also asked to dial back (dial-back.ts). If there are peers
+//      in other networks, only they count, because a neighbour behind the same router can always connect.
+//   2. The node advertises the public address at which it was dialled back: its own, or that of a router which forwards the port.
+//   3. Where it is unreachable, it advertises addresses at relays (own-relays.ts). It does so at once if its peers see an address that is not
+//      its own, because it is then behind NAT, or if it listens only on loopback and has peers on other machines.
+//   4. A test needs a connection in its version. So a node that listens in a version in which it has no peer dials one.
 //
 // Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
 import { every, onDemand, steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { webSocketOf, withPeerId } from '../addresses.ts'
-import { proposeStream } from '../libp2p/dial.ts'
+import { webSocketOf, withinLimit, withPeerId } from '../addresses.ts'
 import type { Host } from '../libp2p/host.ts'
-import type { NodeId, ReachView } from '../port.ts'
-import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
+import type { IpFamily, NodeId, ReachView } from '../port.ts'
+import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
-import { JsonChannel } from './json-channel.ts'
 import type { DialBackRequest, Endpoint } from './messages.ts'
 import { farEndOf } from './names.ts'
-import { endpointOf, ipOf, isLoopbackIp, OwnNetworks } from './own-networks.ts'
-import { RELAY_ANSWER_MS } from './relay.ts'
-import { behindRelay, isRelayed } from './relayed-transport.ts'
+import { endpointOf, FAMILIES, familyOf, ipOf, isLoopbackIp, isPublic, OwnNetworks } from './own-networks.ts'
+import { OwnRelays } from './own-relays.ts'
+import { isRelayed } from './relayed-transport.ts'
 
-/** The number of peers asked to dial back, and of relays used. With three, one may be gone and another may lie. */
+/** The number of peers asked to dial back in each IP version. With three, one may be gone and another may lie. */
 const PEERS = 3
-const RELAYS = 3
 /** How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding. */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
@@ -36,12 +33,14 @@ const RETRY_MS = 5_000
 
 /** A direct address of TCP or WebSocket. Dial-backs say nothing about other transports. */
 const TESTABLE = /^\/\w+\/[^/]+\/tcp\/\d+(\/ws)?(\/p2p\/\w+)?$/
+const PLAIN_TCP = /^\/ip[46]\/[^/]+\/tcp\/\d+(\/p2p\/\w+)?$/
 
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
   readonly isOpen: boolean
-  /** Where this node was dialled back. */
+  /** Where this node was dialled back, and whether it answered there. Absent if the peer has only connected by itself. */
   readonly at?: string
+  readonly isProved?: boolean
   readonly atMs: number
 }
 
@@ -57,8 +56,17 @@ export function verdictOf(results: readonly DialBackResult[]): boolean | undefin
   return results.filter(({ isOpen }) => isOpen).length * 2 >= results.length
 }
 
+type Reachable = ReachView['reachable']
+
+interface Surroundings {
+  /** The addresses that the transports listen on, with each wildcard expanded. */
+  readonly listening: () => readonly Multiaddr[]
+  readonly isVisitor: () => boolean
+}
+
 interface Eligible {
-  readonly peers: readonly Connection[]
+  /** Has no entry for an IP version without peers. */
+  readonly peers: ReadonlyMap<IpFamily, readonly Connection[]>
   /** Whether all are on this machine. */
   readonly areLocal: boolean
   /** Whether any has the IP address of another machine, and of another network. */
@@ -70,55 +78,78 @@ export class Reachability {
   readonly #host: Host
   readonly #dialBack: DialBack
   readonly #announced: readonly Multiaddr[]
-  readonly #results = new Map<NodeId, DialBackResult>()
-  /** The relays that this node uses, each with the circuit address through which it can be dialled there. */
-  readonly #relays = new Map<NodeId, Multiaddr>()
-  /** Relays that have refused this node, and when. */
-  readonly #refusedAt = new Map<NodeId, number>()
+  readonly #surroundings: Surroundings
+  readonly #results = { IPv4: new Map<NodeId, DialBackResult>(), IPv6: new Map<NodeId, DialBackResult>() }
+  /** The addresses of rule 2. They outlast the results, so that they are not withdrawn while a test is repeated. */
+  readonly #proved = new Map<IpFamily, readonly string[]>()
+  readonly #relays = new OwnRelays({
+    needed: () => this.#needingRelays(),
+    isNear: (address) => this.#isNear(address),
+    onChange: () => this.#pushAddresses()
+  })
   /** The peers that are connected directly. */
   readonly #peers = new Map<Connection, IdentifyInfo>()
+  /** The public addresses that each peer has named with a dial-back. It may not have proved them yet. */
+  readonly #untested = new WeakMap<Connection, readonly string[]>()
   #cachedEligible: Eligible | undefined
   #networks = new OwnNetworks()
-  /** Cache of `directAddresses`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
+  /** Caches of `directAddresses` and `#listening`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
   #direct: readonly string[] | undefined
-  #isBehindNat = false
+  #cachedListening: readonly string[] | undefined
+  readonly #behindNat = new Set<IpFamily>()
   /** The port of the router that leads to this node (upnp.ts). */
   #forwarded: DialBackRequest | undefined
   /** Incremented whenever earlier results are invalidated. */
   #epoch = 0
-  #isSeekingRelays = false
   #isAsking = false
-  /** When each peer last gave no result. */
+  #isDialling = false
+  #pushed: string | undefined
+  /** When each peer last gave no result, and when it was last dialled by rule 4. */
   #busyAt = new WeakMap<Connection, number>()
+  #dialledAt = new WeakMap<Connection, number>()
   readonly #retry = onDemand(RETRY_MS, () => this.#check())
   readonly #stopExpiry = every(CLOSED_MS, () => this.#check())
 
   /** @param announced the addresses that the operator has configured for advertising */
-  constructor(host: Host, dialBack: DialBack, announced: readonly string[]) {
+  constructor(
+    host: Host,
+    dialBack: DialBack,
+    announced: readonly string[],
+    surroundings: Surroundings = { listening: () => [], isVisitor: () => false }
+  ) {
     this.#host = host
     this.#dialBack = dialBack
     this.#announced = announced.map((address) => multiaddr(address))
+    this.#surroundings = surroundings
     for (const event of ['transport:listening', 'transport:close'] as const)
-      host.addEventListener(event, () => (this.#direct = undefined))
+      host.addEventListener(event, () => this.#forgetAddresses())
+    // A relay may prove an address after it has connected.
+    host.addEventListener('peer:identify', ({ detail: { connection, listenAddrs } }) => {
+      const known = this.#peers.get(connection)
+      if (known === undefined || listenAddrs.length === 0) return
+      this.#peers.set(connection, { ...known, listenAddrs: withinLimit(listenAddrs) })
+      void this.#relays.seek(this.#peers)
+    })
   }
 
   /**
-   * Whether others can dial this node. An operator who announces an address is believed, because the address may be that of another
-   * machine.
+   * Whether others can dial this node in any IP version. An operator who announces an address is believed, because the address may be that of
+   * another machine.
    */
   get isOpen(): boolean | undefined {
-    const verdict = this.#verdict()
+    return this.#believed(this.#verdict())
+  }
+
+  #believed(verdict: boolean | undefined): boolean | undefined {
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
   /** Undefined while it is not known. `#request` is undefined if this node has no port that peers could dial back. */
   #verdict(): boolean | undefined {
-    if (this.#request() !== undefined) {
-      const results = this.#eligibleResults()
-      const verdict = verdictOf(results)
-      // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once PEERS have answered, or no peer is left to ask.
-      const awaitsMoreResults = verdict === false && results.length < PEERS && this.#unasked().length > 0
-      return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
+    if (this.#request('IPv4') !== undefined) {
+      const verdicts = [...this.#eligible.peers.keys()].map((family) => this.#verdictIn(family))
+      if (verdicts.includes(true)) return true
+      return verdicts.length === 0 || verdicts.includes(undefined) ? undefined : false
     }
     if (this.directAddresses().length === 0) return false
     // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an inbound connection is the proof. It must come from
@@ -128,14 +159,39 @@ export class Reachability {
     return [...this.#peers.keys()].some(isProof) || undefined
   }
 
-  /** Whether this node needs relays, and is useless as one. Until there is a verdict, that is assumed as in rule 3. */
+  #verdictIn(family: IpFamily): boolean | undefined {
+    const results = this.#resultsIn(family)
+    const verdict = verdictOf(results)
+    // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once PEERS have answered, or no peer is left to ask.
+    const awaitsMoreResults = verdict === false && results.length < PEERS && this.#unasked(family).length > 0
+    return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
+  }
+
+  /** Whether this node needs relays in both IP versions, and is useless as one. Until there is a verdict, that is assumed as in rule 3. */
   get isClosed(): boolean {
     const { isOpen } = this
     if (isOpen !== undefined) return !isOpen
-    return (
-      this.#isBehindNat ||
-      (this.#eligible.spanMachines && this.directAddresses().map(ipOf).every(isLoopbackIp))
-    )
+    return this.#behindNat.size > 0 || (this.#eligible.spanMachines && this.#listensOnlyOnLoopback)
+  }
+
+  get #listensOnlyOnLoopback(): boolean {
+    return [...this.directAddresses(), ...this.#listening].map(ipOf).every(isLoopbackIp)
+  }
+
+  /**
+   * A home that is open in one version needs no relay for a version in which it does not listen: a bridge looks it up and dials it (bridges.ts).
+   * No lookup finds a visiting node.
+   */
+  #needingRelays(): readonly IpFamily[] {
+    if (this.#announced.length > 0) return []
+    if (this.isClosed) return FAMILIES
+    if (this.isOpen === undefined) return []
+    return FAMILIES.filter((family) => {
+      const verdict = this.#verdictIn(family)
+      if (verdict === true) return false
+      const isClosed = verdict === false || this.#behindNat.has(family)
+      return this.#surroundings.isVisitor() || (isClosed && this.#listensIn(family))
+    })
   }
 
   /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
@@ -158,13 +214,17 @@ export class Reachability {
 
   /** Whether this node is not known to have an address that others can dial, and may yet get one. */
   get awaitsAddress(): boolean {
-    if (this.#relays.size > 0 || this.#announced.length > 0) return false
-    if (this.isClosed) return this.#isAsking || this.#isSeekingRelays
+    if (this.#relays.ids.length > 0 || this.#announced.length > 0) return false
+    if (this.#relays.isSeeking) return true
+    if (this.isClosed) return this.#isAsking
     // A public address may be behind a firewall.
-    return this.#isAsking && this.isOpen === undefined && this.#eligible.spanNetworks
+    const isSettled = (family: IpFamily): boolean =>
+      this.#proved.has(family) || this.#verdictIn(family) === false
+    const isTesting = this.#isAsking && ![...this.#eligible.peers.keys()].every(isSettled)
+    return (isTesting || this.#isDialling) && this.#eligible.spanNetworks
   }
 
-  /** The endpoints of peers in other networks, which can report this node's public address. */
+  /** The endpoints of peers in other networks, which can report this node's public address: a few in each IP version. */
   get observers(): Endpoint[] {
     const dialled = [...this.#peers].filter(
       ([connection, { protocols }]) =>
@@ -172,65 +232,111 @@ export class Reachability {
         !this.#isNear(farEndOf(connection)) &&
         protocols.includes(PUNCH_PROTOCOL)
     )
-    const endpoints = dialled.map(([connection]) => endpointOf(farEndOf(connection)))
-    return endpoints.filter(({ host }) => host !== '').slice(0, PEERS)
+    return FAMILIES.flatMap((family) => {
+      const addresses = dialled.flatMap(([connection]) =>
+        familyOf(farEndOf(connection)) === family
+          ? farEndOf(connection)
+          : (this.#publicAt(connection, family) ?? [])
+      )
+      const endpoints = [...new Set(addresses)].map(endpointOf)
+      return endpoints.filter(({ host }) => host !== '').slice(0, PEERS)
+    })
   }
 
   /** The connections to the relays of this node. */
   get relayConnections(): Connection[] {
-    if (this.#relays.size === 0) return []
-    return [...this.#peers.keys()].filter(({ remotePeer }) => this.#relays.has(remotePeer.toString()))
+    const { ids } = this.#relays
+    if (ids.length === 0) return []
+    return [...this.#peers.keys()].filter(({ remotePeer }) => ids.includes(remotePeer.toString()))
+  }
+
+  /** Whether others may need this node's connection to the peer in order to reach it. */
+  dependsOn(peer: NodeId): boolean {
+    return this.isClosed || this.#relays.has(peer)
   }
 
   get view(): Omit<ReachView, 'relaying' | 'upnp'> {
-    const { isOpen } = this
-    const at = this.#eligibleResults().find((result) => result.at !== undefined)?.at
+    const results = FAMILIES.flatMap((family) => this.#resultsIn(family))
+    const at = (results.find(({ isProved }) => isProved) ?? results.find(({ at }) => at !== undefined))?.at
+    const shown = (family: IpFamily): Reachable => reachable(this.#believed(this.#verdictIn(family)))
     return {
-      reachable: isOpen === undefined ? 'unknown' : isOpen ? 'yes' : 'no',
+      reachable: reachable(this.isOpen),
+      byIpVersion: { IPv4: shown('IPv4'), IPv6: shown('IPv6') },
       ...defined({ at }),
-      relays: [...this.#relays.keys()]
+      relays: this.#relays.ids
     }
   }
 
-  /** The addresses at which this node can be dialled. */
+  /**
+   * The addresses at which this node can be dialled. Besides the advertised ones, these are the public ones that await their test. The first
+   * node of a network could otherwise not tell where to join it.
+   */
   get addresses(): string[] {
-    return this.#host.getMultiaddrs().map(String)
+    const mayBeOpen = (family: IpFamily): boolean =>
+      !this.#eligible.spanMachines || (this.#hasPublicPeer(family) && this.#verdictIn(family) !== false)
+    const untested = this.#publicListening.filter((address) => mayBeOpen(familyOf(address)))
+    const self = `/p2p/${this.#host.peerId.toString()}`
+    return [...new Set([...this.#host.getMultiaddrs().map(String), ...untested.map((one) => one + self)])]
   }
 
-  /** The addresses to advertise, given those that this node listens on. */
+  /** The TCP address of each IP version at which peers are invited to test this node, by rule 4. */
+  get invitations(): string[] {
+    const addresses = this.#publicListening.filter((address) => PLAIN_TCP.test(address))
+    return FAMILIES.flatMap((family) => addresses.find((one) => familyOf(one) === family) ?? [])
+  }
+
+  /** The addresses to advertise, given those that libp2p would: the private ones, and those that `listen` or `announce` names. */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
-    const forwarded = [...this.#results.values()].flatMap(({ isOpen, at }) =>
-      isOpen && at !== undefined && !this.#networks.isOwn(ipOf(at) ?? '') ? [at] : []
-    )
-    const known = new Set(addresses.map((address) => address.decapsulateCode(CODE_P2P).toString()))
-    const found = this.#announced.length > 0 ? [] : [...new Set(forwarded)]
+    if (this.#announced.length > 0) return [...addresses]
+    const relayed = this.#relays.addresses
+    // Peers dial a public address first, and would wait for its timeout.
+    const isDisproved = (address: Multiaddr): boolean =>
+      relayed.length > 0 &&
+      isPublic(address) &&
+      TESTABLE.test(address.toString()) &&
+      this.#verdictIn(familyOf(address)) === false
+    const kept = addresses.filter((address) => !isDisproved(address))
+    const known = new Set(kept.map((address) => address.decapsulateCode(CODE_P2P).toString()))
+    const found = new Set([...this.#proved.values()].flat().flatMap((at) => this.#provedBy(at)))
     const self = `/p2p/${this.#host.peerId.toString()}`
     return [
-      ...addresses,
-      ...found.filter((at) => !known.has(at)).map((at) => multiaddr(`${at}${self}`)),
-      ...[...this.#relays.values()].map((address) => address.encapsulate(self))
+      ...kept,
+      ...[...found.difference(known)].map((at) => multiaddr(`${at}${self}`)),
+      ...relayed.map((address) => address.encapsulate(self))
     ]
+  }
+
+  /** If the address is this machine's own, no router is in the way, so the node's other ports there count too. */
+  #provedBy(at: string): string[] {
+    const ip = ipOf(at) ?? ''
+    return this.#networks.isOwn(ip) ? this.#publicListening.filter((own) => ipOf(own) === ip) : [at]
   }
 
   /** A peer of the same cluster is connected. */
   onAdmitted(connection: Connection, identified: IdentifyInfo): void {
     if (!isDirect(connection)) return
+    this.#pushed ??= this.#host.getMultiaddrs().join()
     this.#peers.set(connection, identified)
     this.#cachedEligible = undefined
+    const family = familyOf(farEndOf(connection))
     if (connection.direction === 'inbound')
-      this.#results.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
+      this.#results[family].set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
     connection.addEventListener('close', () => this.#lost(connection))
     const ip = identified.observedAddr && ipOf(identified.observedAddr)
-    if (ip !== undefined && !this.#networks.isOwn(ip)) this.#isBehindNat = true
+    if (ip !== undefined && !this.#networks.isOwn(ip)) this.#behindNat.add(family)
     this.#check()
   }
 
   /** Discards all results, because the machine has moved to another network. */
   moved(): void {
+    const before = this.#networks
     this.#networks = new OwnNetworks()
+    // A server keeps its address when only a container has started.
+    const stays = (at: string): boolean => [before, this.#networks].every((one) => one.isOwn(ipOf(at) ?? ''))
+    for (const [family, proved] of this.#proved) if (!proved.every(stays)) this.#proved.delete(family)
     this.#cachedEligible = undefined
-    this.#refusedAt.clear()
-    this.#isBehindNat = false
+    this.#relays.forgetRefusals()
+    this.#behindNat.clear()
     this.#forwarded = undefined
     this.#reset()
   }
@@ -244,9 +350,10 @@ export class Reachability {
 
   #reset(): void {
     this.#epoch++
-    this.#direct = undefined
-    this.#results.clear()
+    this.#forgetAddresses()
+    for (const family of FAMILIES) this.#results[family].clear()
     this.#busyAt = new WeakMap()
+    this.#dialledAt = new WeakMap()
     this.#check()
   }
 
@@ -260,49 +367,98 @@ export class Reachability {
   #lost(connection: Connection): void {
     this.#peers.delete(connection)
     this.#cachedEligible = undefined
-    const relay = connection.remotePeer.toString()
-    if (this.#relays.has(relay) && !this.#isConnected(relay)) {
-      this.#relays.delete(relay)
-      this.#pushAddresses()
-    }
+    // If another connection to that relay is left, this node becomes its client again there.
+    this.#relays.lost(connection.remotePeer.toString())
     this.#check()
-  }
-
-  #isConnected(peer: NodeId): boolean {
-    return [...this.#peers.keys()].some(({ remotePeer }) => remotePeer.toString() === peer)
   }
 
   #check(): void {
     void this.#askPeers()
-    void this.#seekRelays()
+    this.#act()
     if (this.#peers.size > 0 && (this.#isAsking || this.isOpen !== true)) this.#retry.request()
+  }
+
+  /** Applies rules 3 and 4. */
+  #act(): void {
+    if (this.isOpen === true) this.#relays.dropNeedless()
+    void this.#relays.seek(this.#peers)
+    void this.#dialInOtherVersion()
   }
 
   async #askPeers(): Promise<void> {
     if (this.#isAsking) return
     const now = steadyMs()
-    for (const [peer, { isOpen, atMs }] of this.#results)
-      if (now - atMs > (isOpen ? OPEN_MS : CLOSED_MS)) this.#results.delete(peer)
-    const request = this.#request()
-    const toAsk = this.#toAsk()
-    if (request === undefined || (toAsk.length === 0 && this.#relays.size === 0)) return
+    const toAsk = this.#request('IPv4') === undefined ? [] : FAMILIES.flatMap((family) => this.#toAsk(family))
+    if (toAsk.length === 0) return this.#dropExpired()
     this.#isAsking = true
-    const announcedBefore = this.announce([]).join()
     const epoch = this.#epoch
-    const ask = async (connection: Connection): Promise<void> => {
-      const answer = await this.#dialBack.ask(connection, request)
-      if (epoch === this.#epoch)
-        this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
-    }
+    const versions = this.#eligible.peers
     // A peer that is busy or gone gives no result.
-    await Promise.all(
-      toAsk.map((connection) => ask(connection).catch(() => this.#busyAt.set(connection, now)))
-    )
+    await Promise.all(toAsk.map((one) => this.#ask(one).catch(() => this.#busyAt.set(one, now))))
     this.#isAsking = false
-    if (epoch !== this.#epoch) return this.#askPeers()
-    if (this.isOpen === true) this.#relays.clear()
-    if (this.announce([]).join() !== announcedBefore) this.#pushAddresses()
-    if (this.isOpen === false) void this.#seekRelays()
+    this.#dropExpired()
+    this.#conclude()
+    const hasNewVersion = [...this.#eligible.peers.keys()].some((family) => !versions.has(family))
+    if (epoch !== this.#epoch || hasNewVersion) return this.#askPeers()
+  }
+
+  /** An expired result counts until its test has been repeated. Otherwise the node would drop its relays and take them again each time. */
+  #dropExpired(): void {
+    for (const results of Object.values(this.#results))
+      for (const [peer, result] of results) if (!isFresh(result)) results.delete(peer)
+  }
+
+  async #ask(connection: Connection): Promise<void> {
+    const epoch = this.#epoch
+    const family = familyOf(farEndOf(connection))
+    const { at, isOpen, also = [] } = await this.#dialBack.ask(connection, this.#request(family)!)
+    if (epoch !== this.#epoch) return
+    this.#untested.set(connection, also)
+    const results = this.#results[family]
+    const peer = connection.remotePeer.toString()
+    const known = results.get(peer)
+    // The peer may have come in at another port than the one that it has now tried.
+    const hasConnected = known?.isOpen === true && isFresh(known)
+    results.set(peer, { at, isOpen: isOpen || hasConnected, isProved: isOpen, atMs: steadyMs() })
+    this.#conclude()
+  }
+
+  /** Applies rule 2, and then the others. */
+  #conclude(): void {
+    for (const family of FAMILIES) {
+      const proved = this.#resultsIn(family).flatMap(({ at, isProved }) => (isProved ? at! : []))
+      if (proved.length > 0) this.#proved.set(family, proved.sort())
+      else if (this.#verdictIn(family) === false) this.#proved.delete(family)
+    }
+    this.#act()
+    this.#pushAddresses()
+  }
+
+  /** Rule 4. The connection is admitted like any other, and so leads to a test. */
+  async #dialInOtherVersion(): Promise<void> {
+    const family = FAMILIES.find((one) => !this.#eligible.peers.has(one) && this.#listensIn(one))
+    if (family === undefined || this.#isDialling || this.#announced.length > 0) return
+    const isDue = (one: Connection): boolean =>
+      steadyMs() - (this.#dialledAt.get(one) ?? Number.NEGATIVE_INFINITY) >= OPEN_MS
+    const peers = [...this.#peers.keys()].filter((one) => this.#publicAt(one, family) !== undefined)
+    // A machine without a route in that version would otherwise try all its peers.
+    const isSpent = peers.filter((one) => !isDue(one)).length >= PEERS
+    const connection = peers.find(isDue)
+    if (connection === undefined || isSpent) return
+    this.#dialledAt.set(connection, steadyMs())
+    this.#isDialling = true
+    const address = withPeerId(multiaddr(this.#publicAt(connection, family)), connection.remotePeer)
+    const [dial] = await Promise.allSettled([this.#host.dial(address, { force: true })])
+    this.#isDialling = false
+    if (dial.status === 'rejected') return this.#dialInOtherVersion()
+  }
+
+  /** A public TCP address of the peer in this IP version. */
+  #publicAt(connection: Connection, family: IpFamily): string | undefined {
+    const listed = this.#peers.get(connection)?.listenAddrs.map(String) ?? []
+    return [...listed, ...(this.#untested.get(connection) ?? [])].find(
+      (one) => PLAIN_TCP.test(one) && familyOf(one) === family && isPublic(one)
+    )
   }
 
   /**
@@ -320,7 +476,7 @@ export class Reachability {
       .filter((ip) => ip !== undefined)
       .filter((ip) => !this.#networks.isOwn(ip) && !isLoopbackIp(ip))
     this.#cachedEligible = {
-      peers: far.length > 0 ? far : able,
+      peers: Map.groupBy(far.length > 0 ? far : able, (one) => familyOf(farEndOf(one))),
       areLocal: ips.every((ip) => this.#networks.isOwn(ip ?? '')),
       spanMachines: foreign.length > 0,
       spanNetworks: foreign.some((ip) => !this.#networks.isNear(ip))
@@ -328,74 +484,44 @@ export class Reachability {
     return this.#cachedEligible
   }
 
-  #eligibleResults(): DialBackResult[] {
-    return this.#eligible.peers.flatMap(({ remotePeer }) => this.#results.get(remotePeer.toString()) ?? [])
+  #peersIn(family: IpFamily): readonly Connection[] {
+    return this.#eligible.peers.get(family) ?? []
   }
 
-  #toAsk(): Connection[] {
-    const results = this.#eligibleResults()
+  #hasPublicPeer(family: IpFamily): boolean {
+    return this.#peersIn(family).some((one) => isPublic(farEndOf(one)))
+  }
+
+  #resultOf(connection: Connection, family: IpFamily): DialBackResult | undefined {
+    return this.#results[family].get(connection.remotePeer.toString())
+  }
+
+  #resultsIn(family: IpFamily): DialBackResult[] {
+    return this.#peersIn(family).flatMap((one) => this.#resultOf(one, family) ?? [])
+  }
+
+  #toAsk(family: IpFamily): Connection[] {
+    const results = this.#resultsIn(family).filter(isFresh)
     const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
     // A node that others can dial, directly or at a relay, can wait. A thousand laptops would otherwise ask a busy server every few seconds.
-    const pauseMs = this.#relays.size > 0 || verdictOf(results) === true ? CLOSED_MS : 0
+    const hasAddress =
+      verdictOf(results) === true && (this.#proved.has(family) || !this.#hasPublicPeer(family))
+    const pauseMs = this.#relays.ids.length > 0 || hasAddress ? CLOSED_MS : 0
     const isDue = (one: Connection): boolean =>
       steadyMs() - (this.#busyAt.get(one) ?? Number.NEGATIVE_INFINITY) >= pauseMs
-    return this.#unasked()
+    const unasked = this.#unasked(family)
       .filter(isDue)
       .slice(0, Math.max(0, wanted - results.length))
+    const mayLearnAddress = this.#announced.length === 0 && results.every(({ at }) => at === undefined)
+    if (unasked.length > 0 || !mayLearnAddress) return unasked
+    // An inbound connection does not show at which address it has arrived.
+    const askable = this.#peersIn(family).filter((one) => isPublic(farEndOf(one)) && isDue(one))
+    const busyAt = (one: Connection): number => this.#busyAt.get(one) ?? 0
+    return askable.sort((a, b) => busyAt(a) - busyAt(b)).slice(0, 1)
   }
 
-  #unasked(): Connection[] {
-    return this.#eligible.peers.filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
-  }
-
-  async #seekRelays(): Promise<void> {
-    if (this.#isSeekingRelays || !this.#needsRelays()) return
-    this.#isSeekingRelays = true
-    try {
-      await this.#askForRelays()
-    } finally {
-      this.#isSeekingRelays = false
-    }
-  }
-
-  #needsRelays(): boolean {
-    return this.#announced.length === 0 && this.isClosed && this.#relays.size < RELAYS
-  }
-
-  async #askForRelays(): Promise<void> {
-    const now = steadyMs()
-    for (const [relay, at] of this.#refusedAt) if (now - at > CLOSED_MS) this.#refusedAt.delete(relay)
-    for (const [connection, { protocols, listenAddrs }] of this.#peers) {
-      const relay = connection.remotePeer.toString()
-      const isKnown = this.#relays.has(relay) || this.#refusedAt.has(relay)
-      if (!this.#needsRelays()) return
-      if (isKnown || !protocols.includes(RELAY_PROTOCOL)) continue
-      // A neighbour of this node may relay as well. Others then need another address of it.
-      const dialled = connection.direction === 'outbound' ? [connection.remoteAddr] : []
-      const addresses = [...dialled, ...listenAddrs].filter(canLeadToRelay)
-      const address =
-        addresses.find((one) => !this.#isNear(one === connection.remoteAddr ? farEndOf(connection) : one)) ??
-        addresses[0]
-      if (address === undefined) continue
-      const isClient = await this.#becomeClient(connection)
-      if (isClient) {
-        this.#relays.set(relay, behindRelay(withPeerId(address, connection.remotePeer)))
-        this.#pushAddresses()
-      } else if (isClient === false) this.#refusedAt.set(relay, steadyMs())
-    }
-  }
-
-  /** Undefined if the peer has not answered. If it is merely busy, it is asked again at the next check. */
-  async #becomeClient(connection: Connection): Promise<boolean | undefined> {
-    try {
-      const stream = await proposeStream(connection, RELAY_PROTOCOL, RELAY_ANSWER_MS)
-      const refusal = await new JsonChannel(stream, RELAY_ANSWER_MS).request({})
-      await stream.close()
-      if (refusal !== undefined) return false
-      return connection.status === 'open' || undefined
-    } catch {
-      return undefined
-    }
+  #unasked(family: IpFamily): Connection[] {
+    return this.#peersIn(family).filter((one) => !isFresh(this.#resultOf(one, family)))
   }
 
   #isNear(address: Multiaddr | string): boolean {
@@ -403,36 +529,75 @@ export class Reachability {
     return ip !== undefined && this.#networks.isNear(ip)
   }
 
+  /** Tells the peers if the advertised addresses have changed. */
   #pushAddresses(): void {
-    this.#direct = undefined
+    const advertised = this.#host.getMultiaddrs().join()
+    if (advertised === this.#pushed) return
+    this.#pushed = advertised
+    this.#forgetAddresses()
     void this.#host.services.push.push()
   }
 
-  /** The addresses at which this node can be dialled without a relay. */
+  #forgetAddresses(): void {
+    this.#direct = undefined
+    this.#cachedListening = undefined
+  }
+
+  /** The advertised addresses at which this node can be dialled without a relay. */
   directAddresses(): readonly string[] {
-    this.#direct ??= (this.#announced.length > 0 ? this.#announced.map(String) : this.addresses).filter(
-      (address) => !isRelayed(address)
-    )
+    this.#direct ??= (this.#announced.length > 0 ? this.#announced : this.#host.getMultiaddrs())
+      .map(String)
+      .filter((address) => !isRelayed(address))
     return this.#direct
   }
 
-  /** Where peers are asked to dial this node. TCP is preferred, because nodes of all versions can dial it. */
-  #request(): DialBackRequest | undefined {
-    if (this.#forwarded !== undefined) return this.#forwarded
-    const addresses = this.directAddresses()
-    const [port] = addresses.flatMap((address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? [])
-    if (port !== undefined) return { port: Number(port), isWebSocket: false }
-    const webSocket = addresses.map(webSocketOf).find((endpoint) => endpoint?.isSecure === false)
-    return webSocket && { port: webSocket.port, isWebSocket: true }
+  /** Empty if the operator has announced addresses, which take their place. */
+  get #listening(): readonly string[] {
+    this.#cachedListening ??= (this.#announced.length > 0 ? [] : this.#surroundings.listening())
+      .map((address) => address.decapsulateCode(CODE_P2P).toString())
+      .filter((address) => ipOf(address) !== undefined && !isRelayed(address))
+    return this.#cachedListening
   }
+
+  get #publicListening(): string[] {
+    return this.#listening.filter(isPublic)
+  }
+
+  #listensIn(family: IpFamily): boolean {
+    return this.#listening.some((one) => familyOf(one) === family && !isLoopbackIp(ipOf(one)))
+  }
+
+  /**
+   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which then fails. TCP is preferred, because nodes of
+   * all releases can dial it.
+   */
+  #request(family: IpFamily): DialBackRequest | undefined {
+    if (this.#forwarded !== undefined && family === 'IPv4') return this.#forwarded
+    const beyondLoopback = this.#listening.filter((one) => !isLoopbackIp(ipOf(one)))
+    const ofVersion = beyondLoopback.filter((one) => familyOf(one) === family)
+    return (
+      requestFor(ofVersion) ?? requestFor([...beyondLoopback, ...this.directAddresses()]) ?? this.#forwarded
+    )
+  }
+}
+
+function isFresh(result: DialBackResult | undefined): boolean {
+  return result !== undefined && steadyMs() - result.atMs <= (result.isOpen ? OPEN_MS : CLOSED_MS)
+}
+
+function requestFor(addresses: readonly string[]): DialBackRequest | undefined {
+  const [port] = addresses.flatMap((address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? [])
+  if (port !== undefined) return { port: Number(port), isWebSocket: false }
+  const webSocket = addresses.map(webSocketOf).find((endpoint) => endpoint?.isSecure === false)
+  return webSocket && { port: webSocket.port, isWebSocket: true }
+}
+
+function reachable(isOpen: boolean | undefined): Reachable {
+  if (isOpen === undefined) return 'unknown'
+  return isOpen ? 'yes' : 'no'
 }
 
 /** Whether a transport has connected the peer, with the help of neither a relay nor hole punching (punch.ts). */
 export function isDirect({ direct, remoteAddr }: Connection): boolean {
   return direct && !/\/udp\/\d+\/p2p\//.test(remoteAddr.toString())
-}
-
-/** libp2p recognises a connection as relayed only if the relay's address begins with a host. */
-function canLeadToRelay(address: Multiaddr): boolean {
-  return /^\/(ip|dns)/.test(address.toString()) && !isRelayed(address)
 }

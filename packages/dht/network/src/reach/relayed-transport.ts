@@ -50,6 +50,10 @@ export function directly(signal: AbortSignal): DialOptions & { readonly [DIRECT]
   return { signal, [DIRECT]: true }
 }
 
+export function mustBeDirect(options: DialOptions = {}): boolean {
+  return DIRECT in options
+}
+
 /**
  * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
  * of a peer behind NAT are. A dial that names no relay may know a route that the peer does not advertise, so it gets the relayed connection only if it fails.
@@ -58,7 +62,7 @@ export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2
   const isConnected = (peer: PeerId): boolean =>
     host.getConnections(peer).some(({ status, limits }) => status === 'open' && limits === undefined)
   return async (target, options = {}) => {
-    const mayReuse = options.force !== true && !(DIRECT in options)
+    const mayReuse = options.force !== true && !mustBeDirect(options)
     const peer = mayReuse ? addressee(target) : undefined
     if (peer === undefined) return open(target, options)
     const namesRelay = [target].flat().some((address) => ENDS_AT_PEER.test(`${address}`))
@@ -71,7 +75,7 @@ export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2
 }
 
 /** The peer that all addresses of a dial name. Undefined for a transport such as WebRTC, which uses a relay only to set up its own connection. */
-function addressee(target: DialTarget): PeerId | undefined {
+export function addressee(target: DialTarget): PeerId | undefined {
   const addresses = [target].flat()
   if (!addresses.every(isMultiaddr)) return undefined
   if (addresses.every((address) => isRelayed(address) && !ENDS_AT_PEER.test(`${address}`))) return undefined

@@ -107,7 +107,9 @@ function showCluster({ id, name, secret, withoutSecret = 0, misfit }: Cluster): 
 }
 
 /** Whether others can dial the node, and what its operator can do about it. */
-function showReach({ reachable, at, relays, relaying, upnp }: Reach, addresses: readonly string[]): Row[] {
+function showReach(reach: Reach, addresses: readonly string[]): Row[] {
+  const { reachable, byIpVersion = {}, at, relays, relaying, upnp } = reach
+  const closed = Object.entries(byIpVersion).find(([, verdict]) => verdict === 'no')?.[0]
   const port = /\/tcp\/(\d+)/.exec(addresses.find((address) => !address.includes('/p2p-circuit')) ?? '')?.[1]
   const advice = `To be dialled directly, forward TCP port ${port ?? 'of --listen'} of the router or firewall to this machine${upnp === undefined ? ', or start the node with --upnp' : ''}`
   const through =
@@ -121,6 +123,7 @@ function showReach({ reachable, at, relays, relaying, upnp }: Reach, addresses: 
   const work = `${plural(relayed, 'connection')} for ${plural(clients, 'node')}, ${grouped(relayedBytes)} bytes since the start`
   return [
     ['reachable', answer],
+    ['', reachable === 'yes' && closed !== undefined ? `but not with ${closed}` : undefined],
     ['', upnp && `UPnP: ${upnp}`],
     ['relays', clients + relayedBytes + refused === 0 ? undefined : `${work}, ${grouped(refused)} refused`]
   ]
