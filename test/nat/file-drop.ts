@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
-import type { Internet, Machine } from './internet.ts'
+import { type Internet, ip4, type Machine } from '../support/internet.ts'
 import { TestNode } from './test-node.ts'
 
 const DROP = new URL('../../examples/file-drop/drop.ts', import.meta.url).pathname
@@ -37,7 +37,7 @@ export async function runFileDrop(internet: Internet, words: readonly string[]):
 
   const drop = (machine: Machine, aheadMs: number, ...args: string[]) => {
     const clock = `data:text/javascript,const { now } = Date; Date.now = () => now() + ${aheadMs}`
-    return internet.start(machine, ['--import', clock, DROP, '/ip4/203.0.113.10/tcp/4001', ...args])
+    return internet.start(machine, ['--import', clock, DROP, `/ip4/${ip4(10)}/tcp/4001`, ...args])
   }
   const { value: code } = await createInterface({ input: drop(ann, 0, 'send', file).stdout! })
     [Symbol.asyncIterator]()

@@ -1,21 +1,20 @@
 // Two nodes with only IPv4, two with only IPv6, and nodes with both, which relay between them. With N = 3, most objects have homes of both kinds.
 import assert from 'node:assert/strict'
 import type { CreateNodeOptions, Status } from 'halley'
+import type { Internet, IpVersion } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
-import type { Internet, Machine } from './internet.ts'
 import { TestNode } from './test-node.ts'
 
 const LISTEN = { 4: '/ip4/0.0.0.0/tcp/4001', 6: '/ip6/::/tcp/4001' }
 const KEYS = 10
 
-type Version = keyof typeof LISTEN
-type Start = (versions: readonly Version[], options?: CreateNodeOptions) => Promise<TestNode>
+type Start = (versions: readonly IpVersion[], options?: CreateNodeOptions) => Promise<TestNode>
 
 /** @param common options of all nodes */
 function starterOf(internet: Internet, common: CreateNodeOptions = {}): Start {
   let host = 200
   return async (versions, options) => {
-    const machine = await machineWith(internet, versions, host++)
+    const machine = await internet.server(`IPv${versions.join(' and ')} ${host}`, host++, versions)
     const listen = versions.map((version) => LISTEN[version])
     return new TestNode(internet, machine, { listen, ...common, ...options }).started()
   }
@@ -69,7 +68,7 @@ async function writeAndRead(writer: TestNode, reader: TestNode, value: string): 
     }
 }
 
-async function warns(node: TestNode, missing: Version): Promise<void> {
+async function warns(node: TestNode, missing: IpVersion): Promise<void> {
   const isWarning = (text: string): boolean => text.includes(`nodes that have only IPv${missing}`)
   await until(
     async () => (await statusOf(node)).warnings.some(isWarning),
@@ -79,11 +78,4 @@ async function warns(node: TestNode, missing: Version): Promise<void> {
 
 function statusOf(node: TestNode): Promise<Status> {
   return node.ask<Status>('status')
-}
-
-async function machineWith(internet: Internet, versions: readonly Version[], host: number): Promise<Machine> {
-  const machine = await internet.server(`IPv${versions.join(' and ')} ${host}`, host)
-  if (!versions.includes(4)) internet.run(machine, 'ip -4 addr flush dev eth0')
-  if (versions.includes(6)) internet.run(machine, `ip addr add 2001:db8::${host}/64 dev eth0 nodad`)
-  return machine
 }

@@ -5,8 +5,8 @@
 // The time is the round trip between all machines, which needs vde-switch and vde-wirefilter. FOLDER is another checkout to measure.
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
+import { type Internet, type Machine, publicIp } from '../support/internet.ts'
 import type { Done, Job } from './crowd.ts'
-import type { Internet, Machine } from './internet.ts'
 
 const SERVERS = 3
 /** The nodes of a server, and the visitors of a scene. */
@@ -30,9 +30,8 @@ export async function runLookups(internet: Internet, words: readonly string[]): 
     throw new Error(`the nodes at ${machine.name} have failed`)
   }
   const serverAt = async (host: number): Promise<[Machine, string]> => {
-    const machine = await internet.server(`server ${host}`, host)
-    if (isIPv6) internet.run(machine, `ip addr add 2001:db8::${host}/64 dev eth0 nodad`)
-    return [machine, isIPv6 ? `2001:db8::${host}` : `203.0.113.${host}`]
+    const version = isIPv6 ? 6 : 4
+    return [await internet.server(`server ${host}`, host, [version]), publicIp(version, host)]
   }
   for (let at = 1; at <= SERVERS; at++) {
     const [machine, ip] = await serverAt(10 + at)

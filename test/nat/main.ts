@@ -1,10 +1,12 @@
-// `npm run nat`: real nodes in a simulated Internet (internet.ts). Each part has an Internet of its own, so the parts can run side by side.
+// `npm run nat`: real nodes in a simulated Internet (support/internet.ts). Each part has an Internet of its own, so the parts can run side by side.
 //
 //   npm run nat                                    all parts
 //   npm run nat -- rendezvous                      one part
 //   npm run nat -- routers symmetric restricted    only these kinds of routers
 //
 // A part ends with exit code 1 if it fails, or cannot run because a program is missing or the machine allows no namespace.
+
+import { enterInternet, Internet, isInside } from '../support/internet.ts'
 import {
   fail,
   type PartName,
@@ -16,7 +18,7 @@ import {
 import { runChurn } from './crawl/churn.ts'
 import { runCrawl } from './crawl/trial.ts'
 import { runFileDrop } from './file-drop.ts'
-import { enterInternet, Internet, isInside } from './internet.ts'
+import { checkInternet } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runLookups } from './lookups.ts'
 import { runRendezvous } from './rendezvous.ts'
@@ -27,6 +29,7 @@ import { runVisitors } from './visitors.ts'
 const PARTS: Readonly<
   Record<PartName<'nat'>, (internet: Internet, words: readonly string[]) => Promise<void>>
 > = {
+  internet: checkInternet,
   routers: runRouters,
   'crawl-libtorrent': (internet) => runCrawl(internet, 'libtorrent'),
   'crawl-kad-dht': (internet) => runCrawl(internet, 'kad-dht'),
@@ -47,6 +50,7 @@ if (name === undefined) process.exit(runAllParts('nat'))
 requireInstalled([
   program('unshare', 'util-linux'),
   program('ip', 'iproute2'),
+  program('tc', 'iproute2'),
   program('nft', 'nftables'),
   ...(name === 'rendezvous' ? [program('curl'), program('socat')] : [])
 ])

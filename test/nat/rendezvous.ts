@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Internet, Machine } from './internet.ts'
+import type { Internet, Machine } from '../support/internet.ts'
 
 const PORT = 8_100
 const SERVE = new URL('../../examples/rendezvous/serve.ts', import.meta.url).pathname

@@ -2,8 +2,8 @@
 // is killed. Then a router restarts and machines move, while their nodes put objects.
 import assert from 'node:assert/strict'
 import type { Status } from 'halley'
+import type { Internet, Machine, Router } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
-import type { Internet, Machine, Router } from './internet.ts'
 import type { Request } from './node.ts'
 import { TestNode } from './test-node.ts'
 
@@ -149,7 +149,7 @@ async function startNodes(internet: Internet, chosen: typeof ROUTERS, count: num
     const host = 101 + routers.length
     const carrier =
       kind === 'forgetful' ? await internet.carrier('carrier', 'port-restricted', host) : undefined
-    const router = await internet.router(kind, kind, host, carrier)
+    const router = await internet.router(kind, kind, host, { carrier })
     routers.push(router)
     outermost = carrier ?? router
     for (let at = 0; at < homes; at++)

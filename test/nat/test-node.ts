@@ -1,8 +1,8 @@
 // Starts a node (node.ts) at a machine of the simulated Internet, and sends it requests.
 import { createInterface } from 'node:readline'
 import type { CreateNodeOptions } from 'halley'
+import type { Internet, Machine } from '../support/internet.ts'
 import { fail } from '../support/parts.ts'
-import type { Internet, Machine } from './internet.ts'
 import type { Answer, Request } from './node.ts'
 
 export class TestNode {

@@ -5,15 +5,15 @@
 //   npm run nat -- visitors [100ms]
 import assert from 'node:assert/strict'
 import type { Status } from 'halley'
+import { type Internet, ip4, type Machine } from '../support/internet.ts'
 import { until } from '../support/wait.ts'
-import type { Internet, Machine } from './internet.ts'
 import { TestNode } from './test-node.ts'
 
-const FLOATING = '203.0.113.12'
+const FLOATING = ip4(12)
 
 export async function runVisitors(internet: Internet, words: readonly string[]): Promise<void> {
   const machine = await internet.server('server', 11)
-  internet.run(machine, `ip addr add ${FLOATING}/24 dev eth0`)
+  internet.addAddress(machine, FLOATING)
   internet.start(machine, [`${import.meta.dirname}/datagrams.ts`, 'echo', '4002'])
   await until(() => internet.run(machine, 'ss -Hlun').includes(':4002'), 'the other program')
   internet.name('node.example', FLOATING)
@@ -27,11 +27,11 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
   const routers = [
     await internet.router('one', 'port-restricted', 101),
     await internet.router('other', 'port-restricted', 102)
-  ]
+  ] as const
   const roundTrip = words.find((word) => /^\d+ms$/.test(word))
   if (roundTrip !== undefined) internet.delay(Number.parseInt(roundTrip, 10))
   internet.filter('meta l4proto udp numgen random mod 100 < 5 drop')
-  const visit = async (name: string, router: Machine | undefined, host: number) =>
+  const visit = async (name: string, router: Machine, host: number) =>
     new TestNode(internet, await internet.home(name, router, host), {
       listen: undefined!,
       bootstrap,
@@ -58,7 +58,7 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
   await withoutRelay
 }
 
-async function announceWithoutRelay(internet: Internet, router: Machine | undefined): Promise<void> {
+async function announceWithoutRelay(internet: Internet, router: Machine): Promise<void> {
   const machine = await internet.server('server without a relay', 20)
   const server = await new TestNode(internet, machine, { n: 1, r: 1, w: 1, relay: 0 }).started()
   const visit = async (name: string, host: number, ip: string) => {

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { getOrInsert } from '@halley/model'
-import { enterInternet, Internet, isInside } from '../nat/internet.ts'
+import { enterInternet, Internet, ip4, isInside } from '../support/internet.ts'
 import { until } from '../support/wait.ts'
 
 if (!isInside()) process.exit(enterInternet())
@@ -52,12 +52,8 @@ internet.delay(100)
 const dials = new Map<number, Set<number>>()
 const regions = machines.map((machine, region) => {
   const hosts = range(FIRST.gateway + 3).filter((host) => host % 3 === region)
-  const commands = [
-    ...hosts.map((host) => `addr add ${ipOf(host)}/8 dev eth0`),
-    ...REGIONS.filter((to) => to !== region).map((to) => `route add 10.${to}.0.0/16 via 203.0.113.${10 + to}`)
-  ]
-  internet.run(machine, 'ip -batch -', commands.join('\n'))
-  const addresses = range(region + 1).map((at) => `/ip4/203.0.113.${10 + region - at}/tcp/4001`)
+  for (const host of hosts) internet.addAddress(machine, ipOf(host), 8)
+  const addresses = range(region + 1).map((at) => `/ip4/${ip4(10 + region - at)}/tcp/4001`)
   const gateway = internet.start(machine, [join(import.meta.dirname, 'gateway.ts'), ...addresses])
   gateway.on('exit', (code) => assert.equal(code, null, 'a gateway has failed'))
   const clients = internet.start(machine, [join(import.meta.dirname, 'clients.py')], '/usr/bin/python3')

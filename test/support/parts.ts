@@ -14,6 +14,7 @@ export const PART_NAMES = {
     'private-tracker'
   ],
   nat: [
+    'internet',
     'routers',
     'lookups',
     'file-drop',

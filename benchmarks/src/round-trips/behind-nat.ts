@@ -1,9 +1,9 @@
-// The program of the suite `round-trips-nat`. It runs in a simulated Internet (test/nat/internet.ts), and prints its samples as JSON.
+// The program of the suite `round-trips-nat`. It runs in a simulated Internet (test/support/internet.ts), and prints its samples as JSON.
 import { setTimeout } from 'node:timers/promises'
-import { enterInternet, Internet, isInside, type Machine } from '../../../test/nat/internet.ts'
+import { enterInternet, Internet, isInside, type Machine } from '../../../test/support/internet.ts'
 import type { Plan } from '../suites/round-trips-nat.ts'
 import type { Steps } from './laptops.ts'
-import { ipOf, PORTS, startAt } from './processes.ts'
+import { addServer, ipOf, PORTS, startAt } from './processes.ts'
 
 /** The time for the servers to meet, and to end their probation. */
 const SETTLE_MS = 3_000
@@ -13,7 +13,7 @@ const plan = JSON.parse(process.argv[2]!) as Plan
 const from = process.argv[3]!
 const internet = new Internet()
 const servers: Machine[] = []
-for (let at = 0; at < plan.servers; at++) servers.push(await internet.server(`server ${at}`, 11 + at))
+for (let at = 0; at < plan.servers; at++) servers.push(await addServer(internet, at))
 const ann = await internet.home('ann', await internet.router('router of ann', 'port-restricted', 101), 10)
 const ben = await internet.home('ben', await internet.router('router of ben', 'port-restricted', 102), 11)
 

@@ -1,15 +1,15 @@
-// The program of the suite `round-trips`. It runs in a simulated Internet (test/nat/internet.ts), and prints its result as JSON.
+// The program of the suite `round-trips`. It runs in a simulated Internet (test/support/internet.ts), and prints its result as JSON.
 import { setTimeout } from 'node:timers/promises'
-import { enterInternet, Internet, isInside, type Machine } from '../../../test/nat/internet.ts'
+import { enterInternet, Internet, isInside, type Machine } from '../../../test/support/internet.ts'
 import { type Plan, ROUND_TRIP_MS, ROWS, type RoundTripsResult, type Row } from '../suites/round-trips.ts'
 import type { Verb } from './machine.ts'
-import { ipOf, PORTS, startAt } from './processes.ts'
+import { addServer, ipOf, PORTS, startAt } from './processes.ts'
 
 if (!isInside()) process.exit(enterInternet())
 const plan = JSON.parse(process.argv[2]!) as Plan
 const internet = new Internet()
 const servers: Machine[] = []
-for (let at = 0; at < plan.machines; at++) servers.push(await internet.server(`server ${at}`, 11 + at))
+for (let at = 0; at < plan.machines; at++) servers.push(await addServer(internet, at))
 const [author, client] = [await internet.server('author', 21), await internet.server('client', 22)]
 const rowsOfPlan = plan.rows.map((row): [string, Row] => [row, ROWS[row]])
 const samples = [...Array(plan.samples).keys()]

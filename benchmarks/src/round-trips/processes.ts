@@ -1,11 +1,19 @@
 // Starts a system's process (machine.ts) at a machine of the simulated Internet, and calls it.
 import { createInterface } from 'node:readline'
-import type { Internet, Machine } from '../../../test/nat/internet.ts'
+import { BACKBONE, type Internet, type Machine } from '../../../test/support/internet.ts'
 import type { Calls } from './machine.ts'
 
 /** Each system has its own range of ports. */
 export const PORTS = { halley: 4_000, hyperdht: 5_000, 'kad-dht': 6_000 }
+/** These count as private. A machine runs many nodes, and a routing table takes only a few from one public range. */
 export const ipOf = (server: number): string => `203.0.113.${11 + server}`
+
+export async function addServer(internet: Internet, server: number): Promise<Machine> {
+  const machine = await internet.server(`server ${server}`, 11 + server)
+  internet.addAddress(machine, ipOf(server))
+  internet.run(machine, `ip route replace default via ${BACKBONE[4]} dev eth0 onlink src ${ipOf(server)}`)
+  return machine
+}
 
 /** @param from the module of Halley */
 export function startAt(internet: Internet, machine: Machine, system: keyof typeof PORTS, from: string) {

@@ -11,10 +11,10 @@ import { steadyMs } from '@halley/clock'
 import { readTrace } from '../../../packages/measuring/lab/src/overlay/trace.ts'
 import { quantile } from '../../../packages/measuring/lab/src/results/statistics.ts'
 import { LIBTORRENT_MODULE } from '../../interop/clients.ts'
+import { type Internet, ip4 } from '../../support/internet.ts'
 import { requireInstalled } from '../../support/parts.ts'
 import { LAUNCHER } from '../../support/program.ts'
 import { until } from '../../support/wait.ts'
-import type { Internet } from '../internet.ts'
 import { type Kind, PROGRAMS, startMachines } from './machines.ts'
 
 /** A silent node of Mainline takes twelve seconds of a crawl. */
@@ -44,7 +44,7 @@ export async function runChurn(internet: Internet, kind: Kind): Promise<void> {
   const { call, start } = await startMachines(internet, kind)
   const staying: { name: number; address: string }[] = []
   const arrive = async (name: number) => {
-    const node = await start(name, `203.0.113.${10 + name}`)
+    const node = await start(name, ip4(10 + name))
     await call(
       'meet',
       name,
@@ -79,7 +79,7 @@ export async function runChurn(internet: Internet, kind: Kind): Promise<void> {
   }
 
   const outage = async () => {
-    internet.filter('ip saddr 203.0.113.9 drop')
+    internet.filter(`ip saddr ${ip4(9)} drop`)
     await until(
       () => /failed|partial/.test(readFileSync(join(out, 'crawls.csv'), 'utf8')),
       'a crawl in the outage'

@@ -9,7 +9,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PYTHON } from '../../interop/clients.ts'
-import type { Internet } from '../internet.ts'
+import { type Internet, ip4 } from '../../support/internet.ts'
 
 export const PROGRAMS = {
   libtorrent: { flag: '--mainline', program: PYTHON, file: 'libtorrent-nodes.py' },
@@ -32,8 +32,8 @@ export async function startMachines(internet: Internet, kind: Kind) {
     return JSON.parse((await lines.next()).value ?? assert.fail(`${file} has ended`))
   }
   let host = 10
-  const start = async (name: number, ip = `203.0.113.${host++}`, port = PORT) => {
-    internet.run(machines[name % MACHINES]!.machine, `ip addr replace ${ip}/24 dev eth0`)
+  const start = async (name: number, ip = ip4(host++), port = PORT) => {
+    internet.addAddress(machines[name % MACHINES]!.machine, ip)
     return { name, ip, address: (await call('start', name, ip, port)) as string }
   }
   return { call, start }
