@@ -101,6 +101,7 @@ export class ConsistentSnapshots {
   preserve(changes: readonly Change[]): readonly Change[] {
     if (this.#leases.size === 0) return []
     const { view } = this.#store
+    const latest = new Map(changes.map(([key, value]) => [key, value]))
     const all: Change[] = []
     let size: EntrySize | undefined
     for (const [cut, { step }] of this.#leases) {
@@ -108,10 +109,10 @@ export class ConsistentSnapshots {
       size ??= sizeOf(changes)
       const saved: Change[] = []
       let grown = size
-      for (const [key] of changes) {
-        const name = KEYS.saved + cut + key
-        if (!PRESERVED.has(key.charAt(0)) || view.read(name) !== undefined) continue
-        const change: Change = [name, wrap(view.read(key))]
+      for (const [key, value] of latest) {
+        if (!PRESERVED.has(key.charAt(0))) continue
+        const change = changeOfSaved(view, KEYS.saved + cut + key, key, value === null)
+        if (change === undefined) continue
         saved.push(change)
         this.#mayHaveSaved = true
         grown = sizeOf([change], grown)
@@ -193,6 +194,17 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
       }
     }
   }
+}
+
+/**
+ * What a change of `key` does to its saved value under `name`, if anything. A key that is absent both then and now needs none. So a snapshot never
+ * saves more than the keys of that moment and those of the present, however long it is kept while keys come and go.
+ */
+function changeOfSaved(view: Readable, name: string, key: string, isRemoved: boolean): Change | undefined {
+  const saved = view.read(name)
+  if (saved !== undefined) return isRemoved && unwrap(saved) === undefined ? [name, null] : undefined
+  const former = view.read(key)
+  return isRemoved && former === undefined ? undefined : [name, wrap(former)]
 }
 
 function isMarked(step: Lease['step']): boolean {
