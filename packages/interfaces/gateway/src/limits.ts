@@ -85,8 +85,8 @@ export const GATEWAY_LIMITS = {
   heartbeatMs: 15_000,
   /** The shortest heartbeat interval that a client may ask for. */
   minHeartbeatMs: 1_000,
-  /** A watching client that reads nothing for this long is disconnected. */
-  unreadMs: 60_000,
+  /** A watching client that reads nothing for this long is disconnected. The kernel buffers megabytes, so a slow one shows no progress for minutes. */
+  unreadMs: 600_000,
   /** Minimum delay before a watching client reconnects. The maximum is twice this. */
   retryMs: 1_000,
   /** Time for requests in flight to finish when the gateway stops. It exceeds the node's request timeout. */

@@ -21,6 +21,9 @@ import type { Endpoint } from './endpoint.ts'
 
 export const EVENT_STREAM = 'text/event-stream'
 
+/** A long event is written in pieces of this size, so that a slow client's progress shows. */
+const PIECE_BYTES = 64 * 1024
+
 export async function asEventStream(
   changes: AsyncGenerator<State, void, void>,
   request: IncomingMessage,
@@ -107,11 +110,15 @@ async function* metered(
   const drop = () => connections.drop(connection, 'it does not read the states that it watches')
   for await (const text of texts) {
     const bytes = Buffer.from(text)
-    const timer = setTimeout(drop, GATEWAY_LIMITS.unreadMs)
+    let timer: NodeJS.Timeout | undefined
     // While this state waits, the previous one is still in the socket's buffer.
     connections.hold(connection, 2 * bytes.length)
     try {
-      yield bytes
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+        clearTimeout(timer)
+        timer = setTimeout(drop, GATEWAY_LIMITS.unreadMs)
+        yield bytes.subarray(at, at + PIECE_BYTES)
+      }
     } finally {
       clearTimeout(timer)
       connections.hold(connection, -2 * bytes.length)

@@ -7,6 +7,9 @@
 //   =dy":{"value":"…"}}            the last piece
 //   +                              an empty piece: at the start, and while a long request is arriving
 //   {"id":2,"status":202,…}        a method has run, and will reply later
+//
+// The node has to tell a slow client from a dead one too, and a ping waits behind all that was written before it. So pings are spread over the
+// answers, also between the fragments of a long one. A client that reads then sends pongs all the time.
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { WebSocket } from 'ws'
@@ -23,11 +26,16 @@ const PROGRESS_MS = 500
 /** A piece of ASCII takes a second at 64 kbit/s. */
 const PIECE_CHARACTERS = 8_192
 
-/** The longest frame header. */
-const HEAD_BYTES = 10
+/** The longest header of a frame below 64 KiB. */
+const HEAD_BYTES = 4
 
-/** The first byte of an unfragmented text frame. */
-const FINAL_TEXT_FRAME = 0x81
+/** The bits in the first byte of a frame. */
+const FRAME = { final: 0x80, continuation: 0x00, text: 0x01, ping: 0x09 }
+
+const PING = Buffer.from([FRAME.final | FRAME.ping, 0])
+
+/** The most bytes of answers between two pings. They take 4 s at 64 kbit/s, and a client in a room may be silent for 7 s. */
+const PING_BYTES = 32_768
 
 /** The answers that wait to be written to one WebSocket. It has nothing to do with the outbox of an ordered object. */
 export class Outbox {
@@ -42,6 +50,8 @@ export class Outbox {
   #onWritten: (() => void)[] = []
   /** When the last empty piece was sent. */
   #progressMs = 0
+  /** Bytes of answers since the last ping. */
+  #unpingedBytes = 0
 
   constructor(socket: WebSocket, transport: Socket, connections: Connections) {
     this.#socket = socket
@@ -108,7 +118,7 @@ export class Outbox {
     this.#queued = []
     this.#queuedCharacters = 0
     this.#onWritten = []
-    const frames = toFrames(this.sendsPieces ? texts.flatMap(toPieces) : texts)
+    const frames = this.#toFrames(this.sendsPieces ? texts.flatMap(toPieces) : texts)
     const done = () => {
       this.#connections.hold(this.#connection, -frames.length)
       for (const resolve of waiting) resolve()
@@ -117,6 +127,26 @@ export class Outbox {
     this.#connections.hold(this.#connection, frames.length - characters)
     if (this.isOpen) this.#transport.write(frames, done)
     else done()
+  }
+
+  /** Encodes messages as frames (RFC 6455, section 5.2). `ws` would use two writes for each, which doubles its cost per answer. */
+  #toFrames(texts: readonly string[]): Buffer {
+    const fragments = texts.flatMap(toFragments)
+    const room = fragments.reduce((sum, { length }) => sum + PING.length + HEAD_BYTES + length, 0)
+    const frames = Buffer.allocUnsafe(room)
+    let at = 0
+    for (const { kind, length, data } of fragments) {
+      this.#unpingedBytes += length
+      if (this.#unpingedBytes > PING_BYTES) {
+        at += PING.copy(frames, at)
+        this.#unpingedBytes = length
+      }
+      at = frames.writeUInt8(kind, at)
+      if (length < 126) at = frames.writeUInt8(length, at)
+      else at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
+      at += typeof data === 'string' ? frames.write(data, at) : data.copy(frames, at)
+    }
+    return frames.subarray(0, at)
   }
 }
 
@@ -141,18 +171,26 @@ function toPieces(text: string): string[] {
   return pieces
 }
 
-/** Encodes messages as frames (RFC 6455, section 5.2). `ws` would use two writes for each, which doubles its cost per answer. */
-function toFrames(texts: readonly string[]): Buffer {
-  const lengths = texts.map((text) => Buffer.byteLength(text))
-  const frames = Buffer.allocUnsafe(lengths.reduce((sum, length) => sum + HEAD_BYTES + length, 0))
-  let at = 0
-  for (const [index, text] of texts.entries()) {
-    const length = lengths[index] as number
-    at = frames.writeUInt8(FINAL_TEXT_FRAME, at)
-    if (length < 126) at = frames.writeUInt8(length, at)
-    else if (length < 65_536) at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
-    else at = frames.writeBigUInt64BE(BigInt(length), frames.writeUInt8(127, at))
-    at += frames.write(text, at)
+/** A message, or a part of one, that is sent as one frame. */
+interface Fragment {
+  /** The first byte of the frame. */
+  readonly kind: number
+  /** In bytes. */
+  readonly length: number
+  readonly data: string | Buffer
+}
+
+/** Unlike pieces, fragments are invisible to the client's program (RFC 6455, section 5.4). */
+function toFragments(text: string): Fragment | Fragment[] {
+  const length = Buffer.byteLength(text)
+  if (length <= PING_BYTES) return { kind: FRAME.final | FRAME.text, length, data: text }
+  const bytes = Buffer.from(text)
+  const fragments: Fragment[] = []
+  for (let from = 0; from < length; from += PING_BYTES) {
+    const data = bytes.subarray(from, from + PING_BYTES)
+    const opcode = from === 0 ? FRAME.text : FRAME.continuation
+    const isLast = from + PING_BYTES >= length
+    fragments.push({ kind: isLast ? FRAME.final | opcode : opcode, length: data.length, data })
   }
-  return frames.subarray(0, at)
+  return fragments
 }

@@ -126,6 +126,8 @@ export class Session {
     })
     socket.on('pong', () => {
       this.#isAlive = true
+      // A client that is still reading its answers is not idle.
+      connection.lastMs = steadyMs()
     })
     socket.on('close', () => {
       for (const pending of this.#inFlight.values()) pending.cancel()

@@ -230,7 +230,8 @@ export class Connections {
    */
   holdFor(response: ServerResponse, text: string | Buffer): string | Buffer {
     if (text.length < GATEWAY_LIMITS.unchargedBytes) return text
-    const [connection, body] = [this.of(response.req.socket), Buffer.from(text)]
+    const connection = this.of(response.req.socket)
+    const body = typeof text === 'string' ? Buffer.from(text) : text
     const { length } = body
     this.hold(connection, length)
     response.once('close', () => this.hold(connection, -length))

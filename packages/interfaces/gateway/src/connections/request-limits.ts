@@ -25,11 +25,10 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
     })
     done()
   })
-  app.addHook('onSend', ({ routeOptions }, reply, payload, done) => {
-    // Only a text, or the bytes from a class that answers HTTP, is charged. Other buffers are files, which all responses share.
-    const isOwn =
-      typeof payload === 'string' || (Buffer.isBuffer(payload) && routeOptions.config.about?.isForClass)
-    done(null, isOwn ? connections.holdFor(reply.raw, payload) : payload)
+  app.addHook('onSend', (_, reply, payload, done) => {
+    // A stream bounds its own memory.
+    const isWhole = typeof payload === 'string' || Buffer.isBuffer(payload)
+    done(null, isWhole ? connections.holdFor(reply.raw, payload) : payload)
   })
 }
 

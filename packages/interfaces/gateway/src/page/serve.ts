@@ -1,11 +1,13 @@
 // Serves the application's page at an address of its own (`--http-page`). Its scripts then have another origin than the console, and cannot
 // read an operator's token. The address needs no token, and has none of the gateway's routes.
+import type { ServerResponse } from 'node:http'
 import { CodedError, isPlainObject, parseJson } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Releases } from 'halley'
 import type { Tokens } from '../admission/tokens.ts'
 import type { Answer } from '../call.ts'
 import { type Connections, sourceAt } from '../connections/connections.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
 import { answerPage, plain } from './answer.ts'
 import { Site } from './site.ts'
 
@@ -22,7 +24,12 @@ export interface PageParts {
 
 export function servePage(app: FastifyInstance, parts: PageParts): void {
   const { connections, options, port, answered, onFault } = parts
-  const site = new Site(parts.releases)
+  // The responses in flight, with the memory that each sends from. It is free while they share it with the cache, and charged once only they keep it.
+  const sending = new Map<ServerResponse, ArrayBufferLike>()
+  const site = new Site(parts.releases, ({ buffer, byteOffset, length }) => {
+    for (const [response, source] of sending)
+      if (source === buffer) connections.holdFor(response, Buffer.from(buffer, byteOffset, length))
+  })
   const answer = async (request: FastifyRequest): Promise<Answer> => {
     const { method, socket, ip, protocol, hostname } = request
     if (method !== 'GET' && method !== 'HEAD')
@@ -42,6 +49,10 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
   // A hook, so that no router decodes the path, and no body is read.
   app.addHook('onRequest', async (request, reply) => {
     const { status, headers, content } = await answer(request)
+    if (Buffer.isBuffer(content) && content.length >= GATEWAY_LIMITS.unchargedBytes && !reply.raw.closed) {
+      sending.set(reply.raw, content.buffer)
+      reply.raw.once('close', () => sending.delete(reply.raw))
+    }
     return reply
       .code(status)
       .headers({ ...headers, 'x-content-type-options': 'nosniff' })

@@ -23,6 +23,7 @@ const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Pro
 
 export class Site {
   readonly #releases: Releases
+  readonly #onEvicted: ((bytes: Uint8Array) => void) | undefined
   /** The current page, and the hashes of the other pages that the cluster keeps. Undefined until they are first read. */
   #pages: { readonly current: Page | undefined; readonly others: readonly string[] } | undefined
   #hasFailed = false
@@ -37,6 +38,7 @@ export class Site {
   readonly #contents = new LRUCache<string, Uint8Array, { file: PageFile; encoding: Encoding }>({
     maxSize: 2 * PAGE_LIMITS.bytes,
     sizeCalculation: ({ length }) => length + 1_024,
+    dispose: (bytes) => this.#onEvicted?.(bytes),
     ignoreFetchAbort: true,
     fetchMethod: async (_key, _stale, { context: { file, encoding } }) =>
       encoding === 'identity'
@@ -44,8 +46,10 @@ export class Site {
         : COMPRESS[encoding](await this.read(file, 'identity'))
   })
 
-  constructor(releases: Releases) {
+  /** @param onEvicted is called when the contents of a file, as `read` has returned them, leave the cache */
+  constructor(releases: Releases, onEvicted?: (bytes: Uint8Array) => void) {
     this.#releases = releases
+    this.#onEvicted = onEvicted
   }
 
   /** The page as of the last request, which is enough to find a file whose contents never change. */
