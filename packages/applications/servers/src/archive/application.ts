@@ -1,7 +1,7 @@
 // The entry point of `halley serve archive`, a file store and a backend for restic backups: its options, its node's defaults and its HTTP handler.
 import { setFlagsFromString } from 'node:v8'
 import { notReadyReasons } from '../common/front-end.ts'
-import { HttpError, sendError } from '../common/http.ts'
+import { HttpError, inOrder, sendError } from '../common/http.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Archive } from './archive.ts'
 import { Catalog } from './catalog.ts'
@@ -31,11 +31,14 @@ export const application = defineApplication(
     setTimeout(tuneMemory, TUNE_MS).unref()
     const archive = new Archive(node)
     const rest = new Rest(archive, new Catalog(node, archive), given.access, given['append-only'])
-    server.on('request', async (request, response) => {
-      const reasons = await notReadyReasons(node)
-      if (reasons.length > 0) sendError(response, new HttpError(503, reasons.join('; ')))
-      else await rest.answer(request, response).catch((error) => sendError(response, error, STATUSES))
-    })
+    server.on(
+      'request',
+      inOrder(async (request, response) => {
+        const reasons = await notReadyReasons(node)
+        if (reasons.length > 0) sendError(response, new HttpError(503, reasons.join('; ')))
+        else await rest.answer(request, response).catch((error) => sendError(response, error, STATUSES))
+      })
+    )
     server.on('checkContinue', (...asked) => server.emit('request', ...asked))
   },
   { options: { 'append-only': { type: 'boolean', about: "delete nothing but restic's locks" } } }

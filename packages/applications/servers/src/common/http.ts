@@ -1,9 +1,37 @@
-// What the applications' HTTP servers have in common: logins, bodies of limited size, ranges, and errors.
-import type { IncomingMessage, ServerResponse } from 'node:http'
+// What the applications' HTTP servers have in common: pipelining, logins, bodies of limited size, ranges, and errors.
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import type { HalleyError } from 'halley-dht'
 
 /** A header for streamed responses. Without it, nginx holds events back until its buffer is full. */
 export const UNBUFFERED = { 'x-accel-buffering': 'no' }
+
+/** Pipelined requests that may wait on one connection, as at the gateway. A connection with more is closed. */
+const PIPELINED = 1_024
+
+/**
+ * Serves the requests of a connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them all
+ * at once, and keep what each has fetched until the client has read the earlier responses.
+ */
+export function inOrder(serve: RequestListener): RequestListener {
+  const waiting = new WeakMap<Socket, number>()
+  const count = (socket: Socket, change: number): number => {
+    const sum = (waiting.get(socket) ?? 0) + change
+    waiting.set(socket, sum)
+    return sum
+  }
+  return (request, response) => {
+    const { socket } = request
+    // A response gets its socket once the earlier responses have been sent.
+    if (response.socket !== null) return serve(request, response)
+    if (count(socket, 1) > PIPELINED) return void socket.destroy()
+    response.once('socket', () => {
+      count(socket, -1)
+      // Node.js is still in the middle of handing the socket over.
+      process.nextTick(() => socket.destroyed || serve(request, response))
+    })
+  }
+}
 
 /** Thrown to answer a request with an HTTP error. */
 export class HttpError extends Error {

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIP } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { bodyOf, HttpError, loginOf, sendError } from '../common/http.ts'
+import { bodyOf, HttpError, inOrder, loginOf, sendError } from '../common/http.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Telephone } from './telephone.ts'
 import { digestOf, NAME, Users } from './users.ts'
@@ -20,9 +20,12 @@ export const application = defineApplication(
       throw new Error('--name is a host name or an address, without a port')
     const users = new Users(node, access)
     const telephone = new Telephone(node, users, { server, stopping, host }, redirect)
-    server.on('request', (request, response) => {
-      answer(users, request, response).catch((error) => sendError(response, error))
-    })
+    server.on(
+      'request',
+      inOrder((request, response) => {
+        answer(users, request, response).catch((error) => sendError(response, error))
+      })
+    )
     return telephone.listening
   },
   {

@@ -1,4 +1,5 @@
 // The entry point of `halley serve topics`, a notification server with ntfy's API: its node's defaults, and its HTTP and WebSocket handlers.
+import { inOrder } from '../common/http.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Ntfy } from './ntfy.ts'
 
@@ -13,7 +14,10 @@ export const application = defineApplication(
   (node, server, stopping, { access }) => {
     server.requestTimeout = REQUEST_MS
     const ntfy = new Ntfy(node, access, stopping)
-    server.on('request', (request, response) => void ntfy.answer(request, response))
+    server.on(
+      'request',
+      inOrder((request, response) => void ntfy.answer(request, response))
+    )
     server.on('upgrade', (request, socket, head) => void ntfy.upgrade(request, socket, head))
   }
 )

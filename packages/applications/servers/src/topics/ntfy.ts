@@ -105,9 +105,15 @@ export class Ntfy {
     // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
     response.shouldKeepAlive = false
-    response.assignSocket(request.socket)
-    response.on('finish', () => socket.end())
     socket.on('error', () => socket.destroy())
+    try {
+      response.assignSocket(request.socket)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_HTTP_SOCKET_ASSIGNED') throw error
+      // The request was pipelined behind one whose response is still being sent, and may never end.
+      return void socket.destroy()
+    }
+    response.on('finish', () => socket.end())
     await this.answer(request, response, head)
   }
 
@@ -269,8 +275,18 @@ export class Ntfy {
     const readers = topics.map((topic) => ({
       topic,
       news: this.#topics.read(topic, since, ended.signal),
-      latest: ''
+      latest: '',
+      /** What is left of its batch of missed messages. */
+      missed: [] as Entry[],
+      hasMore: true
     }))
+    type Reader = (typeof readers)[number]
+    const fetchMissed = async (reader: Reader) => {
+      const { value } = await reader.news.next()
+      reader.latest = value?.position ?? reader.latest
+      reader.missed = [...(value?.entries ?? [])]
+      reader.hasMore = value?.hasMore ?? false
+    }
     const position = () => readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
       const event = toEvent(topic, entry)
@@ -278,7 +294,7 @@ export class Ntfy {
       const isWithheld = isMissed && event.expires === undefined
       if (!isWithheld && passes(event)) await write(event, position())
     }
-    const deliver = async (reader: (typeof readers)[number], entry: Entry, isMissed = false) => {
+    const deliver = async (reader: Reader, entry: Entry, isMissed = false) => {
       reader.latest = entry.id
       await sendEntry(reader.topic, entry, isMissed)
     }
@@ -287,23 +303,31 @@ export class Ntfy {
       const notice = { id: idAt(now), time: Math.floor(now / 1_000), event, topic: topics.join(',') }
       return write(notice, position())
     }
-    const keepalive = setInterval(() => sendNotice('keepalive').catch(end), KEEPALIVE_MS)
+    // One at a time, or they would pile up for a client that does not read.
+    let isKeepaliveUnsent = false
+    const keepalive = setInterval(() => {
+      if (isKeepaliveUnsent) return
+      isKeepaliveUnsent = true
+      sendNotice('keepalive').then(() => {
+        isKeepaliveUnsent = false
+      }, end)
+    }, KEEPALIVE_MS)
     try {
-      const missed = await Promise.all(
-        readers.map(async (reader) => {
-          const { value } = await reader.news.next()
-          reader.latest = value?.position ?? ''
-          return (value?.entries ?? []).map((entry) => [reader, entry] as const)
-        })
-      )
+      await Promise.all(readers.map(fetchMissed))
       // The subscriber gets everything that is published after this event.
       if (!parameters.isYes(...POLL)) await sendNotice('open')
       const oldest = Date.now() - KEPT_MS
-      for (const [reader, entry] of missed.flat().sort(([, a], [, b]) => (a.id < b.id ? -1 : 1)))
+      for (let reader = withOldest(readers); reader !== undefined; reader = withOldest(readers)) {
+        const entry = reader.missed.shift() as Entry
         if (timeOf(entry.id) > oldest) await deliver(reader, entry, true)
+        if (reader.missed.length === 0 && reader.hasMore) await fetchMissed(reader)
+      }
       if (parameters.isYes('x-scheduled', 'scheduled', 'sched'))
-        for (const topic of topics)
-          for (const entry of await this.#topics.later(topic)) await sendEntry(topic, entry)
+        for (const topic of topics) {
+          let batch = await this.#topics.later(topic)
+          for (; batch.length > 0; batch = await this.#topics.later(topic, batch.at(-1)?.id))
+            for (const entry of batch) await sendEntry(topic, entry)
+        }
       if (parameters.isYes(...POLL)) return
       await Promise.all(
         readers.map(async (reader) => {
@@ -356,4 +380,16 @@ async function jsonOf(request: IncomingMessage): Promise<string> {
   } catch (error) {
     throw error instanceof HttpError ? new NtfyError(413, 41303, error.message) : error
   }
+}
+
+/** The reader whose next missed message is the oldest. Undefined if none has one. */
+function withOldest<Reader extends { readonly missed: readonly Entry[] }>(
+  readers: readonly Reader[]
+): Reader | undefined {
+  let oldest: { reader: Reader; id: string } | undefined
+  for (const reader of readers) {
+    const id = reader.missed[0]?.id
+    if (id !== undefined && (oldest === undefined || id < oldest.id)) oldest = { reader, id }
+  }
+  return oldest?.reader
 }

@@ -10,6 +10,9 @@ import type { Entry } from './topic.ts'
 /** The retention time of messages. */
 export const KEPT_MS = 12 * 3_600_000
 
+/** A reader gets its messages in batches of about this many characters, so one that is slow or has stopped keeps little in memory. */
+const BATCH_CHARACTERS = 64_000
+
 const code = await readObject(new URL('./topic.ts', import.meta.url))
 
 /** Which earlier messages a reader wants: all, none, the last one, those since a time (ms), or those after these ids. */
@@ -20,6 +23,8 @@ export interface News {
   readonly entries: readonly Entry[]
   /** The id from which the reader could resume, as of before these entries. Empty if there is none. */
   readonly position: string
+  /** Whether the next batch continues this one, with messages that were already there. */
+  readonly hasMore: boolean
 }
 
 export class Topics {
@@ -46,12 +51,13 @@ export class Topics {
     return topic.schedule(suffix, text, options.at, options.name)
   }
 
-  /** The scheduled messages. */
-  async later(name: string): Promise<Entry[]> {
-    return allAfter(await this.#open(name), '', true)
+  /** The next batch of scheduled messages. An empty batch is the last one. */
+  async later(name: string, after = ''): Promise<Entry[]> {
+    const topic = await this.#open(name)
+    return batchAfter(after, (id) => topic.after(id, true))
   }
 
-  /** Yields the missed messages, possibly none, and then each new message until the signal is aborted. */
+  /** Yields the missed messages, and then each new message until the signal is aborted. A batch may be empty. */
   async *read(name: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
     const topic = await this.#open(name)
     let position: string | undefined
@@ -59,13 +65,22 @@ export class Topics {
       // A reader that has begun waits for the network. A new one is better told to try another machine.
       if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
-      const after = position ?? (await startOf(topic, since, recent))
+      let after: string = position ?? (await startOf(topic, since, recent))
       // The watch reports only the latest messages. If they do not reach back to `after`, the topic is read page by page.
       const isCovered = (recent[0]?.id ?? '') <= after
-      const entries = isCovered ? recent.filter(({ id }) => id > after) : await allAfter(topic, after)
-      if (position === undefined || entries.length > 0) yield { entries, position: after }
-      // `since` may be a time that has not come yet.
-      position = entries.at(-1)?.id ?? position ?? recent.at(-1)?.id ?? ''
+      // A slow reader of a busy topic would never get to an end that moves.
+      const end = (isCovered ? recent : await topic.recent()).at(-1)?.id ?? ''
+      for (let hasMore = true; hasMore; ) {
+        const entries = isCovered
+          ? recent.filter(({ id }) => id > after)
+          : await batchAfter(after, async (id) => (id < end ? topic.after(id, false) : []))
+        const last = entries.at(-1)?.id
+        hasMore = last !== undefined && last < end
+        yield { entries, position: after, hasMore }
+        // `since` may be a time that has not come yet.
+        after = last ?? position ?? end
+        position = after
+      }
     }
   }
 
@@ -100,11 +115,14 @@ async function startOf(topic: Remote<Topic>, since: Since, recent: readonly Entr
   return (known.length > 0 ? known : since).toSorted().at(-1) ?? ''
 }
 
-async function allAfter(topic: Remote<Topic>, id: string, isScheduled = false): Promise<Entry[]> {
+/** Joins pages until they make a batch. An empty page is the last one. */
+async function batchAfter(id: string, pageAfter: (id: string) => Promise<Entry[]>): Promise<Entry[]> {
   const entries: Entry[] = []
-  for (;;) {
-    const page = await topic.after(entries.at(-1)?.id ?? id, isScheduled)
-    if (page.length === 0) return entries
+  for (let characters = 0; characters < BATCH_CHARACTERS; ) {
+    const page = await pageAfter(entries.at(-1)?.id ?? id)
+    if (page.length === 0) break
     entries.push(...page)
+    for (const { id, text } of page) characters += id.length + text.length
   }
+  return entries
 }

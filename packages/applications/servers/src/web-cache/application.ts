@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { hostOf } from '../common/forwarded.ts'
 import { addressOf, fail } from '../common/front-end.ts'
+import { inOrder } from '../common/http.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Directory } from './directory.ts'
 import { serveDns } from './dns.ts'
@@ -37,12 +38,16 @@ export const application = defineApplication(
     const named = (host = '') => sites.get(host.replace(/\.?(?::\d*)?$/, '').toLowerCase())
     // A proxy in front of this one may have put its own name for it into `Host`.
     const find = (request: IncomingMessage) => named(request.headers.host) ?? named(hostOf(request))
-    server.on('request', (request, response) => {
-      const found = find(request)
-      if (found === undefined) answerError(response, 421, `this proxy does not serve ${request.headers.host}`)
-      else if (!request.url?.startsWith('/')) answerError(response, 400, 'the path has to begin with /')
-      else found.cache.answer(request, response)
-    })
+    server.on(
+      'request',
+      inOrder((request, response) => {
+        const found = find(request)
+        if (found === undefined)
+          answerError(response, 421, `this proxy does not serve ${request.headers.host}`)
+        else if (!request.url?.startsWith('/')) answerError(response, 400, 'the path has to begin with /')
+        else found.cache.answer(request, response)
+      })
+    )
     const tunnels = new Set<Duplex>()
     server.on('upgrade', (request, socket, early) => {
       tunnels.add(socket.on('error', () => socket.destroy()).on('close', () => tunnels.delete(socket)))
