@@ -5,6 +5,7 @@ import {
   type Bits64,
   EVERYWHERE,
   inRegion,
+  positionOf,
   REGION_BITS,
   type Region,
   regionBits,
@@ -48,6 +49,26 @@ describe('hash tree', () => {
       }),
       { seed: 3, numRuns: 200 }
     )
+  })
+
+  it('takes no more memory when its keys are replaced by others', () => {
+    const tree = new HashTree()
+    const keyed = (at: number): Counted => ({
+      position: positionOf(`key ${at}`),
+      digest: { high: at, low: 1 }
+    })
+    const window = Array.from({ length: 200 }, (_, at) => keyed(at))
+    for (const { position, digest } of window) tree.add(position, digest)
+    const { bytes } = tree
+    for (let at = 200; at < 5_000; at++) {
+      const [oldest, newest] = [window.shift() as Counted, keyed(at)]
+      tree.remove(oldest.position, oldest.digest)
+      tree.add(newest.position, newest.digest)
+      window.push(newest)
+    }
+    assert.ok(tree.bytes <= 1.25 * bytes, `${tree.bytes} bytes, after ${bytes}`)
+    for (let cell = 0; cell < 4_096; cell++)
+      assert.deepEqual(tree.sum(regionOf(cell, 12)), summed(window, regionOf(cell, 12)))
   })
 
   it('covers each region exactly once by its parts', () => {

@@ -9,8 +9,8 @@
 // that chooses the digests can make two different sums equal. But such a node holds copies itself, and could lie about them anyway.
 //
 // In memory, a group is the 16 nodes of one level below one parent. Each node takes four words: the two halves of the sum, the count, and
-// the number of the group below. Groups are made when a record first falls into them, in slabs of SLAB_GROUPS. So a million keys take
-// 18 bytes each, and a hundred keys 20 KB in all.
+// the number of the group below. Groups are made when a record first falls into them, in slabs of SLAB_GROUPS. They are used again when their
+// last record has gone. So a million keys take 18 bytes each, and a hundred keys 20 KB in all.
 import { type Bits64, REGION_BITS, type Region, regionBits, SUM_BYTES } from '@halley/model'
 
 /** The XOR of the digests of all records in a region, and how many there are. */
@@ -29,6 +29,7 @@ const [LOW, COUNT, BELOW] = [1, 2, 3]
 export class HashTree {
   readonly #slabs: Uint32Array[] = []
   #groups = 0
+  readonly #unusedGroups: number[] = []
 
   constructor() {
     this.#newGroup()
@@ -94,10 +95,19 @@ export class HashTree {
         group = this.#newGroup()
         slab[word + BELOW] = group
       }
+      if (slab[word + COUNT] === 0) {
+        slab[word + BELOW] = 0
+        this.#unusedGroups.push(group)
+      }
     }
   }
 
   #newGroup(): number {
+    const unused = this.#unusedGroups.pop()
+    if (unused !== undefined) {
+      this.#slab(unused).fill(0, wordOf(unused, 0), wordOf(unused, FANOUT))
+      return unused
+    }
     if (this.#groups % SLAB_GROUPS === 0) this.#slabs.push(new Uint32Array(SLAB_GROUPS * GROUP_WORDS))
     return this.#groups++
   }
