@@ -29,6 +29,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'It expects its client, which has such an id, to stay out of the table, and peers to fill that room in the answer.'
   },
+  {
+    file: 'packages/interfaces/library/test/disk.test.ts',
+    test: 'lists what was spent by a time',
+    reason: 'It tests a filter of a private module, which the calendar of endings has replaced.'
+  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." },
   {
     file: 'test/comet/merge-answers.test.ts',

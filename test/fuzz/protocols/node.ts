@@ -35,6 +35,7 @@ const ANSWERS: Partial<Record<Type, Type>> = {
   lease: 'leased',
   watch: 'present',
   versions: 'known',
+  end: 'ended',
   fetch: 'source',
   inquiry: 'report'
 }

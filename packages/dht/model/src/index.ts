@@ -68,6 +68,7 @@ export {
   type UpgradeInputs
 } from './record/code.ts'
 export { contentDigest, digestOf } from './record/digests.ts'
+export * from './record/expiry.ts'
 export { areRelated, type Basis, isUpgradeOfAncestor, wasDeployedTo } from './record/history.ts'
 export { clientTimeOf, hasSeen, isRemnant, knowsWritesOf, namesOf, writesOf } from './record/lineage.ts'
 export * from './record/object-timers.ts'

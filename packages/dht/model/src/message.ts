@@ -165,6 +165,19 @@ type MessageContent =
       readonly context: VersionVector
       readonly dots: readonly Dot[]
     }
+  /**
+   * Asks a home whether these copies may shrink to tombstones or be purged, whichever is due. `digests` has 8 bytes for each. With `isAgreed`, all
+   * homes have said yes, and the receiver does it. Answered by `ended`.
+   */
+  | {
+      readonly type: 'end'
+      readonly n: number
+      readonly keys: readonly Key[]
+      readonly digests: Uint8Array
+      readonly isAgreed: boolean
+    }
+  /** For each key: whether the home agrees. */
+  | { readonly type: 'ended'; readonly agrees: readonly boolean[] }
   /** Notes about the groups of ordered objects. Only packages/ordered/order reads the body. The id is 0. */
   | { readonly type: 'ordered'; readonly body: Uint8Array }
   /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */

@@ -378,6 +378,11 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
       dots: [dot('a2')]
     }
   ],
+  [
+    'a proposal to end copies',
+    { type: 'end', id: 25, n: 3, isAgreed: false, keys: ['k', 'ä'], digests: new Uint8Array(16).fill(5) }
+  ],
+  ['the answer to it', { type: 'ended', id: 25, agrees: [true, false] }],
   ['a lock', { type: 'lock', id: 26, key: 'k' }],
   ['the end of a lock', { type: 'unlock', id: 26, key: 'k' }],
   ['a lease', { type: 'lease', id: 26, key: 'k', forMs: 1_800_000, bytes: 2_048 }],

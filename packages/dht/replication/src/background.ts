@@ -5,6 +5,8 @@
 //                │           └──transfer──► the copies here and there
 //                └──► leftovers ──vouching──► all homes ──► the copy is dropped
 //
+//   stored ──► calendar ──► sweep ──agreement──► all homes ──► the copies shrink, or are purged
+//
 // A home is one of the N nodes that should hold a key. The trees are hash trees over the stored copies. A home vouches for a copy by
 // confirming that it has all its versions. Everything except the timers yields to client requests (throttle.ts).
 //
@@ -35,6 +37,11 @@ import { StuckObjects } from './duties/stuck.ts'
 import { StuckPeers } from './duties/stuck-peers.ts'
 import { Timers } from './duties/timers.ts'
 import type { Collection, Page, UptimeRecord } from './effects.ts'
+import { Agreement } from './ending/agreement.ts'
+import { Calendar } from './ending/calendar.ts'
+import { CautiousClock } from './ending/cautious-clock.ts'
+import { Endings } from './ending/endings.ts'
+import { Sweep } from './ending/sweep.ts'
 import { Handoff } from './hints/handoff.ts'
 import { Leases } from './leases/leases.ts'
 import type { BackgroundParts, Parts } from './parts.ts'
@@ -73,7 +80,7 @@ export type BackgroundInput =
   /** The stored index at the start, in order, in batches. `last`: there are no more. */
   | { readonly type: 'storage.indexed'; readonly entries: readonly IndexEntry[]; readonly last: boolean }
   /** A page of the index: answers the effect `storage.list`. */
-  | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page }
+  | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page<IndexEntry> }
   /** An operator wants a key repaired, or everything. Answered by the effect `operator.repaired`. */
   | { readonly type: 'operator.repair'; readonly id: number; readonly key?: Key }
   /** Are copies missing? Answered by the effect `operator.counted`. `before`: what the last count found. */
@@ -100,6 +107,8 @@ export interface BackgroundInit extends Parts {
   readonly isVolatile?: boolean | undefined
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
+  readonly confirmedTime: () => Millis | undefined
+  readonly endsCopiesTogether: (node: NodeId) => boolean
 }
 
 export class Background {
@@ -111,18 +120,23 @@ export class Background {
   readonly outages: Outages
   readonly senders: Senders
   readonly homeRanges: HomeRanges
+  readonly calendar: Calendar
   readonly recentWait = new RecentWait()
   readonly #init: BackgroundInit & BackgroundParts
   readonly #window: Window
   readonly #serving: Serving
   readonly #exchanges: Exchanges
   readonly #leftovers: Leftovers
+  readonly #sweep: Sweep
+  readonly #clock: CautiousClock
   readonly #recordCheck: RecordCheck
   readonly #absence: Absence
   readonly #contacts: Contacts
   readonly #quarantine: Quarantine
   readonly #failureDetector: FailureDetector
   #ranges: Ranges | undefined
+  /** Whether the ranges skip a home because it is down. */
+  #isStandingIn = false
   /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
   #isVacating = false
   /** The last uptime record that `Absence` has made: when this node has run, and heard from others. A start learns from it how long it was away. */
@@ -166,6 +180,7 @@ export class Background {
       stored: init.uptime?.outages,
       // A node that is leaving compares with nobody, so it cannot tell that the others have caught up.
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
+      left: (node) => this.#contacts.left(node),
       changed: () => this.#remember(this.#uptime)
     })
     this.homeRanges = new HomeRanges(
@@ -214,11 +229,30 @@ export class Background {
     const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
     const senders = new Senders({ ...parts, roles })
     this.senders = senders
+    this.#clock = new CautiousClock({ ...init, graceMs })
+    this.calendar = new Calendar(graceMs)
+    const ranges = (): Ranges | undefined => this.#ranges
+    const endings = new Endings({ ...parts, handoff, ranges, clock: this.#clock, contacts: this.#contacts })
+    const agreement = new Agreement({
+      ...parts,
+      roles,
+      endings,
+      ranges,
+      isDoubted: (key) => this.#quarantine.doubted(key) !== undefined
+    })
+    this.#sweep = new Sweep({
+      ...parts,
+      calendar: this.calendar,
+      endings,
+      agreement,
+      prng: prng.fork('sweep')
+    })
     this.#serving = new Serving({
       ...parts,
       handoff,
       inbound,
       offered: (peer, n, surplus) => this.#exchanges.offered(peer, n, surplus),
+      agreement,
       requestBegan: () => this.requestBegan(),
       roles,
       senders,
@@ -250,6 +284,7 @@ export class Background {
       this.handoff,
       this.#exchanges,
       this.#leftovers,
+      this.#sweep,
       this.#recordCheck,
       this.merges,
       this.stuck,
@@ -272,9 +307,10 @@ export class Background {
         return this.homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
         trees.restore(input.entries, input.last)
-        for (const { key, apart, unmerged } of input.entries) {
-          if (apart) this.merges.onSiblings(key)
-          if (unmerged) this.stuck.onMark(key)
+        for (const entry of input.entries) {
+          this.calendar.add(entry.position, entry)
+          if (entry.apart) this.merges.onSiblings(entry.key)
+          if (entry.unmerged) this.stuck.onMark(entry.key)
         }
         if (input.last) {
           this.#exchanges.indexRead()
@@ -302,11 +338,18 @@ export class Background {
    * @param all the ranges if no node were skipped because it is down
    */
   rangesChanged(ranges: Ranges, now: Millis, all = ranges): void {
+    this.#isStandingIn = ranges !== all
     this.#leftovers.rangesChanged(ranges)
+    this.#sweep.rangesChanged()
     this.#contacts.rangesChanged(ranges.of(this.#init.options.quorum.n))
     this.#absence.placed(now, this.#init.wall())
     this.#ranges = ranges
     this.#exchanges.rangesChanged(ranges, all)
+  }
+
+  /** Whether this node may hold copies in place of a home that is down. */
+  get isStandingIn(): boolean {
+    return this.#isStandingIn
   }
 
   /** The node that keeps an additional copy of the key, because all its `n` homes run on one machine. */
@@ -397,12 +440,14 @@ export class Background {
     if (this.#init.throttle.tick(now)) this.#advance()
     this.#serving.queue.tick(now)
     this.handoff.tick(now)
+    this.#clock.check()
     this.#absence.running(now, this.#init.wall())
     this.homeRanges.tick(now)
     this.#failureDetector.tick(now)
     this.#exchanges.tick(now)
     this.outages.tick(now)
     this.#leftovers.tick(now)
+    this.#sweep.tick(now)
     this.#recordCheck.advance()
     this.merges.tick(now)
     this.stuck.tick(now)
@@ -414,6 +459,7 @@ export class Background {
     this.handoff.advance()
     this.#exchanges.advance()
     this.#leftovers.advance()
+    this.#sweep.advance()
     this.#recordCheck.advance()
     this.merges.advance()
     this.stuck.advance()
@@ -438,7 +484,7 @@ export class Background {
     emit({ type: 'operator.repaired', id, report: { exchanges: this.#exchanges.compareAll() } })
   }
 
-  /** Stores the uptime record, together with what `outages`, `tenures` and `contacts` need after a restart. */
+  /** Stores the uptime record, together with what `outages`, `tenures`, `contacts` and `clock` need after a restart. */
   #remember(uptime: UptimeRecord | undefined): void {
     if (uptime === undefined) return
     this.#uptime = uptime
@@ -446,7 +492,7 @@ export class Background {
     const homes = outages && { outages, arrivals: this.#init.tenures.arrivals(outages.homes) }
     this.#init.emit({
       type: 'storage.remember',
-      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored }
+      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored, leaps: this.#clock.check() }
     })
   }
 

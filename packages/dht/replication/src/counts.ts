@@ -110,6 +110,7 @@ export const REPLICATION_COUNTS = {
   transfersFailed: 'copies that could not be read from or sent to other homes',
   leftoversDropped: 'copies dropped because this node is no longer a home of their keys',
   reclaimed: 'copies dropped because their objects were deleted or expired longer ago than the grace time',
+  copiesShrunk: 'copies whose expired values were replaced by tombstones, which freed their room',
   localsDropped:
     'copies whose `local` was emptied, because other nodes showed that this disk had gone back in time',
   disowned: 'copies dropped because this node was away for longer than the grace time and no home knows them',

@@ -18,6 +18,7 @@ import type {
   Timer,
   TimerEntry
 } from '@halley/model'
+import type { Leap } from './ending/cautious-clock.ts'
 import type { StoredContacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import type { StoredOutages } from './repair/outages.ts'
@@ -116,8 +117,6 @@ export interface Listing {
   readonly after?: Key
   /** The maximum number of keys in the answer. */
   readonly max: number
-  /** Only copies whose last version was deleted or had expired by this time, in seconds since 1970. */
-  readonly goneBy?: number
 }
 
 export interface ListedKey {
@@ -127,9 +126,9 @@ export interface ListedKey {
   readonly held?: readonly { readonly bytes: number }[] | undefined
 }
 
-/** One page of a listing. */
-export interface Page {
-  readonly keys: readonly ListedKey[]
+/** One page of a listing. This node's own disk gives the whole entries of its index. */
+export interface Page<Entry extends ListedKey = ListedKey> {
+  readonly keys: readonly Entry[]
   /** Present if there is a further page: the last key that this page looked at. */
   readonly more?: Key
 }
@@ -153,6 +152,8 @@ export interface UptimeRecord {
   readonly arrivals?: Arrivals | undefined
   /** When the node was out of touch with each of the nodes near it. */
   readonly contacts?: StoredContacts | undefined
+  /** The leaps of its clock that no peer has confirmed. */
+  readonly leaps?: readonly Leap[] | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

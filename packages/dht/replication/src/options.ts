@@ -58,11 +58,11 @@ const DEFAULTS = {
   repairPercent: TUNING_OPTIONS.repairPercent.default as number,
   /** Milliseconds between two sweeps for copies of keys that have other homes now. */
   sweepEveryMs: 30_000,
-  /** Milliseconds between two sweeps for copies of deleted and expired objects; reads the whole index. */
+  /** Milliseconds between two sweeps that free the room of expired values and purge old tombstones. */
   reclaimEveryMs: 600_000,
   /** Milliseconds in which each stored copy is read once, so that disk corruption is found. */
   checkEveryMs: TUNING_OPTIONS.checkEveryMs.default as number,
-  /** The grace time: the minimum milliseconds for which a tombstone or an expired object is kept. */
+  /** The grace time: the minimum milliseconds for which the tombstone of a deleted or expired object is kept. */
   graceMs: 7 * 24 * 3_600_000,
 
   // ── timers of objects (duties/) ──

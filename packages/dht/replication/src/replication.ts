@@ -8,7 +8,8 @@
 //   coordinate/   quorum reads and writes
 //   replica/      this node's copies
 //   hints/        hinted handoff: copies kept for homes that were down
-//   repair/       anti-entropy, scrubbing and garbage collection
+//   repair/       anti-entropy, scrubbing, and dropping copies that belong elsewhere
+//   ending/       the end of a record's life: expired values shrink to tombstones, and tombstones are purged
 //   duties/       background events of objects: timers and merges, and noticing when they are stuck
 //   leases/       extra copies besides those at the homes
 //   owned/        keys whose entries are signed
@@ -74,6 +75,8 @@ export interface ReplicationInit {
   readonly wall: () => Millis
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
+  /** A time that has passed by the clocks of its peers too. Undefined if it knows none. Default: the wall clock. */
+  readonly confirmedTime?: () => Millis | undefined
   /** Whether this node is cut off from all its peers. Default: yes, so that no quorum shrinks. */
   readonly isAlone?: () => boolean
   readonly isStalled?: Parts['isStalled']
@@ -81,6 +84,8 @@ export interface ReplicationInit {
   readonly comparesCopies?: (node: NodeId) => boolean
   /** Default: yes. */
   readonly movesInBulk?: Parts['movesInBulk']
+  /** Whether the node's release knows the message `end`. Default: yes. */
+  readonly endsCopiesTogether?: (node: NodeId) => boolean
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
   readonly tenures?: Tenures
@@ -117,6 +122,7 @@ export class Replication {
   constructor(init: ReplicationInit) {
     const { self, uptime, isVolatile, boot, options, wall, emit } = init
     const { clockAhead = () => 0, standings = TRUSTED_MEMBERS, isSigned = () => false } = init
+    const { confirmedTime = wall, endsCopiesTogether = () => true } = init
     this.#options = options
     this.#emit = emit
     const { counts } = this
@@ -143,7 +149,8 @@ export class Replication {
       n: options.quorum.n,
       vectors: options,
       trees,
-      isPurgeable,
+      // Nothing is purged while a home is down, so its stand-in needs the same tombstones as the other homes.
+      isPurgeable: (record) => isPurgeable(record) && !this.#background.isStandingIn,
       now: agreedTime,
       vote: (merged, held) =>
         options.isOpenNetwork
@@ -156,6 +163,7 @@ export class Replication {
       // Watchers listen only to the homes. A notice makes them read the object, which finds it at the fallbacks.
       missed: changed,
       onSiblings: (key) => this.#background.merges.onSiblings(key),
+      indexed: (position, mark) => this.#background.calendar.add(position, mark),
       timersChanged: (key, dueAt) => this.#background.timers.stored(key, dueAt),
       localDropped: () => this.counts.add('localsDropped'),
       overQuota: () => this.#background.overQuota(),
@@ -202,7 +210,15 @@ export class Replication {
     const inFlight = (): number => this.#reads.size + this.#writes.size
     this.#replica = replica
     this.shared = parts
-    this.#background = new Background({ ...parts, boot, uptime, isVolatile, inFlight })
+    this.#background = new Background({
+      ...parts,
+      boot,
+      uptime,
+      isVolatile,
+      inFlight,
+      confirmedTime,
+      endsCopiesTogether
+    })
     this.#extraCopies = new ExtraCopies(parts)
     this.#subscribers = new Subscribers({ ...parts, wall: agreedTime })
     this.#watchedKeys = new WatchedKeys({

@@ -1,7 +1,7 @@
 // Exports: one node collects the objects of all.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { compareBits64, positionOf } from '@halley/model'
+import { compareBits64, type IndexEntry, positionOf } from '@halley/model'
 import { record, show } from '../../model/test/words.ts'
 import type { Collected } from '../src/effects.ts'
 import type { BackgroundParts } from '../src/parts.ts'
@@ -83,7 +83,7 @@ it('collect: a single object is merged from the copies of the given nodes', () =
 it('collect: a list that is out of order is not paged by, and its node is named', () => {
   const keys = ['a', 'b']
     .sort((a, b) => compareBits64(positionOf(b), positionOf(a)))
-    .map((key) => ({ key, digest: { high: 0, low: 0 } }))
+    .map((key) => ({ key, digest: { high: 0, low: 0 } }) as IndexEntry)
   const listings: Pick<BackgroundParts['listings'], 'ask'> = {
     ask: (_, answered) => answered({ keys, more: 'b' })
   }

@@ -48,6 +48,10 @@ export interface HomesOptions extends Partial<ReplicationOptions> {
   /** Encode each message, to count its bytes. */
   readonly bytes?: boolean
   readonly standings?: Standings
+  /** The nodes that count as those of release 0.8.0. */
+  readonly earlier?: string
+  /** Whether peers confirm each node's clock. Default: yes. */
+  readonly isClockConfirmed?: boolean
 }
 
 export class Homes {
@@ -61,6 +65,12 @@ export class Homes {
   readonly counted: CopyCount[] = []
   /** What exports were answered. */
   readonly collected: Collected[] = []
+  /** By how much the wall clock of a node is ahead. */
+  readonly clockAhead = new Map<NodeId, number>()
+  /** How many entries the nodes have listed from their indexes. */
+  listed = 0
+  readonly #earlier: string
+  readonly #isClockConfirmed: boolean
   readonly #options: ReplicationOptions
   readonly #counted: boolean
   readonly #standings: Standings
@@ -70,7 +80,16 @@ export class Homes {
   #wire: { readonly at: number; readonly deliver: () => void }[] = []
   #boots = 0
 
-  constructor(names: string, { bytes = false, standings = TRUSTED_MEMBERS, ...options }: HomesOptions = {}) {
+  constructor(names: string, settings: HomesOptions = {}) {
+    const {
+      bytes = false,
+      standings = TRUSTED_MEMBERS,
+      earlier = '',
+      isClockConfirmed = true,
+      ...options
+    } = settings
+    this.#earlier = earlier
+    this.#isClockConfirmed = isClockConfirmed
     this.#standings = standings
     this.#counted = bytes
     this.#options = { ...REPLICATION_DEFAULTS, ...options }
@@ -181,6 +200,7 @@ export class Homes {
   heard: (core: Replication, name: NodeId, effect: ReplicationEffect) => void = () => {}
 
   #boot(name: NodeId, disk: Disk): Replication {
+    const wall = (): number => this.now + (this.clockAhead.get(name) ?? 0)
     return new Replication({
       standings: this.#standings,
       self: name,
@@ -189,7 +209,9 @@ export class Homes {
       uptime: disk.uptime,
       boot: 1_000_000 * ++this.#boots,
       options: this.#options,
-      wall: () => this.now,
+      wall,
+      confirmedTime: () => (this.#isClockConfirmed ? wall() : undefined),
+      endsCopiesTogether: (node) => !this.#earlier.includes(node),
       emit: (effect) => this.#carryOut(name, effect)
     })
   }
@@ -229,6 +251,7 @@ export class Homes {
       case 'storage.list':
         return later((core) => {
           const page = disk.index.page(effect.listing)
+          this.listed += page.keys.length
           core.background(this.now).take({ type: 'storage.listed', id: effect.id, page })
         })
       case 'operator.repaired':

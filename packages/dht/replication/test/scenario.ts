@@ -215,9 +215,9 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
     case 'owned.refused':
       return `${effect.type} ${effect.key}`
     case 'storage.list': {
-      const { n, regions, after, goneBy } = effect.listing
+      const { n, regions, after } = effect.listing
       const where = regions.map((region) => region.toString(2)).join(' ')
-      return `list ${effect.id}: n=${n} ${where}${after === undefined ? '' : ` after ${after}`}${goneBy === undefined ? '' : ` spent by ${goneBy}`}`
+      return `list ${effect.id}: n=${n} ${where}${after === undefined ? '' : ` after ${after}`}`
     }
     case 'invariant.broken':
       return `broken: ${effect.message}`

@@ -221,10 +221,12 @@ export class Node {
       tenures,
       wall,
       clockAhead,
+      confirmedTime: () => this.peers.clocks.confirmedTime(this.#now, wall()),
       isAlone: () => this.peers.isAlone,
       isStalled: (node) => this.stalls.of(node) !== undefined,
       comparesCopies: (node) => this.peers.versions.reads(node, LEVELS.release08),
       movesInBulk: (node) => this.peers.versions.reads(node, LEVELS.release09),
+      endsCopiesTogether: (node) => this.peers.versions.reads(node, LEVELS.release09),
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })

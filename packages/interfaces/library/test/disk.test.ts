@@ -133,17 +133,6 @@ describe('disk: the index', () => {
     assert.deepEqual(listed(storage, { n: 3, regions, max: 100 }).keys, inside)
   })
 
-  it('lists what was spent by a time, and only that', async () => {
-    const storage = createMemoryStorage()
-    for (const [key, goneAt] of [
-      ['lives', 0],
-      ['early', 10],
-      ['late', 30]
-    ] as const)
-      await put(storage, key, { goneAt })
-    assert.deepEqual(listed(storage, { n: 3, regions: [EVERYWHERE], max: 9, goneBy: 20 }).keys, ['early'])
-  })
-
   it('is read at the start in pieces, damaged entries left out and counted', async () => {
     const storage = createMemoryStorage()
     for (let at = 0; at < 2_500; at++) await put(storage, `key ${at}`)

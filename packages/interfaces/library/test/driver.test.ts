@@ -71,31 +71,32 @@ test('a damaged copy that nobody reads is found, and the log names its object', 
 })
 
 test('a sweep lets the event loop run between the pages of the index', async (t) => {
-  await using cluster = createCluster(1, sandbox, {
-    quorum: { n: 1, r: 1, w: 1 },
-    sweepEveryMs: 20,
-    reclaimEveryMs: 20
-  })
+  await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, reclaimEveryMs: 20 })
   const { client, storage, meetNeighbours } = cluster.member(0)
-  for (let at = 0; at < 2_100; at += 100)
-    await Promise.all(Array.from({ length: 100 }, (_, more) => client.put(`key-${at + more}`, { value: 1 })))
-  // Each page seems to take 10 ms.
-  const [now, scan] = [performance.now.bind(performance), storage.scan.bind(storage)]
-  let pages = 0
+  // The sweep looks for these values when they would have expired, and finds nothing to write.
+  for (let at = 0; at < 600; at += 100) {
+    const keys = Array.from({ length: 100 }, (_, more) => `key-${at + more}`)
+    await Promise.all(keys.map((key) => client.set(key, 1, { ttl: '2m' })))
+    await Promise.all(keys.map((key) => client.set(key, 2)))
+  }
+  // The clock says that ten minutes have passed, and each cell of a page seems to take a millisecond.
+  const [wall, now, scan] = [Date.now, performance.now.bind(performance), storage.scan.bind(storage)]
+  let cells = 0
   let inThisIteration = 0
   let most = 0
-  t.mock.method(performance, 'now', () => now() + 10 * pages)
+  t.mock.method(Date, 'now', () => wall() + 600_000)
+  t.mock.method(performance, 'now', () => now() + cells)
   t.mock.method(storage, 'scan', (...[table, span]: Parameters<typeof scan>) => {
     if (table === 'index') {
-      pages++
+      cells++
       if (inThisIteration++ === 0) setImmediate(() => (inThisIteration = 0))
       most = Math.max(most, inThisIteration)
     }
     return scan(table, span)
   })
   meetNeighbours()
-  await until(() => pages >= 9)
-  assert.equal(most, 1)
+  await until(() => cells >= 512)
+  assert.equal(most, 128)
 })
 
 test('a failed assertion is logged and counted, and the node keeps running', async () => {

@@ -153,6 +153,17 @@ export class PeerClocks {
     return Math.abs(time - wall) <= CLOSE_MS ? wall : Math.floor(time)
   }
 
+  /**
+   * A time that has passed by this node's clock and by its peers' clocks, for destroying expired data. Without a majority, the slowest clock counts.
+   * Undefined if no peer has told its time.
+   */
+  confirmedTime(now: Millis, wall: Millis): Millis | undefined {
+    this.aheadBy(now, wall)
+    if (this.#peerOffsets.size === 0) return undefined
+    if (this.#agreedOffset === undefined && this.#isOwnConfirmed()) return wall
+    return wall + Math.min(0, skew(this.#agreedOffset ?? Math.min(...this.#peerOffsets.values()), wall - now))
+  }
+
   #trust(offset: Millis): void {
     this.#holdover = { offset, forMs: DOUBT_MS }
     this.#doubtedSince = undefined

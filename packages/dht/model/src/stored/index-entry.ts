@@ -4,7 +4,9 @@
 //   stored key     n (1 byte) · first 8 bytes of the position · the bytes of the object's key
 //   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or expires, in seconds (4 bytes), or 0
 //                  · 1 if versions wait for the object's onMerge, 2 if nothing merges them (1 byte) · for each owner: its hash (8 bytes),
-//                  and the bytes it holds (4 bytes)
+//                  and the bytes it holds (4 bytes) · `shrinkAt` (8 bytes) and 0 (4 bytes), unless it equals the time of the deletion or expiry
+//
+// Releases before 0.9.0 read `shrinkAt` as an owner who holds nothing.
 //
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
 // separately.
@@ -23,6 +25,8 @@ export interface IndexMark {
   readonly epoch: number
   /** When the last version was deleted or expires, in seconds since 1970; 0 if a version never expires. */
   readonly goneAt: number
+  /** When the first version can shrink to a tombstone (record/expiry.ts), in seconds since 1970; 0 if none ever can. Default: `goneAt`. */
+  readonly shrinkAt?: number
   /** The copy has concurrent versions that onMerge should merge; see `needsMerge`. */
   readonly apart?: true
   /** The copy has concurrent versions that nothing merges. Earlier releases read this as `apart`, and find nothing to do. */
@@ -72,8 +76,17 @@ export function indexEnd(n: number, region: Region): Uint8Array {
   return bytes
 }
 
-export function indexValue({ digest, epoch, goneAt, apart, unmerged, held }: IndexMark): Uint8Array {
-  const value = Buffer.allocUnsafe(VALUE_BYTES + PER_OWNER_BYTES * held.length)
+export function indexValue({
+  digest,
+  epoch,
+  goneAt,
+  shrinkAt,
+  apart,
+  unmerged,
+  held
+}: IndexMark): Uint8Array {
+  const slots = shrinkAt === undefined ? held : [...held, { owner: shrinkAt, bytes: 0 }]
+  const value = Buffer.allocUnsafe(VALUE_BYTES + PER_OWNER_BYTES * slots.length)
   value.writeUInt32BE(digest.high, 0)
   value.writeUInt32BE(digest.low, 4)
   value.writeUInt32BE(epoch, 8)
@@ -81,7 +94,7 @@ export function indexValue({ digest, epoch, goneAt, apart, unmerged, held }: Ind
   value.writeUInt32BE(Math.min(goneAt, LAST_SECOND), 12)
   value[16] = apart ? APART : unmerged ? UNMERGED : 0
   let at = VALUE_BYTES
-  for (const { owner, bytes } of held) {
+  for (const { owner, bytes } of slots) {
     at = value.writeDoubleBE(owner, at)
     at = value.writeUInt32BE(bytes, at)
   }
@@ -103,13 +116,17 @@ export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry |
     goneAt: mark.getUint32(12),
     ...(mark.getUint8(16) === APART && { apart: true as const }),
     ...(mark.getUint8(16) === UNMERGED && { unmerged: true as const }),
-    held: readHeld(mark)
+    ...readSlots(mark)
   }
 }
 
-function readHeld(mark: DataView): readonly OwnerBytes[] {
+function readSlots(mark: DataView): Pick<IndexMark, 'held' | 'shrinkAt'> {
   const held: OwnerBytes[] = []
-  for (let at = VALUE_BYTES; at < mark.byteLength; at += PER_OWNER_BYTES)
-    held.push({ owner: mark.getFloat64(at), bytes: mark.getUint32(at + 8) })
-  return held
+  for (let at = VALUE_BYTES; at < mark.byteLength; at += PER_OWNER_BYTES) {
+    const owner = mark.getFloat64(at)
+    const bytes = mark.getUint32(at + 8)
+    if (bytes === 0) return { held, shrinkAt: owner }
+    held.push({ owner, bytes })
+  }
+  return { held }
 }

@@ -48,7 +48,9 @@ const TYPES = {
   report: 33,
   lock: 34,
   unlock: 35,
-  same: 37
+  same: 37,
+  end: 40,
+  ended: 41
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */

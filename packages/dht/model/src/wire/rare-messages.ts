@@ -106,6 +106,22 @@ const LISTING: Fields<'listing'> = {
   }
 }
 
+/** n · isAgreed · the keys · 8 bytes for each */
+const END: Fields<'end'> = {
+  write(to, { n, isAgreed, keys, digests }) {
+    N.write(to, n)
+    BOOLEAN.write(to, isAgreed)
+    KEYS.write(to, keys)
+    to.raw(digests)
+  },
+  read(from) {
+    const n = N.read(from, 'n')
+    const isAgreed = BOOLEAN.read(from, 'isAgreed')
+    const keys = KEYS.read(from, 'keys')
+    return { n, isAgreed, keys, digests: from.raw(8 * keys.length) }
+  }
+}
+
 /** Room for the longest id of an instance, with each byte escaped in JSON. */
 const INQUIRY_BYTES = 8 * KEY_BYTES
 
@@ -122,6 +138,8 @@ export const RARE_MESSAGES = {
   listing: LISTING,
   versions: struct({ n: N, key: KEY }),
   known: struct({ home: BOOLEAN, since: whole(), context: VECTOR, dots: DOTS }),
+  end: END,
+  ended: struct({ agrees: list(BOOLEAN, LISTED_KEYS) }),
   lease: struct({ key: KEY, forMs: whole(1), bytes: whole(0, RECORD_BYTES) }),
   leased: struct({ digest: DIGEST_OR_NONE }),
   lock: struct({ key: KEY }),

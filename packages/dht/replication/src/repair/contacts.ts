@@ -13,6 +13,8 @@ interface Contact {
   /** Undefined if the node was up when this one stopped, and has not been heard since the restart. */
   heardAt: Millis | undefined
   isDown: boolean
+  /** It has handed over all its copies, and has not returned since. */
+  hasLeft?: boolean | undefined
   /** The latest long silence that has ended. */
   silence: Silence | undefined
 }
@@ -88,7 +90,8 @@ export class Contacts {
     if (message.type === 'write')
       for (const { writtenAt } of message.record.siblings)
         if (writtenAt < now + CLOCK_SKEW_MS) heardAt = Math.max(heardAt, writtenAt)
-    this.#contacts.set(node, { node, heardAt, isDown: false, silence: this.#silenceOf(node) })
+    const hasLeft = before?.isDown === false ? before.hasLeft : undefined
+    this.#contacts.set(node, { node, heardAt, isDown: false, hasLeft, silence: this.#silenceOf(node) })
     if (before?.isDown !== false) this.#init.changed()
   }
 
@@ -106,6 +109,19 @@ export class Contacts {
     if (silence === undefined) return false
     const [from, until] = silence
     return from < time && time <= until && this.#init.wall() - until < this.#init.graceMs
+  }
+
+  /** Whether a node that may have missed a write of that time is still away. After the grace time it counts as gone for good. */
+  missesAnySince(time: Millis): boolean {
+    const goneBy = this.#init.wall() - this.#init.graceMs
+    const missing = [...this.#contacts.values()].filter(({ isDown, hasLeft }) => isDown && !hasLeft)
+    return missing.some(({ heardAt = 0 }) => goneBy < heardAt && heardAt < time + CLOCK_SKEW_MS)
+  }
+
+  /** The node has handed over its copies, and will not come back with others. */
+  left(node: NodeId): void {
+    const contact = this.#contacts.peek(node)
+    if (contact !== undefined) contact.hasLeft = true
   }
 
   /** The latest long silence, which may still last. A node that this one has never heard has been silent all along. */

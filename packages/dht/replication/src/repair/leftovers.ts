@@ -1,9 +1,5 @@
-// Garbage collection: slowly finds and drops the copies that this node no longer needs. There are two kinds (a key's homes are the N nodes
-// that should store it):
-//
-//   leftovers   copies of keys that this node is not (or no longer) a home of: a nearer node joined, or this node stood in for a home
-//               and has handed the copy over
-//   purgeable   copies of objects that were deleted, or expired, longer ago than the grace time (replica/grace.ts)
+// Slowly finds and drops leftovers: copies of keys that this node is not (or no longer) a home of. A key's homes are the N nodes that should store it.
+// A leftover remains when a nearer node has joined, or when this node stood in for a home and has handed the copy over.
 //
 // Each copy is checked separately, in this order:
 //   1. Does a hint protect it, or a lease on an extra copy that the object has chosen (leases/leases.ts)? Then it stays.
@@ -14,14 +10,13 @@
 //   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 //
-// If all homes share a machine, the nearest node elsewhere, the outsider, keeps an additional copy (home-ranges.ts). Such copies are checked as seldom as
-// purgeable ones, and stay unless they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
+// If all homes share a machine, the nearest node elsewhere, the outsider, keeps an additional copy (home-ranges.ts). Such copies are checked
+// seldom, and stay unless they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
 //
 // A node that leaves the overlay (`isVisitor`) cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
 import {
   COMPARED_REGIONS,
   type Deadline,
-  defined,
   isEmptyRecord,
   type Key,
   type Millis,
@@ -54,8 +49,6 @@ interface Candidate {
   readonly key: Key
   readonly n: number
   readonly bytes: number
-  /** The copy was found as purgeable, otherwise as a leftover. */
-  readonly isPurgeable: boolean
 }
 
 export class Leftovers {
@@ -63,7 +56,7 @@ export class Leftovers {
   #ranges: Ranges | undefined
   /** No sweep is due until the ranges are known. */
   #sweepAt: Millis = Number.POSITIVE_INFINITY
-  /** When to look for purgeable copies. `#sweepAt` is for leftovers. */
+  /** When to check the copies that this node keeps as the outsider. `#sweepAt` is for the other leftovers. */
   #reclaimAt: Millis = Number.POSITIVE_INFINITY
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []
@@ -115,7 +108,7 @@ export class Leftovers {
     }
     if (now >= this.#reclaimAt) {
       this.#reclaimAt = now + jittered(options.reclaimEveryMs, prng)
-      this.#findPurgeable()
+      this.#findOutsiderCopies()
     }
     this.advance()
   }
@@ -162,22 +155,16 @@ export class Leftovers {
     }
   }
 
-  #findPurgeable(): void {
-    const { self, trees, options, wall } = this.#init
-    const goneBy = Math.floor((wall() - options.graceMs) / 1_000)
+  #findOutsiderCopies(): void {
+    const { self, trees } = this.#init
     for (const n of trees.nValues) {
-      const ranges = this.#ranges?.of(n) ?? []
-      const own = (asOutsider: boolean): Region[] => {
-        const found = ranges.filter(({ outsider }) => (outsider === self) === asOutsider)
-        return [...new Set(found.map(({ prefix, bits }) => regionOf(prefix, bits)))]
-      }
-      this.#planListings(n, own(false), goneBy)
-      this.#planListings(n, own(true))
+      const ranges = (this.#ranges?.of(n) ?? []).filter(({ outsider }) => outsider === self)
+      this.#planListings(n, [...new Set(ranges.map(({ prefix, bits }) => regionOf(prefix, bits)))])
     }
   }
 
-  #planListings(n: number, regions: readonly Region[], goneBy?: number): void {
-    const listing = { n, max: PAGE_KEYS, ...defined({ goneBy }) }
+  #planListings(n: number, regions: readonly Region[]): void {
+    const listing = { n, max: PAGE_KEYS }
     for (let at = 0; at < regions.length; at += COMPARED_REGIONS)
       this.#listings.push({ ...listing, regions: regions.slice(at, at + COMPARED_REGIONS) })
   }
@@ -187,9 +174,8 @@ export class Leftovers {
     this.#isListing = true
     listings.ask(listing, ({ keys, more }) => {
       this.#isListing = false
-      const isPurgeable = listing.goneBy !== undefined
       for (const listed of keys)
-        this.#candidates.push({ key: listed.key, n: listing.n, bytes: bytesOf(listed), isPurgeable })
+        this.#candidates.push({ key: listed.key, n: listing.n, bytes: bytesOf(listed) })
       if (more !== undefined) this.#listings.unshift({ ...listing, after: more })
       throttle.ended()
       this.advance()
@@ -200,22 +186,17 @@ export class Leftovers {
 
   #check(candidate: Candidate): void {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
-    const { key, n, isPurgeable } = candidate
+    const { key, n } = candidate
     // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one that was refused.
     if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasRefused(key))
       return this.#done(candidate)
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)
-      const others = homes.filter((home) => home !== self)
-      const isHome = others.length < homes.length
       // A list with fewer than N homes that lacks this node comes from a node that does not know the neighbourhood.
       const isShort = homes.length < n && this.#ranges?.complete !== true && !isVisitor()
-      const isListUnreliable = homes.length === 0 || (isShort && !isHome)
-      const up = others.filter((home) => !isDown(home))
-      const down = others.length - up.length
-      // A leftover is dropped only by a node that is not a home. A purgeable copy is dropped only by a home, when all homes are up.
-      if (isListUnreliable || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done(candidate)
-      else this.#askHomes(candidate, homes, up, down)
+      if (homes.length === 0 || isShort || homes.includes(self)) return this.#done(candidate)
+      const up = homes.filter((home) => !isDown(home))
+      this.#askHomes(candidate, homes, up, homes.length - up.length)
     })
   }
 
@@ -231,13 +212,13 @@ export class Leftovers {
 
   // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it, or it is obsolete.
   #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
-    const { self, replica, vouching, standings, isPurgeable, isVisitor } = this.#init
+    const { self, replica, vouching, standings, isVisitor } = this.#init
     const { key, n } = candidate
     replica.read(key, {
       refused: () => this.#done(candidate),
       onCopy: ({ record }) => {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
-        if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done(candidate)
+        if (!isStillCandidate) return this.#done(candidate)
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
           if (confirmation === 'obsolete') {
             // Two newcomers could claim this of the last copy.
@@ -246,7 +227,7 @@ export class Leftovers {
           }
           if (confirmation === 'no' || down > 0) return this.#done(candidate)
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
-          const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
+          const isReserve = confirmation === 'yes' && !isVisitor()
           if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done(candidate)
           if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done(candidate)
           this.#confirmHomes(candidate, homes, record)
@@ -270,11 +251,11 @@ export class Leftovers {
   }
 
   #drop(candidate: Candidate, record: ObjectRecord): void {
-    const { key, isPurgeable } = candidate
+    const { key } = candidate
     const { replica, counts } = this.#init
     if (this.#isProtected(key)) return this.#done(candidate)
     const stored = (): void => {
-      counts.add(isPurgeable ? 'reclaimed' : 'leftoversDropped')
+      counts.add('leftoversDropped')
       this.#done(candidate)
     }
     replica.write(key, { forget: record }, { stored, refused: () => this.#done(candidate) })

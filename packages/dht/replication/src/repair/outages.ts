@@ -59,6 +59,8 @@ export interface OutagesInit extends Omit<OutageContext, 'quorum'> {
   /** Whether this node's copies end with its process, because it has no data folder. */
   readonly isVolatile?: boolean | undefined
   readonly stored: StoredOutages | undefined
+  /** The node has handed over all its copies. */
+  readonly left?: (node: NodeId) => void
   /** `stored` has changed. */
   readonly changed: () => void
 }
@@ -235,7 +237,7 @@ export class Outages {
         return
       case 'left':
         if (word !== undefined) this.#views.markHandedOver(word)
-        return
+        return this.#init.left?.(from)
     }
   }
 

@@ -56,6 +56,8 @@ export interface Change {
   readonly unhint?: NodeId
   /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */
   readonly forget?: ObjectRecord
+  /** The copy's record with tombstones for expired versions. It takes the place of that record, unless the copy has learnt something since. */
+  readonly shrunk?: ObjectRecord
 }
 
 /** Whether the change has to pass owned/copies.ts. One without content, such as dropping a hint, need not. */

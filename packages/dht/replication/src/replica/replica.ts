@@ -26,6 +26,7 @@ import {
   type Actor,
   activeSiblings,
   actorOfStart,
+  type Bits64,
   type Dot,
   defined,
   dueTimesOf,
@@ -77,6 +78,8 @@ export interface ReplicaInit extends RevisionRules {
   readonly changed: (key: Key, record: ObjectRecord, isOwn: boolean) => void
   /** A copy with concurrent versions for onMerge has become durable. */
   readonly onSiblings: (key: Key) => void
+  /** A copy's entry in the index was written. */
+  readonly indexed?: (position: Bits64, mark: IndexMark) => void
   /** A copy with timers was written. Its next timer is due at `dueAt`; undefined if it has none any more. */
   readonly timersChanged: (key: Key, dueAt: Millis | undefined) => void
   /** The copy's `local` was out of date, and is dropped. */
@@ -132,6 +135,8 @@ interface PendingStore {
   /** The copy's row in the index, before and after the store. */
   readonly before: IndexRow | undefined
   readonly after: IndexRow | undefined
+  /** The new entry in the index, if it changes. */
+  readonly index: IndexMark | undefined
   readonly acknowledge: readonly Acknowledgement[]
   readonly hints: ReadonlySet<NodeId>
   /** The write removes the copy that the disk had. */
@@ -274,8 +279,8 @@ export class Replica {
     const entry = this.#takeStoring(id)
     if (entry?.storing === undefined) return
     this.#isDiskRefusing = false
-    const { changed, onSiblings, timersChanged, trees } = this.#init
-    const { copy, acknowledge, before, after, timers } = entry.storing
+    const { changed, onSiblings, indexed, timersChanged, trees } = this.#init
+    const { copy, acknowledge, before, after, index, timers } = entry.storing
     entry.storing = undefined
     entry.disowned = undefined
     this.#maybeDropped.delete(entry.key)
@@ -286,6 +291,7 @@ export class Replica {
     if (hasChanged && needsMerge(copy.record, BEFORE_ANY_EXPIRY)) onSiblings(entry.key)
     if (timers !== undefined) timersChanged(entry.key, timers.dueAt)
     trees.stored(before, after)
+    if (after !== undefined && index !== undefined) indexed?.(after.position, index)
     for (const { growth } of acknowledge) trees.storage.release(growth)
     for (const { writer, dots } of acknowledge) writer.stored(copy.record, dots)
     this.#proceed(entry)
@@ -372,8 +378,8 @@ export class Replica {
     const before = entry.latest as Copy
     if (change.record !== undefined && isEmptyRecord(before.record) && mayBeForgotten(change.record))
       return writer.refused(MAY_BE_FORGOTTEN)
-    if (change.insteadOf !== undefined && !sameRecord(before.record, change.insteadOf))
-      return writer.refused(COPY_CHANGED)
+    const expected = change.insteadOf ?? change.shrunk
+    if (expected !== undefined && !sameRecord(before.record, expected)) return writer.refused(COPY_CHANGED)
     const previous =
       change.insteadOf === undefined
         ? { record: before.record, epoch: this.#markOf(before).epoch }
@@ -447,10 +453,13 @@ export class Replica {
     // `after === before` leaves the index as it is. A disowned copy that nothing replaces loses its row.
     const after = changesRow ? this.#indexRowOf(key, copy) : entry.disowned === undefined ? before : undefined
     const timers = timerChangeOf(self, key, durable, copy)
+    const index =
+      after && after !== before ? indexMark(after, copy.record, this.#markOf(copy).epoch) : undefined
     entry.storing = {
       copy,
       before,
       after,
+      index,
       acknowledge: entry.unacknowledged,
       hints: dirty.hints,
       forgets: dirty.forgotten,
@@ -473,9 +482,7 @@ export class Replica {
         ...(dirty.local || (dirty.forgotten && isKept) ? { local: copy.local } : {}),
         hints: [...dirty.hints],
         unhints: [...dirty.unhints].filter((home) => !dirty.hints.has(home)),
-        ...(after === undefined || after === before
-          ? {}
-          : { index: indexMark(after, copy.record, this.#markOf(copy).epoch) }),
+        ...(index === undefined ? {} : { index }),
         ...(before === undefined || before.n === after?.n ? {} : { unindex: before.n }),
         ...timers?.change,
         ...(isKept ? {} : { forgotten: true as const }),

@@ -30,7 +30,7 @@ export interface RevisionRules {
   /** The database's own name. Halley's first release issues dots under it, and may open the database again after a downgrade. Default: `actor`. */
   readonly database?: Actor | undefined
   readonly vectors: VectorOptions
-  /** Whether a record's tombstones may be purged (grace.ts). A node without a copy of the key does not store such a record. */
+  /** Whether the record's homes may be purging it (../ending/sweep.ts). A node without a copy of the key does not store such a record. */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
   /** On an open network: adds this node's votes against the rivals that a merge has brought in (model/record/seniority.ts). */
@@ -54,7 +54,8 @@ export function revise(
   renew: () => number
 ): Revision {
   let { record, epoch } = before
-  const { replacement } = change
+  const { replacement, shrunk } = change
+  if (shrunk !== undefined) return { record: shrunk, merged: record, dots: [], epoch }
   if (replacement !== undefined) {
     if (!sameRecord(record, replacement)) record = replacement
     return { record, merged: record, dots: [], epoch }

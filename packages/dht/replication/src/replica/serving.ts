@@ -17,6 +17,7 @@ import {
   type Region,
   sameRecord
 } from '@halley/model'
+import type { Agreement } from '../ending/agreement.ts'
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
 import { FETCHING, type Inbound } from '../repair/inbound.ts'
@@ -35,6 +36,7 @@ export interface ServingInit extends BackgroundParts {
   readonly inbound: Inbound
   /** The peer has so many more copies than this node in each region. Returns whether this node is going to fetch them. */
   readonly offered: (peer: NodeId, n: number, surplus: ReadonlyMap<Region, number>) => boolean
+  readonly agreement: Agreement
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
@@ -73,6 +75,7 @@ export class Serving {
       case 'compare':
       case 'list':
       case 'versions':
+      case 'end':
         this.queue.arrived(from, message)
         return true
       default:
@@ -92,6 +95,10 @@ export class Serving {
         return this.#list(from, message)
       case 'versions':
         return this.#versions(from, message)
+      case 'end':
+        return this.#init.agreement.answer(from, message, (agrees) =>
+          this.#answer(from, { type: 'ended', id: message.id, agrees })
+        )
     }
   }
 

@@ -12,11 +12,13 @@ import {
   compareBits64,
   digestOf,
   endOfLife,
+  firstExpiry,
   getOrInsert,
   type IndexEntry,
   type IndexMark,
   isEmptyRecord,
   type Key,
+  type Millis,
   needsMerge,
   type ObjectRecord,
   type OwnerBytes,
@@ -46,15 +48,20 @@ export function indexRowOf(
 }
 
 /**
- * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`, in seconds; 0 if never), and whether
+ * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`), when it can shrink (`shrinkAt`), and whether
  * concurrent versions wait for onMerge (`apart`) or have nothing that merges them (`unmerged`).
  */
 export function indexMark({ n, digest, held }: IndexRow, record: ObjectRecord, epoch: number): IndexMark {
-  const endedAt = endOfLife(record)
-  const goneAt = endedAt === undefined ? 0 : Math.max(1, Math.ceil(endedAt / 1_000))
-  const mark = { n, digest, epoch, goneAt, held }
+  const goneAt = secondsOf(endOfLife(record))
+  const shrinkAt = secondsOf(firstExpiry(record))
+  const mark = { n, digest, epoch, goneAt, held, ...(shrinkAt !== goneAt && { shrinkAt }) }
   if (needsMerge(record, BEFORE_ANY_EXPIRY)) return { ...mark, apart: true }
   return whySiblingsStay(record, BEFORE_ANY_EXPIRY) === undefined ? mark : { ...mark, unmerged: true }
+}
+
+/** A time as the index has it: in whole seconds, and 0 for never. */
+function secondsOf(time: Millis | undefined): number {
+  return time === undefined ? 0 : Math.max(1, Math.ceil(time / 1_000))
 }
 
 /** A time at which no version has expired yet, so that `apart` does not depend on the clock. */

@@ -29,6 +29,7 @@ import { ring } from './ring.ts'
 import { full, room } from './room.ts'
 import { serial } from './serial.ts'
 import { checked, withCopy } from './shortcuts.ts'
+import { shrinking } from './shrinking.ts'
 import { type Checker, readStory, type Violation } from './story.ts'
 import { strict } from './strict.ts'
 import { timers } from './timers.ts'
@@ -65,6 +66,7 @@ const CHECKERS: readonly Checker[] = [
   bystanders,
   parts,
   expiry,
+  shrinking,
   convergence,
   healing,
   merged,

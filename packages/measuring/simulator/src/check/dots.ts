@@ -1,5 +1,5 @@
 // Checks that no two writes of a simulated run share an id (a dot: writer and counter). A dot must have the same content on all disks and
-// in all messages, before and after every crash.
+// in all messages, before and after every crash. Only an expired value may turn into a tombstone, which shrinking.ts checks.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Story } from './story.ts'
@@ -8,12 +8,15 @@ import { nameOf } from './versions.ts'
 export const dots: Checker = function* (story) {
   /** The content that each dot had when it was first seen. */
   const contents = new Map<string, string>()
+  const values = new Set<string>()
   const seen = new WeakSet<Sibling>()
   for (const [{ node, at }, key, record] of recordsIn(story))
     for (const sibling of record.siblings) {
       if (seen.has(sibling)) continue
       seen.add(sibling)
       const name = nameOf(key, sibling.dot)
+      if (sibling.kind === 'value') values.add(name)
+      else if (values.has(name)) continue
       const content = contentOf(sibling)
       if (!contents.has(name)) contents.set(name, content)
       else if (contents.get(name) !== content)

@@ -53,7 +53,7 @@ export class KeyIndex {
     return this.#sorted
   }
 
-  page({ n, regions, after, max, goneBy }: Listing): KeyPage {
+  page({ n, regions, after, max }: Listing): KeyPage {
     const entries = this.entries()
     const behind = after === undefined ? undefined : positionOf(after)
     const keys: IndexEntry[] = []
@@ -65,7 +65,7 @@ export class KeyIndex {
       for (let at = first; at < entries.length; at++) {
         const entry = entries[at] as IndexEntry
         if (entry.n !== n || !inRegion(region, entry.position)) break
-        if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
+        keys.push(entry)
         if (keys.length >= max) return { keys, more: entry.key }
       }
     }

@@ -62,7 +62,7 @@ export function list(storage: Storage, { id, listing }: List): Input {
   return { type: 'storage.listed', id, page: scanPage(storage, listing) }
 }
 
-function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['listing']): Page {
+function scanPage(storage: Storage, { n, regions, after, max }: List['listing']): Page {
   const resumeAfter = after === undefined ? undefined : indexKey(n, after)
   const keys: IndexEntry[] = []
   let scansLeft = MAX_SCANNED
@@ -73,8 +73,7 @@ function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['li
     for (const { key, value } of storage.scan('index', span)) {
       const entry = readIndexEntry(key, value)
       if (entry === undefined) continue
-      // With `goneBy`, only objects that were deleted or had expired by then are listed.
-      if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
+      keys.push(entry)
       if (keys.length >= max || --scansLeft <= 0) return { keys, more: entry.key }
     }
   }

@@ -1,0 +1,56 @@
+// Shrinks expired versions to tombstones, so that they free their room long before they may be purged.
+//
+// The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes and has the same digest (digests.ts), and a replica
+// that has shrunk its copy is in sync with one that has not, whatever its release.
+import { defined } from '../defined.ts'
+import type { Millis } from '../time.ts'
+import { dotSetOf, isSubset } from './dot-set.ts'
+import { historyOf } from './history.ts'
+import type { ObjectRecord, Sibling } from './record.ts'
+import { endOfLife, reconciledSiblings } from './siblings.ts'
+
+const NO_STATE = new Uint8Array(0)
+
+/**
+ * From when on the record does not need a version's content. A version with code may give its code or its state to a sibling (reconcile.ts), so it
+ * is needed until all have ended.
+ */
+function unneededFrom(record: ObjectRecord, { kind, code, expiresAt }: Sibling): Millis | undefined {
+  if (kind === 'tombstone') return undefined
+  return code === undefined ? expiresAt : endOfLife(record)
+}
+
+/** The earliest time at which `withoutExpired` changes the record. Undefined if it never does. */
+export function firstExpiry(record: ObjectRecord): Millis | undefined {
+  let first: Millis | undefined
+  for (const version of record.siblings) {
+    const at = unneededFrom(record, version)
+    if (at !== undefined) first = Math.min(first ?? at, at)
+  }
+  return first
+}
+
+/** The record with a tombstone in place of each version that it does not need at `time`. It may be purged when the whole record could have been. */
+export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord {
+  const reconciled = reconciledSiblings(record)
+  const siblings = record.siblings.map((version, at): Sibling => {
+    const endedAt = unneededFrom(record, version)
+    if (endedAt === undefined || endedAt > time) return version
+    const { dot, born, owner, ownership, lineage, predecessors } = version
+    const kept = defined({ quorum: reconciled[at]?.quorum, owner, ownership, lineage, predecessors })
+    return { dot, kind: 'tombstone', born, writtenAt: endedAt, state: NO_STATE, ...kept }
+  })
+  return { ...record, siblings }
+}
+
+/**
+ * Whether a concurrent write that the record has yet to meet could need a version that has expired by `time`. A renewal of the lifetime brings back
+ * the changes that it has not seen, and an owner's deploy upgrades it. The first version of an object has no such changes: every renewal continues it.
+ */
+export function mayBeRevived(record: ObjectRecord, time: Millis): boolean {
+  return record.siblings.some((version) => {
+    if (version.code === undefined || (unneededFrom(record, version) ?? Infinity) > time) return false
+    const isFirst = isSubset(historyOf(version).ancestors, dotSetOf([version.dot]))
+    return !isFirst || version.ownership !== undefined
+  })
+}

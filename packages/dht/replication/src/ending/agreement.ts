@@ -1,0 +1,202 @@
+// Lets all homes of some keys take the next step of endings.ts together. Their hash trees then differ for no longer than after a write, so neither
+// anti-entropy nor the count of copies notices. Whichever home finds a step due first proposes it, for many keys at once:
+//
+//   1. It asks the other homes, which must all be up. A home agrees if it has no copy, or has the same one and finds a step due too.
+//   2. It checks that the same nodes are still the homes.
+//   3. It tells them which keys all have agreed to, and each takes the step.
+//
+// A copy that differs is left to anti-entropy and the next sweep. A home that misses the last message proposes the step itself later.
+// A node of a release before 0.9.0 is only asked for its versions, and purges its copies at its own pace.
+import {
+  type Bits64,
+  compareBits64,
+  digestOf,
+  isEmptyRecord,
+  type Key,
+  type Message,
+  mayExport,
+  type NodeId,
+  ownQuorum,
+  packBits64,
+  type Ranges,
+  sameRecord,
+  unpackBits64
+} from '@halley/model'
+import type { BackgroundParts } from '../parts.ts'
+import { askVersions } from '../repair/queries.ts'
+import type { Copy } from '../replica/copy.ts'
+import type { Roles } from '../replica/roles.ts'
+import { collectAll } from './collect-all.ts'
+import type { Ending, Endings } from './endings.ts'
+
+export interface AgreementInit extends BackgroundParts {
+  readonly roles: Roles
+  readonly endings: Endings
+  readonly ranges: () => Ranges | undefined
+  /** Whether the other homes are being asked about the copy, after a long absence of this node. */
+  readonly isDoubted: (key: Key) => boolean
+  /** Whether the node's release knows the message `end`. */
+  readonly endsCopiesTogether: (node: NodeId) => boolean
+}
+
+interface Proposal extends Ending {
+  /** The other homes. */
+  readonly homes: readonly NodeId[]
+}
+
+/** Questions in flight to a node of an earlier release, which queues 32 from all nodes. */
+const QUESTIONS_AT_ONCE = 8
+
+export class Agreement {
+  readonly #init: AgreementInit
+
+  constructor(init: AgreementInit) {
+    this.#init = init
+  }
+
+  // ── proposing ──
+
+  /**
+   * Takes the steps that are due for the keys, if all their homes agree.
+   *
+   * @param silent the homes that have failed to answer, and are not asked again. Further ones are added.
+   * @param done gets the keys whose steps this node has taken
+   */
+  propose(n: number, keys: readonly Key[], silent: Set<NodeId>, done: (ended: Key[]) => void): void {
+    collectAll<Key, Proposal>(
+      keys,
+      (key, prepared) => this.#prepare(n, key, silent, prepared),
+      (proposals) =>
+        this.#askHomes(n, proposals, silent, (agreed) =>
+          this.#withSameHomes(n, agreed, (confirmed) => this.#carryOut(n, confirmed, done))
+        )
+    )
+  }
+
+  #prepare(n: number, key: Key, silent: Set<NodeId>, done: (proposal?: Proposal) => void): void {
+    const { self, preferences, replica, endings, isDown, now } = this.#init
+    preferences.find(key, now(), (list) => {
+      const all = list.slice(0, n)
+      const homes = all.filter((home) => home !== self)
+      if (!all.includes(self) || homes.some((home) => isDown(home) || silent.has(home))) return done()
+      const onCopy = ({ record }: Copy): void => {
+        const ending = (ownQuorum(record)?.n ?? this.#init.n) === n ? endings.due(key, record) : undefined
+        done(ending && { ...ending, homes })
+      }
+      replica.read(key, { onCopy, refused: () => done() }, true)
+    })
+  }
+
+  #askHomes(n: number, proposals: Proposal[], silent: Set<NodeId>, done: (agreed: Proposal[]) => void): void {
+    const refused = new Set<Proposal>()
+    const ask = ([home, asked]: [NodeId, Proposal[]], answered: () => void): void => {
+      const heard = (agrees: readonly boolean[] | undefined): void => {
+        if (agrees === undefined) silent.add(home)
+        for (const [at, proposal] of asked.entries()) if (agrees?.[at] !== true) refused.add(proposal)
+        answered()
+      }
+      if (this.#init.endsCopiesTogether(home)) this.#send(home, n, asked, false, heard)
+      else this.#askEarlierRelease(home, n, asked, heard)
+    }
+    const questions = byNode(proposals, ({ homes }) => homes)
+    collectAll(questions, ask, () => done(proposals.filter((proposal) => !refused.has(proposal))))
+  }
+
+  #askEarlierRelease(
+    home: NodeId,
+    n: number,
+    asked: readonly Proposal[],
+    done: (agrees: readonly boolean[] | undefined) => void
+  ): void {
+    if (asked.length === 0) return done([])
+    const first = asked.slice(0, QUESTIONS_AT_ONCE)
+    collectAll<Proposal, boolean>(
+      first,
+      ({ key, record }, answered) =>
+        askVersions(this.#init, home, { n, key }, (known) =>
+          answered(known?.isHome && (isEmptyRecord(known) || sameRecord(known, record)))
+        ),
+      (agrees) => {
+        if (agrees.length < first.length) return done(undefined)
+        this.#askEarlierRelease(home, n, asked.slice(first.length), (rest) =>
+          done(rest && [...agrees, ...rest])
+        )
+      }
+    )
+  }
+
+  // A node that has become a home meanwhile has not agreed. After a long lookup, this process may have been paused, and the list may be out of date.
+  #withSameHomes(n: number, agreed: Proposal[], done: (confirmed: Proposal[]) => void): void {
+    const { self, preferences, options, now } = this.#init
+    const askedAt = now()
+    collectAll<Proposal, Proposal>(
+      agreed,
+      (proposal, checked) =>
+        preferences.find(proposal.key, askedAt, (list) => {
+          const isSame = list.slice(0, n).every((home) => home === self || proposal.homes.includes(home))
+          checked(isSame ? proposal : undefined)
+        }),
+      (confirmed) => done(now() - askedAt > options.preferenceAgeMs ? [] : confirmed)
+    )
+  }
+
+  #carryOut(n: number, agreed: Proposal[], done: (ended: Key[]) => void): void {
+    const { endings, ranges, endsCopiesTogether } = this.#init
+    // The outsider (repair/home-ranges.ts) has no vote, but compares its copies with the homes.
+    const holders = ({ key, homes }: Proposal): NodeId[] =>
+      [homes, ranges()?.outsiderOf?.(n, key) ?? []].flat()
+    for (const [node, told] of byNode(agreed, holders))
+      if (endsCopiesTogether(node)) this.#send(node, n, told, true, () => {})
+    collectAll<Proposal, Key>(
+      agreed,
+      (proposal, taken) => endings.take(proposal, (isTaken) => taken(isTaken ? proposal.key : undefined)),
+      done
+    )
+  }
+
+  #send(
+    to: NodeId,
+    n: number,
+    proposals: readonly Proposal[],
+    isAgreed: boolean,
+    done: (agrees: readonly boolean[] | undefined) => void
+  ): void {
+    const { rpcs, rpcDeadline } = this.#init
+    const keys = proposals.map(({ key }) => key)
+    const digests = packBits64(proposals.map(({ key, record }) => digestOf(key, record)))
+    rpcs.query(to, rpcDeadline(), { type: 'end', n, keys, digests, isAgreed }, (answer) =>
+      done(answer?.type === 'ended' ? answer.agrees : undefined)
+    )
+  }
+
+  // ── answering ──
+
+  /** Answers another home's `end`. `done` gets whether this node agrees, for each key. */
+  answer(from: NodeId, message: Message & { type: 'end' }, done: (agrees: boolean[]) => void): void {
+    const { options, replica, roles, endings, isDoubted } = this.#init
+    const { n, keys, isAgreed } = message
+    const digests = unpackBits64(message.digests)
+    const decide = (key: Key, decided: (agrees: boolean) => void, at: number): void => {
+      const range = roles.rangeOf(n, key)
+      const isFromHome = range !== undefined && (mayExport(options, from) || range.homes.includes(from))
+      if (!isFromHome || isDoubted(key)) return decided(false)
+      const onCopy = ({ record }: Copy): void => {
+        if (isEmptyRecord(record)) return decided(true)
+        const isSame = compareBits64(digestOf(key, record), digests[at] as Bits64) === 0
+        const ending = isSame ? endings.due(key, record, true) : undefined
+        if (ending !== undefined && isAgreed) endings.take(ending, decided)
+        else decided(ending !== undefined)
+      }
+      replica.read(key, { onCopy, refused: () => decided(false) }, true)
+    }
+    collectAll(keys, decide, done)
+  }
+}
+
+function byNode(
+  proposals: readonly Proposal[],
+  nodesOf: (proposal: Proposal) => readonly NodeId[]
+): [NodeId, Proposal[]][] {
+  const nodes = new Set(proposals.flatMap(nodesOf))
+  return [...nodes].map((node) => [node, proposals.filter((proposal) => nodesOf(proposal).includes(node))])
+}

@@ -1,0 +1,180 @@
+// Expired values free their room within the hour, and homes purge old tombstones without anybody noticing.
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
+import { send, twoSides } from './two-sides.ts'
+
+const KINDS: readonly (readonly [string, TestNetworkOptions])[] = [
+  ['private', {}],
+  ['ring', { placement: 'ring' }],
+  ['open', { open: true }]
+]
+
+const CART = `export default {
+  items: [],
+  onUpdate({ item, lifetime }) {
+    if (item) this.items.push(item)
+    if (lifetime) this.replication = { lifetime }
+    local.seen = true
+  },
+  onGet() { return this.items },
+  onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort() }
+}`
+
+/** What each copy has: its states, with a dagger for a tombstone. */
+const held = (network: TestNetwork, key = 'k') =>
+  network
+    .replicas(key)
+    .map(({ versions }) => versions.map(({ state }) => (state === undefined ? '†' : 'whole')).join())
+
+const times = (count: number, what: string): string[] => Array(count).fill(what)
+
+async function started(options: TestNetworkOptions = {}) {
+  const network = await createTestNetwork({ nodes: 3, story: false, ...options })
+  return Object.assign(network, { node: network.nodes[0] as TestNode })
+}
+
+/** An object that lasts ten minutes, and has been changed since its creation. */
+async function fillCart(node: TestNode): Promise<void> {
+  await node.put('k', { code: CART })
+  await send(node, { item: 'tea', lifetime: '10m' })
+}
+
+for (const [kind, options] of KINDS)
+  test(`expired values and objects shrink at all homes, and longer-lived ones stay: ${kind}`, async () => {
+    await using network = await started(options)
+    const { node } = network
+    await node.put('value', { value: 'secret', ttl: '10m' })
+    await node.put('lasting', { value: 'stays', ttl: '2h' })
+    await fillCart(node)
+    await network.advance('12m')
+    assert.deepEqual([held(network, 'value'), held(network)], [times(3, 'whole'), times(3, 'whole')])
+
+    await network.advance('20m')
+    assert.deepEqual([held(network, 'value'), held(network)], [times(3, '†'), times(3, '†')])
+    assert.ok(network.replicas('k').every(({ local }) => local === undefined))
+    assert.deepEqual([(await node.get('value')).found, (await node.get('k')).found], [false, false])
+    assert.equal((await node.get('lasting')).value, 'stays')
+    await node.put('k', { code: CART })
+    assert.deepEqual((await node.get('k')).value, [])
+  })
+
+test('a node that is full of expired values takes new ones within the hour', async () => {
+  await using network = await started({ nodes: 1, n: 1 })
+  const node = await network.join({ storageBytes: 1_000_000 })
+  await network.node.stop({ leave: true })
+  const put = (key: string) => node.put(key, { value: 'x'.repeat(45_000), ttl: '1m' })
+  for (let at = 0; at < 22; at++) await put(`page ${at}`)
+  await assert.rejects(put('one more'), { code: 'STORAGE_EXCEEDED' })
+  await network.advance('25m')
+  for (let at = 0; at < 21; at++) await put(`next page ${at}`)
+})
+
+test('an expired sibling shrinks beside a live one', async () => {
+  await using k = await twoSides(undefined)
+  await k.split()
+  await k.left.put('k', { value: 'brief', ttl: '5m' })
+  await k.right.put('k', { value: 'lasting' })
+  await k.heal()
+  await k.network.advance('30m')
+  assert.deepEqual(
+    held(k.network).map((copy) => copy.split(',').sort().join()),
+    times(2, 'whole,†')
+  )
+  assert.deepEqual(await k.answers(), ['lasting'])
+})
+
+test('values and unchanged objects shrink while a home is down, which does not bring them back', async () => {
+  await using network = await started({ placement: 'ring' })
+  const { node } = network
+  const away = network.nodes[2] as TestNode
+  await node.put('value', { value: 'first' })
+  await network.advance('1s')
+  away.crash()
+  await node.set('value', 'second', { ttl: '1m' })
+  await node.put('k', { code: CART, ttl: '1m' })
+  await network.advance('25m')
+  assert.deepEqual([held(network, 'value'), held(network)], [['†', '†', 'whole'], times(2, '†')])
+  away.restart()
+  await network.advance('2m')
+  assert.deepEqual(held(network, 'value'), times(3, '†'))
+  assert.equal((await away.get('value')).found, false)
+})
+
+describe('a renewal brings back what the other side of a partition has written', () => {
+  for (const [kind, options] of KINDS)
+    test(`hours after that has expired: ${kind}`, async () => {
+      await using k = await twoSides(CART, options)
+      await send(k.left, { item: 'tea', lifetime: '10m' })
+      await k.split()
+      await send(k.left, { lifetime: '30d' })
+      await send(k.right, { item: 'cake' })
+      await k.network.advance('2h')
+      assert.deepEqual(await k.answers(), [])
+      await k.heal()
+      await k.network.advance('5m')
+      assert.deepEqual(await k.answers(), [['cake', 'tea']])
+    })
+
+  test('also if a node has joined that side, and has never met the other', async () => {
+    await using k = await twoSides(CART)
+    await send(k.left, { item: 'tea', lifetime: '10m' })
+    await k.split()
+    await send(k.left, { lifetime: '30d' })
+    await send(k.right, { item: 'cake' })
+    await k.network.join({ bootstrap: k.right })
+    await k.network.advance('2h')
+    assert.deepEqual(held(k.network), times(3, 'whole'))
+  })
+
+  test('but a node that has left is not waited for', async () => {
+    await using network = await started({ nodes: 4 })
+    await network.advance('2m')
+    await (network.nodes[3] as TestNode).stop({ leave: true })
+    await fillCart(network.node)
+    await network.advance('35m')
+    assert.deepEqual(held(network), times(3, '†'))
+  })
+
+  test('nor one that was lost after the last write', async () => {
+    await using network = await started({ nodes: 4 })
+    await fillCart(network.node)
+    await network.advance('5m')
+    ;(network.nodes[3] as TestNode).crash({ forGood: true })
+    await network.advance('30m')
+    assert.deepEqual(held(network), times(3, '†'))
+  })
+})
+
+describe('a clock that is ahead destroys no live value', () => {
+  for (const nodes of [1, 2])
+    for (const what of ['among its peers', 'after it is cut off', 'after it is cut off and restarted'])
+      test(`${what}, of which it has ${nodes}`, async () => {
+        await using network = await started({ nodes, n: nodes + 1, r: 1, w: 1 })
+        await network.node.put('k', { value: 'alive', ttl: '2d' })
+        const wrong = await network.join({ clockAheadMs: 3 * 24 * 3_600_000 })
+        await network.advance('2m')
+        if (what.includes('cut off')) network.partition([wrong])
+        await network.advance('5m')
+        if (what.includes('restarted')) {
+          await wrong.stop()
+          wrong.restart()
+        }
+        await network.advance('1h')
+        assert.deepEqual(held(network), times(nodes + 1, 'whole'))
+      })
+
+  test('a node without peers does not count the time for which it was off, except for later writes', async () => {
+    await using network = await started({ nodes: 1, n: 1 })
+    const { node } = network
+    await node.put('k', { value: 'before', ttl: '2h' })
+    await node.stop()
+    await network.advance('1d')
+    node.restart()
+    await node.put('later', { value: 'after', ttl: '1m' })
+    await network.advance('1h')
+    assert.deepEqual([held(network), held(network, 'later')], [['whole'], ['†']])
+    await network.advance('90m')
+    assert.deepEqual(held(network), ['†'])
+  })
+})
