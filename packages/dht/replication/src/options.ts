@@ -52,7 +52,7 @@ const DEFAULTS = {
   outageMs: TUNING_OPTIONS.outageMs.default as number,
   /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
   exchangeEveryMs: 10_000,
-  /** Pieces of background work at a time, while there are no requests. For each, up to 64 small copies may be in flight as well. */
+  /** Pieces of background work at a time, while there are no requests. For each, up to 96 small copies may be in flight as well. */
   transfersAtOnce: 16,
   /** Percent of the time in which background work runs while requests keep this node busy. One piece a second always begins. */
   repairPercent: TUNING_OPTIONS.repairPercent.default as number,

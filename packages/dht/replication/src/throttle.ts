@@ -67,8 +67,8 @@ export interface ThrottleInit {
   readonly window?: () => number
 }
 
-/** The window has at most this many copies for each of `transfersAtOnce`, and they have at most this many bytes. By default 1,024 copies in 4 MiB. */
-export const WINDOW_PER_PIECE = { copies: 64, bytes: 256 * 1024 }
+/** The window has at most this many copies for each of `transfersAtOnce`, and they have at most this many bytes. By default 1,536 copies in 2 MiB. */
+export const WINDOW_PER_PIECE = { copies: 96, bytes: 128 * 1024 }
 
 /** A node is busy if it serves requests, and work waits this long for its CPU. */
 const BUSY_MS = 4

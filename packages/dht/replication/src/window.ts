@@ -26,8 +26,8 @@ export interface WindowInit {
   readonly isBusy: () => boolean
 }
 
-/** The delay that background work may add to a round trip. */
-const TARGET_MS = 100
+/** The delay that background work may add to a round trip. Without requests it harms nobody, and only must not cause timeouts. */
+const TARGET_MS = { serving: 100, idle: 500 }
 
 /** Without an answer for this long, the window closes. */
 const PAUSE_MS = 2_000
@@ -41,6 +41,7 @@ export class Window {
   readonly #init: WindowInit
   #size = 0
   #answeredAt = Number.NEGATIVE_INFINITY
+  #refusedAt = Number.NEGATIVE_INFINITY
   #fastestMs = new LruMap<NodeId, Millis>(PEERS)
 
   constructor(init: WindowInit) {
@@ -60,13 +61,16 @@ export class Window {
     this.#answeredAt = now()
     if (isRefused) {
       this.#size = 0
+      this.#refusedAt = now()
       return
     }
+    // An RPC from before the refusal does not show that the peer has room again.
+    if (now() - tookMs < this.#refusedAt) return
     const fastestMs = Math.min(tookMs, this.#fastestMs.peek(peer) ?? tookMs)
     this.#fastestMs.set(peer, fastestMs)
-    if (tookMs > fastestMs + TARGET_MS || isBusy()) this.#size = Math.max(0, this.#size + GROWTH.late)
-    else if (isFilled(this.#size))
-      this.#size = Math.min(maxSize, this.#size + (isServing() ? GROWTH.serving : GROWTH.idle))
+    const state = isServing() ? 'serving' : 'idle'
+    if (tookMs > fastestMs + TARGET_MS[state] || isBusy()) this.#size = Math.max(0, this.#size + GROWTH.late)
+    else if (isFilled(this.#size)) this.#size = Math.min(maxSize, this.#size + GROWTH[state])
   }
 
   get #hasPaused(): boolean {

@@ -32,6 +32,7 @@ import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import { jittered } from '../throttle.ts'
+import { BULK_KEYS } from './exchange.ts'
 import { gapsBetween } from './home-ranges.ts'
 import { bytesOf } from './queries.ts'
 import type { Vouching } from './vouching.ts'
@@ -42,7 +43,10 @@ export interface LeftoversInit extends BackgroundParts {
 }
 
 /** Keys of one page of a listing, which is all that a sweep keeps in memory. */
-const PAGE_KEYS = 64
+const PAGE_KEYS = 256
+
+/** A sweep that has dropped many copies is repeated after this time, for those that their homes were just fetching. */
+const REPEAT_MS = 1_000
 
 /** A copy that may be dropped. */
 interface Candidate {
@@ -61,6 +65,8 @@ export class Leftovers {
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []
   #isListing = false
+  /** Copies that the current sweep has dropped. */
+  #dropped = 0
   /** The candidates that are being checked, each with what frees its place in the throttle. */
   readonly #checking = new Map<Candidate, () => void>()
 
@@ -104,6 +110,7 @@ export class Leftovers {
     if (!trees.ready) return this.#postpone(now)
     if (now >= this.#sweepAt) {
       this.#sweepAt = now + jittered(options.sweepEveryMs, prng)
+      this.#dropped = 0
       this.#findLeftovers()
     }
     if (now >= this.#reclaimAt) {
@@ -252,10 +259,11 @@ export class Leftovers {
 
   #drop(candidate: Candidate, record: ObjectRecord): void {
     const { key } = candidate
-    const { replica, counts } = this.#init
+    const { replica, counts, now } = this.#init
     if (this.#isProtected(key)) return this.#done(candidate)
     const stored = (): void => {
       counts.add('leftoversDropped')
+      if (++this.#dropped === BULK_KEYS) this.#sweepAt = Math.min(this.#sweepAt, now() + REPEAT_MS)
       this.#done(candidate)
     }
     replica.write(key, { forget: record }, { stored, refused: () => this.#done(candidate) })
