@@ -166,6 +166,16 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     page: 'clusters',
     load: () => import('./suites/storm.ts')
   },
+  moves: {
+    what: 'how fast copies move at a round trip of 50 ms, when a node dies, joins or leaves; needs Linux',
+    takes: '3 min',
+    input:
+      'a number of keys, by default 40000, xor or ring, and the folder of another checkout, which is measured instead; the result is then not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'Moving copies',
+    page: 'clusters',
+    load: () => import('./suites/moves.ts')
+  },
   restarts: {
     what: 'how soon ordered objects serve again after all five nodes were killed, and after a partition; needs nft',
     takes: '7 min',

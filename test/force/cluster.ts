@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { freePort } from '../support/program.ts'
+import { freePort, LAUNCHER } from '../support/program.ts'
 import type { Backup } from './backups.ts'
 import { acquainted, Processes, type Started } from './processes.ts'
 import { Proxies } from './proxies.ts'
@@ -41,6 +41,8 @@ export interface ClusterSettings {
   readonly hasClocks?: boolean
   /** The same for `setDiskDelay`. */
   readonly hasSlowDisks?: boolean
+  /** The program. Default: that of this checkout. */
+  readonly launcher?: string | undefined
 }
 
 export class Cluster {
@@ -53,18 +55,28 @@ export class Cluster {
   readonly backups: Backup[] = []
   readonly #placement: string
   readonly #flags: readonly string[]
+  readonly #launcher: string
   /** The modules that each node loads first. */
   readonly #preloads: URL[] = []
   readonly #members = new Map<string, Member>()
   readonly #addresses = new Map<string, readonly string[]>()
 
   private constructor(
-    { names, placement, seed, flags = [], hasClocks = false, hasSlowDisks = false }: ClusterSettings,
+    {
+      names,
+      placement,
+      seed,
+      flags = [],
+      hasClocks = false,
+      hasSlowDisks = false,
+      launcher = LAUNCHER
+    }: ClusterSettings,
     processes: Processes
   ) {
     this.names = names
     this.#placement = placement
     this.#flags = flags
+    this.#launcher = launcher
     if (hasClocks) this.#preloads.push(WRONG_CLOCK)
     if (hasSlowDisks) this.#preloads.push(SLOW_DISK)
     this.processes = processes
@@ -269,6 +281,7 @@ export class Cluster {
     const files = [`CLOCK_FILE=${this.#clockFile(name)}`, `DISK_FILE=${this.#diskFile(name)}`]
     const starting = this.processes.start(name, others, flags, {
       within: imports === '' ? [] : ['env', `NODE_OPTIONS=${imports}`, ...files],
+      launcher: this.#launcher,
       listen: `/ip4/${HOST}/tcp/${member.port}`,
       onError: (text) => this.#said(name, text),
       onSpawn: (pid) => this.proxies.lead(name, { pid, host: HOST, port: member.port })
