@@ -1,8 +1,8 @@
 // Runs a part of a suite as a program of its own, in a network namespace with loopback only. The program prints its result as JSON.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { enterNamespace, isolated } from '../../test/interop/namespace.ts'
 import { Program } from '../../test/support/program.ts'
+import { enterNamespace, isolated } from './namespace.ts'
 
 /** The suite's side. @param file the program, relative to this folder */
 export async function runIsolated<Result>(file: string, args: readonly string[]): Promise<Result> {

@@ -7,7 +7,9 @@ import { setTimeout } from 'node:timers/promises'
 import {
   compactOf,
   type Endpoint,
-  readCompact
+  familyOf,
+  parseEndpoint,
+  readCompactList
 } from '../../packages/applications/bittorrent/src/addresses.ts'
 import {
   type Dictionary,
@@ -15,6 +17,7 @@ import {
   type Encodable,
   encode
 } from '../../packages/applications/bittorrent/src/bencode.ts'
+import { nodesIn } from '../../packages/applications/bittorrent/src/mainline/search.ts'
 import { until } from '../support/wait.ts'
 
 /** The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a client ask again. */
@@ -23,6 +26,13 @@ const SERVER_ERROR = 202
 /** The gateway's id in the DHT. */
 export async function idOf(gateway: string, from: string): Promise<Uint8Array> {
   return (await ask(gateway, from, 'ping', {})).get('id') as Uint8Array
+}
+
+/** The nodes that the gateway names to Transmission, which it recognizes by the transaction id. */
+export async function namedNodes(gateway: string, from: string): Promise<Endpoint[]> {
+  const query = { target: Buffer.alloc(20), padding: Buffer.alloc(300) }
+  const values = await ask(gateway, from, 'find_node', query, 'fn\0\0')
+  return nodesIn({ values }, 4)
 }
 
 /** Announces a peer at this address, as a read-only DHT node (BEP 43). */
@@ -37,7 +47,7 @@ export async function isFound(
   gateway: string,
   infoHash: Buffer,
   from: string,
-  peer: { readonly ip: string; readonly port?: number }
+  peer: { readonly ip: string; readonly port?: number | undefined }
 ): Promise<boolean> {
   const values = (await ask(gateway, from, 'get_peers', { info_hash: infoHash })).get('values')
   const wanted = compactOf({ ip: peer.ip, port: peer.port ?? 0 }).subarray(0, peer.port === undefined ? 4 : 6)
@@ -64,22 +74,24 @@ export async function trackedPeers(
   const peers = answer.get('peers')
   if (!(peers instanceof Uint8Array))
     throw new Error(`${tracker}: ${Buffer.from(answer.get('failure reason') as Uint8Array)}`)
-  return Array.from({ length: peers.length / 6 }, (_, at) => readCompact(peers, 6 * at, 4))
+  const peers6 = (answer.get('peers6') as Uint8Array | undefined) ?? new Uint8Array()
+  return [...readCompactList(peers, 4), ...readCompactList(peers6, 6)]
 }
 
 async function ask(
   gateway: string,
   from: string,
   method: string,
-  args: { readonly [name: string]: Encodable }
+  args: { readonly [name: string]: Encodable },
+  t = 'aa'
 ): Promise<Dictionary> {
-  const [host, port] = gateway.split(':')
-  const socket = createSocket('udp4')
+  const { host, port } = parseEndpoint(gateway)
+  const socket = createSocket(`udp${familyOf(host)}`)
   try {
     await new Promise<void>((resolve) => socket.bind(0, from, resolve))
-    const packet = encode({ a: { id: Buffer.alloc(20, 0xee), ...args }, q: method, ro: 1, t: 'aa', y: 'q' })
+    const packet = encode({ a: { id: Buffer.alloc(20, 0xee), ...args }, q: method, ro: 1, t, y: 'q' })
     for (let times = 1; ; times++) {
-      const message = decode(await answerTo(packet, socket, Number(port), host)) as Dictionary
+      const message = decode(await answerTo(packet, socket, port, host)) as Dictionary
       const values = message.get('r')
       if (values instanceof Map) return values
       const [code, reason] = message.get('e') as [number, Uint8Array]
@@ -96,12 +108,7 @@ async function ask(
 const AGAIN_MS = 1_000
 const TIMES = 15
 
-async function answerTo(
-  packet: Buffer,
-  socket: Socket,
-  port: number,
-  host: string | undefined
-): Promise<Buffer> {
+async function answerTo(packet: Buffer, socket: Socket, port: number, host: string): Promise<Buffer> {
   const answer = Promise.withResolvers<Buffer>()
   let times = 0
   const ask = () => {

@@ -1,4 +1,4 @@
-// The BitTorrent clients, and how each is started: with its address and the first DHT node, and without all other ways to find peers.
+// The BitTorrent clients, and how each is started: at a machine of its own, with the first DHT node, and without all other ways to find peers.
 //
 // webtorrent runs in a browser (webtorrent.ts).
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -7,7 +7,9 @@ import { mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compactOf } from '../../packages/applications/bittorrent/src/addresses.ts'
 import { encode } from '../../packages/applications/bittorrent/src/bencode.ts'
+import type { Machine } from '../support/internet.ts'
 import { fail, type Need } from '../support/parts.ts'
+import { at } from './hosts.ts'
 
 /** How a client can find peers. */
 const WAYS = ['dht', 'http', 'udp'] as const
@@ -20,7 +22,7 @@ export interface Start {
   readonly downloads: string
   /** The folder for all other files of the client. */
   readonly own: string
-  readonly ip: string
+  readonly machine: Machine
   readonly port: number
   /** HOST:PORT of the Mainline node that the client knows. */
   readonly gateway: string
@@ -37,6 +39,8 @@ export interface ForeignClient extends Need {
   readonly ways?: readonly Way[]
   /** Known faults of the client, by way. It then need not download the file, but still has to announce itself. */
   readonly faults?: Partial<Record<Way, string>>
+  /** Whether it asks a UDP tracker by IPv6 alone if it can. It then cannot be told of an IPv4 seeder (BEP 15). */
+  readonly prefersUdp6?: true
   start(start: Start): ChildProcess
 }
 
@@ -48,58 +52,67 @@ export const LIBTORRENT_MODULE: Need = {
   install: 'apt install python3-libtorrent'
 }
 
+export const LIBTORRENT: ForeignClient = {
+  name: 'libtorrent',
+  ...LIBTORRENT_MODULE,
+  start: ({ torrent, downloads, own, machine, port, gateway }) =>
+    run(machine, PYTHON, ['-c', SESSION, torrent, downloads, `0.0.0.0:${port},[::]:${port}`, gateway], own)
+}
+
+export const ARIA2: ForeignClient = {
+  name: 'aria2',
+  probe: ['aria2c', '--version'],
+  install: 'apt install aria2',
+  start: ({ torrent, downloads, own, machine, port, gateway }) => {
+    const ports = [`--listen-port=${port}`, `--dht-listen-port=${port}`]
+    const dht = [
+      '--enable-dht=true',
+      `--dht-entry-point=${gateway}`,
+      `--dht-file-path=${join(own, 'dht.dat')}`
+    ]
+    return run(
+      machine,
+      'aria2c',
+      [...ports, ...dht, `--dir=${downloads}`, '--bt-enable-lpd=false', torrent],
+      own
+    )
+  }
+}
+
+export const TRANSMISSION: ForeignClient = {
+  name: 'transmission',
+  probe: ['transmission-cli', '--version'],
+  install: 'apt install transmission-cli',
+  start: ({ torrent, downloads, own, machine, port, gateways }) => {
+    // The seeder speaks TCP only, and Transmission would try µTP first for a long time.
+    writeFileSync(join(own, 'settings.json'), JSON.stringify({ 'lpd-enabled': false, 'utp-enabled': false }))
+    // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find them from a single one.
+    const nodes = gateways
+      .map((gateway) => gateway.split(':'))
+      .map(([ip, number]) => compactOf({ ip: ip!, port: Number(number) }))
+    writeFileSync(join(own, 'dht.dat'), encode({ id: randomBytes(20), nodes: Buffer.concat(nodes) }))
+    return run(
+      machine,
+      'transmission-cli',
+      ['-g', own, '-w', downloads, '-p', String(port), '-M', torrent],
+      own
+    )
+  }
+}
+
 const CLIENTS: readonly ForeignClient[] = [
-  {
-    name: 'libtorrent',
-    ...LIBTORRENT_MODULE,
-    start: ({ torrent, downloads, own, ip, port, gateway }) =>
-      run(PYTHON, ['-c', LIBTORRENT, torrent, downloads, `${ip}:${port}`, gateway], own)
-  },
-  {
-    name: 'aria2',
-    probe: ['aria2c', '--version'],
-    install: 'apt install aria2',
-    start: ({ torrent, downloads, own, ip, port, gateway }) => {
-      const ports = [`--listen-port=${port}`, `--dht-listen-port=${port}`]
-      const dht = [
-        '--enable-dht=true',
-        `--dht-entry-point=${gateway}`,
-        `--dht-file-path=${join(own, 'dht.dat')}`
-      ]
-      return run(
-        'aria2c',
-        [`--interface=${ip}`, ...ports, ...dht, `--dir=${downloads}`, '--bt-enable-lpd=false', torrent],
-        own
-      )
-    }
-  },
-  {
-    name: 'transmission',
-    probe: ['transmission-cli', '--version'],
-    install: 'apt install transmission-cli',
-    start: ({ torrent, downloads, own, ip, port, gateways }) => {
-      // The seeder speaks TCP only, and Transmission would try µTP first for a long time.
-      writeFileSync(
-        join(own, 'settings.json'),
-        JSON.stringify({ 'bind-address-ipv4': ip, 'lpd-enabled': false, 'utp-enabled': false })
-      )
-      // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find them from a single one.
-      const nodes = gateways
-        .map((gateway) => gateway.split(':'))
-        .map(([host, at]) => compactOf({ ip: host!, port: Number(at) }))
-      writeFileSync(join(own, 'dht.dat'), encode({ id: randomBytes(20), nodes: Buffer.concat(nodes) }))
-      return run('transmission-cli', ['-g', own, '-w', downloads, '-p', String(port), '-M', torrent], own)
-    }
-  },
+  LIBTORRENT,
+  ARIA2,
+  TRANSMISSION,
   {
     name: 'rtorrent',
     // libtorrent 0.13.8 reads the length prefix `6:` of each address as a part of the address. Later versions do not.
     faults: { dht: 'it misreads the peers that the DHT gives it' },
+    prefersUdp6: true,
     probe: ['sh', '-c', 'command -v rtorrent && command -v script'],
     install: 'apt install rtorrent bsdutils',
-    start: ({ torrent, downloads, own, ip, port, gateway }) => {
+    start: ({ torrent, downloads, own, machine, port, gateway }) => {
       const settings = [
-        `network.bind_address.set=${ip}`,
         `network.port_range.set=${port}-${port}`,
         'network.port_random.set=no',
         `dht.port.set=${port}`,
@@ -110,7 +123,12 @@ const CLIENTS: readonly ForeignClient[] = [
       ]
       writeFileSync(join(own, 'rc'), `${settings.join('\n')}\n`)
       // It wants a terminal.
-      return run('script', ['-qc', `rtorrent -n -o import=${join(own, 'rc')} ${torrent}`, '/dev/null'], own)
+      return run(
+        machine,
+        'script',
+        ['-qc', `rtorrent -n -o import=${join(own, 'rc')} ${torrent}`, '/dev/null'],
+        own
+      )
     }
   },
   {
@@ -118,24 +136,24 @@ const CLIENTS: readonly ForeignClient[] = [
     probe: ['qbittorrent-nox', '--version'],
     install: 'apt install qbittorrent-nox',
     // It knows no DHT nodes but public ones, and those that a torrent names.
-    start: ({ torrent, downloads, own, ip, port }) => {
+    start: ({ torrent, downloads, own, machine, port }) => {
       const folder = join(own, 'qBittorrent', 'config')
       mkdirSync(folder, { recursive: true })
       const settings = [
         '[LegalNotice]\nAccepted=true\n[BitTorrent]',
-        `Session\\InterfaceAddress=${ip}\nSession\\BTProtocol=TCP\nSession\\LSDEnabled=false`,
-        `[Network]\nPortForwardingEnabled=false\n[Preferences]\nWebUI\\Address=${ip}\n`
+        'Session\\BTProtocol=TCP\nSession\\LSDEnabled=false',
+        '[Network]\nPortForwardingEnabled=false\n'
       ]
       writeFileSync(join(folder, 'qBittorrent.conf'), settings.join('\n'))
       const options = [`--profile=${own}`, `--save-path=${downloads}`, `--torrenting-port=${port}`]
-      return run('qbittorrent-nox', [...options, '--skip-dialog=true', torrent], own)
+      return run(machine, 'qbittorrent-nox', [...options, '--skip-dialog=true', torrent], own)
     }
   },
   {
     name: 'deluge',
     probe: ['sh', '-c', 'command -v deluged && command -v deluge-console'],
     install: 'apt install deluged deluge-console',
-    start: ({ torrent, downloads, own, ip, port }) => {
+    start: ({ torrent, downloads, own, machine, port }) => {
       const core = { listen_ports: [port, port], random_port: false, download_location: downloads }
       const quiet = { lsd: false, upnp: false, natpmp: false, new_release_check: false }
       writeFileSync(
@@ -143,11 +161,12 @@ const CLIENTS: readonly ForeignClient[] = [
         `{"file": 1, "format": 1}${JSON.stringify({ ...core, ...quiet, dht: true })}`
       )
       writeFileSync(join(own, 'auth'), 'interop:interop:10\n')
-      const daemon = `deluged -d -c ${own} -u ${ip} -i ${ip} -o ${ip}`
-      const add = `deluge-console -c ${own} -d ${ip} -U interop -P interop "add ${torrent}"`
+      const daemon = `deluged -d -c ${own}`
+      const add = `deluge-console -c ${own} -d 127.0.0.1 -U interop -P interop "add ${torrent}"`
       // Each start of the console costs a second of CPU time.
-      const listens = `until ss -Hltn src ${ip}:58846 | grep -q .; do sleep 0.2; done`
+      const listens = 'until ss -Hltn src :58846 | grep -q .; do sleep 0.2; done'
       return run(
+        machine,
         'sh',
         ['-c', `${daemon} & ${listens}; until ${add} | grep added; do sleep 1; done; wait`],
         own
@@ -160,10 +179,16 @@ const CLIENTS: readonly ForeignClient[] = [
     install: 'npm ci',
     ways: ['dht'],
     findsOnly: true,
-    start: ({ own, ip, port, gateway, infoHash }) =>
+    start: ({ own, machine, port, gateway, infoHash }) =>
       run(
+        machine,
         process.execPath,
-        [join(import.meta.dirname, 'registry-client.ts'), infoHash.toString('hex'), `${ip}:${port}`, gateway],
+        [
+          join(import.meta.dirname, 'registry-client.ts'),
+          infoHash.toString('hex'),
+          `0.0.0.0:${port}`,
+          gateway
+        ],
         own
       )
   }
@@ -192,9 +217,9 @@ export function chooseRows(words: readonly string[]): Choice[] {
 /** The file with a client's output, in its own folder. */
 export const LOG = 'printed'
 
-function run(command: string, args: readonly string[], own: string): ChildProcess {
+function run(machine: Machine, command: string, args: readonly string[], own: string): ChildProcess {
   const log = openSync(join(own, LOG), 'w')
-  return spawn(command, args, {
+  return spawn(...at(machine, command, args), {
     cwd: own,
     env: { ...process.env, HOME: own, TERM: 'xterm' },
     stdio: ['ignore', log, log],
@@ -202,7 +227,7 @@ function run(command: string, args: readonly string[], own: string): ChildProces
   })
 }
 
-const LIBTORRENT = `
+const SESSION = `
 import sys, time, libtorrent as lt
 torrent, downloads, listen, gateway = sys.argv[1:]
 session = lt.session({'listen_interfaces': listen, 'dht_bootstrap_nodes': gateway, 'enable_dht': True,

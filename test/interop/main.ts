@@ -1,5 +1,5 @@
-// `npm run interop`: tests installed clients of other protocols against a Halley network of three nodes. Each part runs in a network
-// namespace of its own that has loopback only, so the clients cannot reach the Internet, and the parts can run side by side.
+// `npm run interop`: tests installed clients of other protocols against a Halley network of three nodes. Each part runs in a simulated
+// Internet of its own (../support/internet.ts), so the clients cannot reach the real one, and the parts can run side by side.
 //
 //   npm run interop                              all parts
 //   npm run interop -- topics                    one part
@@ -7,6 +7,7 @@
 //   npm run interop -- bittorrent rtorrent udp   only these clients, in these ways
 //
 // A part ends with exit code 1 if it fails, or cannot run because a client is missing or the machine allows no namespace.
+import { enterInternet, Internet, isInside } from '../support/internet.ts'
 import {
   fail,
   type Need,
@@ -17,9 +18,8 @@ import {
   shareCompiledCode
 } from '../support/parts.ts'
 import { Scene } from './applications/scene.ts'
-import { chooseRows, LIBTORRENT_MODULE } from './clients.ts'
+import { ARIA2, chooseRows, LIBTORRENT_MODULE, TRANSMISSION } from './clients.ts'
 import type { Network } from './gateways.ts'
-import { enterNamespace, isolated } from './namespace.ts'
 
 interface Part {
   needs(words: readonly string[]): readonly Need[]
@@ -48,8 +48,16 @@ const PARTS: Readonly<Record<PartName<'interop'>, Part>> = {
     needs: (words) => chooseRows(words).map(({ client }) => client),
     run: async (words) => {
       const { runRows } = await import('./row.ts')
-      await inNetwork((network) => runRows(network, chooseRows(words)))
+      await inNetwork((network) => runRows(internet, network, chooseRows(words)))
     }
+  },
+  manual: {
+    needs: () => [ARIA2, TRANSMISSION, LIBTORRENT_MODULE],
+    run: async () => (await import('./manual.ts')).runManual(internet)
+  },
+  transmissions: {
+    needs: () => [TRANSMISSION],
+    run: async () => (await import('./manual.ts')).runTransmissions(internet)
   },
   topics: {
     needs: () => [program('curl'), NTFY],
@@ -86,13 +94,13 @@ async function inScene(
   port: number,
   run: (scene: Scene) => Promise<void>
 ): Promise<void> {
-  const scene = new Scene(application, port)
+  const scene = new Scene(internet, application, port)
   await run(scene).finally(() => scene.close())
 }
 
-async function inNetwork(run: (network: Network) => Promise<void>): Promise<void> {
-  const network = await (await import('./gateways.ts')).startNetwork()
-  await run(network).finally(() => network.stop())
+async function inNetwork(run: (network: Network, internet: Internet) => Promise<void>): Promise<void> {
+  const network = await (await import('./gateways.ts')).startNetwork(internet)
+  await run(network, internet).finally(() => network.stop())
 }
 
 const [name, ...words] = process.argv.slice(2)
@@ -101,9 +109,10 @@ if (name === undefined) process.exit(runAllParts('interop'))
 const part =
   PARTS[name as PartName<'interop'>] ??
   fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
-if (!isolated()) {
-  requireInstalled(part.needs(words))
-  process.exit(enterNamespace())
+if (!isInside()) {
+  requireInstalled([program('ip', 'iproute2'), program('nft', 'nftables'), ...part.needs(words)])
+  process.exit(enterInternet())
 }
-await part.run(words)
+const internet = new Internet()
+await part.run(words).finally(() => internet.close())
 process.exit(0)

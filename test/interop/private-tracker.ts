@@ -4,11 +4,12 @@ import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Internet, ip4 } from '../support/internet.ts'
 import { Programs } from '../support/program.ts'
 import { eventually } from '../support/wait.ts'
 import { PYTHON } from './clients.ts'
 import type { Network } from './gateways.ts'
-import { hostAt } from './namespace.ts'
+import { addHosts } from './hosts.ts'
 import { makeTorrent } from './torrent.ts'
 
 const CLIENTS = `
@@ -36,7 +37,8 @@ sys.stdin.read()
 `
 
 /** @throws Error if the file does not arrive, or is not credited */
-export async function runPrivateTracker({ trackers, admin }: Network): Promise<void> {
+export async function runPrivateTracker({ trackers, admin }: Network, internet: Internet): Promise<void> {
+  addHosts(internet, [17, 18])
   const folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
   const programs = new Programs()
   try {
@@ -49,8 +51,8 @@ export async function runPrivateTracker({ trackers, admin }: Network): Promise<v
     writeFileSync(join(seeding, name), content)
     const keys = [(await admin.addKey({})).key, (await admin.addKey({})).key]
     await admin.configure({ private: true })
-    const seeder = [seeding, hostAt(17), `udp://${trackers[0]}/${keys[0]}/announce`]
-    const leecher = [leeching, hostAt(18), `http://${trackers[2]}/announce.php?passkey=${keys[1]}`]
+    const seeder = [seeding, ip4(17), `udp://${trackers[0]}/${keys[0]}/announce`]
+    const leecher = [leeching, ip4(18), `http://${trackers[2]}/announce.php?passkey=${keys[1]}`]
     await programs.start(PYTHON, ['-c', CLIENTS, torrent, ...seeder, ...leecher]).says('stopped')
     await eventually(async () => {
       const views = await Promise.all(keys.map((key) => admin.showKey(key)))

@@ -3,14 +3,14 @@
 // The package needs 177 others, some of them native, but its bundle for browsers needs none. So only that is fetched, and the
 // variable WEBTORRENT names it.
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { chromium } from 'playwright-core'
+import type { Internet } from '../support/internet.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './gateways.ts'
+import { at } from './hosts.ts'
 
 const FILE_BYTES = 1_000_000
 
@@ -30,46 +30,34 @@ const PAGE = `<!doctype html><script type="module">
 </script>`
 
 /** @throws Error if the file does not arrive */
-export async function runWebTorrent({ trackers, admin }: Network): Promise<void> {
-  // WebRTC ignores loopback. Both ends of this link are in the namespace, so it leads nowhere.
-  const ip = (words: string) => execFileSync('ip', words.split(' '))
-  ip('link add rtc0 type veth peer name rtc1')
-  for (const words of [
-    'addr add 10.8.0.1/24 dev rtc0',
-    'link set rtc0 up',
-    'link set rtc1 up',
-    'route add default dev rtc0'
-  ])
-    ip(words)
+export async function runWebTorrent({ trackers, named, admin }: Network, internet: Internet): Promise<void> {
   const bundle = readFileSync(process.env.WEBTORRENT as string)
-  const server = createServer(({ url }, response) => {
-    const isScript = url === '/webtorrent.js'
-    response
-      .setHeader('content-type', isScript ? 'text/javascript' : 'text/html')
-      .end(isScript ? bundle : PAGE)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  // WebRTC needs a default route to find its own address, so the browser has a machine.
+  const folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
+  const executablePath = join(folder, 'chromium')
+  const command = at(await internet.server('browser', 40, [4, 6]), 'chromium', ['"$@"'])
+  writeFileSync(executablePath, `#!/bin/sh\nexec ${command.flat().join(' ')}\n`, { mode: 0o755 })
   const args = [
     '--disable-features=WebRtcHideLocalIpsWithMdns,LocalNetworkAccessChecks',
     '--disable-background-networking'
   ]
-  const browser = await chromium.launch({ executablePath: chromiumPath(), args })
+  const browser = await chromium.launch({ executablePath, args })
   try {
     const open = async (query: Record<string, string>) => {
       const page = await browser.newPage()
       page.on('pageerror', (error) => console.log(`webtorrent: ${error}`))
-      await page.goto(
-        `http://localhost:${(server.address() as AddressInfo).port}/?${new URLSearchParams(query)}`
+      await page.route('http://localhost/**', (route) =>
+        route.request().url().endsWith('/webtorrent.js')
+          ? route.fulfill({ contentType: 'text/javascript', body: bundle })
+          : route.fulfill({ contentType: 'text/html', body: PAGE })
       )
+      await page.goto(`http://localhost/?${new URLSearchParams(query)}`)
       const result = await page.waitForFunction('window.result', undefined, { timeout: 90_000, polling: 100 })
       return (await result.jsonValue()) as { infoHash: string; digest: string }
     }
     const seeded = await open({ tracker: `ws://${trackers[0]}` })
     const begun = Date.now()
-    assert.deepEqual(
-      await open({ tracker: `ws://${trackers[2]}/announce`, infoHash: seeded.infoHash }),
-      seeded
-    )
+    assert.deepEqual(await open({ tracker: `ws://${named[2]}/announce`, infoHash: seeded.infoHash }), seeded)
     console.log(
       `webtorrent in Chromium, between two gateways: ${((Date.now() - begun) / 1_000).toFixed(1)} s`
     )
@@ -79,10 +67,6 @@ export async function runWebTorrent({ trackers, admin }: Network): Promise<void>
     await until(async () => !(await isListed()), 'the closed pages to leave their swarm')
   } finally {
     await browser.close()
-    server.close()
+    rmSync(folder, { recursive: true })
   }
-}
-
-function chromiumPath(): string {
-  return spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim()
 }

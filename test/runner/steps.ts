@@ -16,6 +16,8 @@ const WAIT_MINUTES = { long: 45, release: 120 }
 
 /** Variants of the parts that run with each change, and the large networks. */
 const FURTHER_NAT = /ring|no-relay|lookups|rendezvous|crawl/
+/** It mostly waits, for minutes. The part `manual` has a smaller form of it. */
+const FURTHER_INTEROP = /transmissions/
 
 const CODE = /\.([jt]sx?|json|css|html)$/
 
@@ -41,7 +43,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
       20
     ),
     step('package', 'node test/package.ts --tarball', 20, PACKED),
-    ...partsOf('interop'),
+    ...partsOf('interop').filter(({ name }) => !FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
     // The console's page has the types of browsers, which other code must not use.
     step('types page', `${TSC} -p packages/tools/console/src/page`, 5, CODE),
@@ -63,6 +65,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
     ),
     step('package', 'node test/package.ts', 30, PACKED),
+    ...partsOf('interop').filter(({ name }) => FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
     { ...step('proximity', 'node test/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
     step('docs', 'npm run docs', 15, /^docs\/|\.md$/),

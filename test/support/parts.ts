@@ -6,6 +6,8 @@ export const PART_NAMES = {
   interop: [
     'web-cache',
     'bittorrent',
+    'manual',
+    'transmissions',
     'topics',
     'telephone',
     'archive',

@@ -14,7 +14,7 @@ export interface Served {
 
 /** Starts an application at an address. Resolves when it serves. @param name its folder in `examples`, or the path of a program */
 export async function startServed(
-  programs: Programs,
+  programs: Pick<Programs, 'start'>,
   name: string,
   listen: string,
   ...args: readonly string[]

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { eventually } from '../../support/wait.ts'
-import { nameOf } from '../namespace.ts'
+import { nameOf } from '../hosts.ts'
 import { compare, type Scene } from './scene.ts'
 
 const NTFY = `${nameOf(9)}:8101`

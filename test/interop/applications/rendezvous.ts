@@ -4,8 +4,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
+import { ip4 } from '../../support/internet.ts'
 import { until } from '../../support/wait.ts'
-import { hostAt, nameOf } from '../namespace.ts'
+import { nameOf } from '../hosts.ts'
 import { check, HESITATION_MS, type Scene } from './scene.ts'
 
 const WEBHOOKS = 200
@@ -23,8 +24,8 @@ export async function runRendezvous(scene: Scene): Promise<void> {
     const body = await text(request)
     got.push(`${request.url} ${request.headers['x-event']} ${body}`)
     setTimeout(() => response.end(), body === 'slow' ? HESITATION_MS : 0)
-  }).listen(HTTP_PORT, hostAt(1))
-  const echo = createSocket('udp4').bind(UDP_PORT, hostAt(1))
+  }).listen(HTTP_PORT, ip4(1))
+  const echo = createSocket('udp4').bind(UDP_PORT, ip4(1))
   echo.on('message', (data, from) =>
     setTimeout(() => echo.send(data, from.port, from.address), `${data}` === 'slow\n' ? HESITATION_MS : 0)
   )

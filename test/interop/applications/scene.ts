@@ -1,11 +1,14 @@
 // What the tests of the five applications share: three machines with host names, clients, and a temporary folder.
+//
+// The first machine shares its network with the clients, so that a test can be a local program of it. The third one is behind a tunnel.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import type { Internet, Machine } from '../../support/internet.ts'
 import { type Program, Programs } from '../../support/program.ts'
 import { type Served, startServed } from '../../support/served.ts'
-import { nameOf } from '../namespace.ts'
+import { addHosts, at, nameHost, nameOf } from '../hosts.ts'
 
 /** How long a person hesitates: longer than the usual timeouts for connecting (3 s) and for idle connections (5 s). */
 export const HESITATION_MS = 6_000
@@ -29,14 +32,20 @@ export function compare(reference: string, answers: readonly (readonly [string, 
   console.log(`ok: ${answers.length} requests get the same answers as from ${reference}`)
 }
 
+/** The first machine, and the hosts of clients and of other servers. */
+const OWN_HOSTS = [1, 4, 5, 6, 7, 8, 9, 10]
+
 export class Scene {
   readonly folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
   readonly #programs = new Programs()
+  readonly #internet: Internet
   readonly #application: string
   readonly #port: number
   #files = 0
 
-  constructor(application: string, port: number) {
+  constructor(internet: Internet, application: string, port: number) {
+    addHosts(internet, OWN_HOSTS)
+    this.#internet = internet
     this.#application = application
     this.#port = port
   }
@@ -45,16 +54,25 @@ export class Scene {
   async machines(
     optionsOf: (host: number) => readonly string[] = () => []
   ): Promise<[Served, Served, Served]> {
-    const start = (host: number, bootstrap: readonly string[] = []) =>
-      startServed(
-        this.#programs,
-        this.#application,
-        `${nameOf(host)}:${this.#port}`,
-        ...optionsOf(host),
-        ...bootstrap
-      )
+    const start = (host: number, machine?: Machine, bootstrap: readonly string[] = []) => {
+      const programs: Pick<Programs, 'start'> = machine
+        ? { start: (command, args, options) => this.#programs.start(...at(machine, command, args), options) }
+        : this.#programs
+      const address = `${nameOf(host)}:${this.#port}`
+      return startServed(programs, this.#application, address, ...optionsOf(host), ...bootstrap)
+    }
+    const [second, third] = [await this.#server(2), await this.#server(3)]
+    this.#internet.tunnel(third)
     const first = await start(1)
-    return [first, ...(await Promise.all([start(2, first.bootstrap), start(3, first.bootstrap)]))]
+    return [
+      first,
+      ...(await Promise.all([start(2, second, first.bootstrap), start(3, third, first.bootstrap)]))
+    ]
+  }
+
+  #server(host: number): Promise<Machine> {
+    nameHost(this.#internet, host)
+    return this.#internet.server(nameOf(host), host, [4, 6])
   }
 
   /** Of a machine, by its host name. */

@@ -3,7 +3,8 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { serveDns } from '../../../packages/applications/servers/src/web-cache/dns.ts'
-import { hostAt, nameOf } from '../namespace.ts'
+import { ip4 } from '../../support/internet.ts'
+import { nameOf } from '../hosts.ts'
 import { HESITATION_MS, type Scene } from './scene.ts'
 
 const PORT = 5060
@@ -50,7 +51,7 @@ module_app menu.so
 
 export async function runTelephone(scene: Scene): Promise<void> {
   const sipp = (host: number, through: number, ...args: readonly string[]) =>
-    scene.start('sipp', `${nameOf(through)}:${PORT}`, '-i', hostAt(host), '-p', '5070', '-nostdin', ...args)
+    scene.start('sipp', `${nameOf(through)}:${PORT}`, '-i', ip4(host), '-p', '5070', '-nostdin', ...args)
   /** Bob answers all calls, which come through this machine. */
   const call = async (through: number) => {
     const count = ['-m', `${CALLS}`, '-r', `${CALLS_A_SECOND}`]
@@ -97,7 +98,7 @@ export async function runTelephone(scene: Scene): Promise<void> {
 async function talk(scene: Scene, protocol: string, host: number, stopping: AbortSignal): Promise<void> {
   const phone = async (name: string, own: string, through: number) => {
     // baresip asks a DNS server, and does not read the file of hosts.
-    const machine = { nearest: () => [hostAt(through)] }
+    const machine = { nearest: () => [ip4(through)] }
     await serveDns(
       { address: own, port: DNS_PORT },
       { names: [nameOf(through)], proxies: machine, servers: machine },
@@ -114,7 +115,7 @@ async function talk(scene: Scene, protocol: string, host: number, stopping: Abor
     await program.prints('registered successfully')
     return program
   }
-  const [ann, carl] = [await phone('ann', hostAt(host), 2), await phone('carl', hostAt(host + 1), 3)]
+  const [ann, carl] = [await phone('ann', ip4(host), 2), await phone('carl', ip4(host + 1), 3)]
   carl.child.stdin?.write(`/dial sip:ann-${protocol}@${nameOf(3)};transport=${protocol}\n`)
   await ann.prints('Incoming call')
   await pause(HESITATION_MS)

@@ -5,8 +5,9 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { ip4 } from '../../support/internet.ts'
 import { until } from '../../support/wait.ts'
-import { hostAt, nameOf } from '../namespace.ts'
+import { nameOf } from '../hosts.ts'
 import { answerCase, compareWithNginx, SITE_NAME } from './nginx.ts'
 import { check, HESITATION_MS, type Scene } from './scene.ts'
 
@@ -21,7 +22,7 @@ export async function runWebCache(scene: Scene): Promise<void> {
     // It hesitates before its head, and then echoes the request's body as that comes.
     await pause(HESITATION_MS)
     request.pipe(response.writeHead(200, { 'content-type': 'text/event-stream' }))
-  }).listen(PROGRAM_PORT, hostAt(SITE))
+  }).listen(PROGRAM_PORT, ip4(SITE))
   await once(program, 'listening')
   await run(scene).finally(() => program.close().closeAllConnections())
 }
@@ -40,8 +41,8 @@ async function run(scene: Scene): Promise<void> {
     `daemon off; master_process off; pid pid; error_log error.log; user root; events {}
     http {
       ${temporary.join(' ')} access_log off; proxy_cache_path cache keys_zone=pages:1m;
-      server { listen ${hostAt(SITE)}:80; root .; expires 10m; access_log access.log; }
-      server { listen ${hostAt(NGINX)}:80; proxy_cache pages; proxy_set_header Host $host; location / { proxy_pass ${program}; } }
+      server { listen ${ip4(SITE)}:80; root .; expires 10m; access_log access.log; }
+      server { listen ${ip4(NGINX)}:80; proxy_cache pages; proxy_set_header Host $host; location / { proxy_pass ${program}; } }
     }`
   )
   scene.start('nginx', '-c', settings, '-p', scene.folder)
@@ -65,7 +66,7 @@ async function run(scene: Scene): Promise<void> {
   check('the site is asked once for them', asked() - before, 1)
 
   scene.write('page.html', '<p>second</p>')
-  await curl(1, '/page.html', '-X', 'PURGE', '--interface', hostAt(SITE))
+  await curl(1, '/page.html', '-X', 'PURGE', '--interface', ip4(SITE))
   for (const host of [1, 2, 3])
     check(`machine ${host} after a purge`, await curl(host, '/page.html'), '<p>second</p>')
   check('the site is asked once more', asked() - before, 2)
@@ -80,7 +81,7 @@ async function run(scene: Scene): Promise<void> {
   let addresses = ''
   const isDropped = async () => {
     addresses = (await dig(NAME)).split('\n').sort().join(' ')
-    return addresses === `${hostAt(2)} ${hostAt(3)}`
+    return addresses === `${ip4(2)} ${ip4(3)}`
   }
   await Promise.all([
     until(isDropped, () => `DNS to name only the machines that are up, and not ${addresses}`, 90_000),
@@ -91,7 +92,7 @@ async function run(scene: Scene): Promise<void> {
     '--headless',
     '--no-sandbox',
     '--disable-gpu',
-    `--host-resolver-rules=MAP ${NAME} ${hostAt(3)}`
+    `--host-resolver-rules=MAP ${NAME} ${ip4(3)}`
   ]
   const shown = await scene.run(
     'chromium',

@@ -80,7 +80,7 @@ export function search({ target, family, contacts, entries, ask, done }: SearchO
 const SEEN = 500
 
 /** The nodes that a response names. Their addresses may be invalid. */
-export function nodesIn({ values }: Response, family: Family): Contact[] {
+export function nodesIn({ values }: Pick<Response, 'values'>, family: Family): Contact[] {
   const nodes = values.get(family === 4 ? 'nodes' : 'nodes6')
   if (!isBytes(nodes)) return []
   return Array.from({ length: Math.floor(nodes.length / NODE_BYTES[family]) }, (_, index) => {
