@@ -1,8 +1,8 @@
 // A simulated Internet for tests: network namespaces around a backbone, some of them behind routers. All of it ends with this process.
 //
-//     backbone ── server 11.10.0.2 and 2d00:10::2 …
-//              ── router 11.101.0.2 ── 192.168.1.0/24 and 2d00:101:0:1::/64 ── home 192.168.1.10 …
-//              ── carrier 11.102.0.2 ── 100.64.0.0/24 ── router 100.64.0.11 ── 192.168.1.0/24 ── home …
+//     backbone ── server 12.10.0.2 and 2d00:10::2 …
+//              ── router 12.101.0.2 ── 192.168.1.0/24 and 2d00:101:0:1::/64 ── home 192.168.1.10 …
+//              ── carrier 12.102.0.2 ── 100.64.0.0/24 ── router 100.64.0.11 ── 192.168.1.0/24 ── home …
 //
 // The addresses are public ones, because libp2p and BitTorrent clients treat the ranges for documentation as private. So the backbone, in which
 // this process runs, must have no way out, and `new Internet()` checks that first. It drops packets for private addresses without an answer.
@@ -48,17 +48,17 @@ interface Line {
   readonly host: number
 }
 
-/** The public address of a host from 1 to 255. No two hosts share a /16. */
-export const ip4 = (host: number): string => `11.${host}.0.2`
+/** The public address of a host from 1 to 255. No two hosts share a /16. Not every range would do: libtorrent's DHT ignores 11.0.0.0/8. */
+export const ip4 = (host: number): string => `12.${host}.0.2`
 /** No two hosts share a /32. */
 export const ip6 = (host: number): string => `2d00:${host}::2`
 export const publicIp = (version: IpVersion, host: number): string => (version === 4 ? ip4 : ip6)(host)
 
 const rangeOf = (version: IpVersion, host: number): string =>
-  version === 4 ? `11.${host}.0.0/16` : `2d00:${host}::/32`
+  version === 4 ? `12.${host}.0.0/16` : `2d00:${host}::/32`
 
 /** The backbone's own addresses, from which this process sends. */
-export const BACKBONE = { 4: '11.0.0.1', 6: '2d00::1' } as const
+export const BACKBONE = { 4: '12.0.0.1', 6: '2d00::1' } as const
 const SUBNET_BITS = { 4: 24, 6: 64 }
 /** The least that IPv6 allows, and what many tunnels have. */
 export const TUNNEL_MTU = 1_280
