@@ -149,8 +149,8 @@ async function samplesUntilSettled(
     samples.push({
       at: performance.now(),
       held,
-      stored: held + sum(all.map(({ counters }) => counters.leftoversDropped)),
-      transfers: sum(all.map(({ counters }) => counters.transfers)),
+      stored: held + sum(all.map(({ counters }) => counters.leftoversDropped as number)),
+      transfers: sum(all.map(({ counters }) => counters.transfers as number)),
       cpuSeconds: running,
       sentBytes: usageOf([cluster.proxies.pid]).writtenBytes
     })
