@@ -7,6 +7,8 @@ import { type ContentRouting, contentRoutingSymbol } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { DialBack } from '../../packages/dht/network/src/reach/dial-back.ts'
 import { OwnNetworks } from '../../packages/dht/network/src/reach/own-networks.ts'
+import { UdpSocket } from '../../packages/dht/network/src/reach/udp-socket.ts'
+import { until } from '../support/wait.ts'
 import { ECHO, echo, say, startNode, startPlain } from './nodes.ts'
 
 const cid = peerIdFromString('QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N').toCID()
@@ -128,4 +130,18 @@ test("a failed lookup of the server's name is logged, and the node announces its
   const laptop = await startNode(t, { n: 1, visitor: true, bootstrap: byName(server.addresses()) })
   await laptop.topics.announce('chat')
   assert.equal(laptop.logged('dns-lookup-failed')[0]?.message, 'cannot look up localhost: EAI_AGAIN')
+})
+
+test('a node that cannot load its library for hole punching says so, and is reached through its relay', async (t) => {
+  t.mock.method(UdpSocket, 'open', () => Promise.reject(new Error('no build for this machine')))
+  // Nodes of one machine do not punch.
+  t.mock.method(dns, 'lookup', async () => [{ address: '::ffff:127.0.0.1', family: 6 }])
+  const server = await startNode(t, { n: 1 })
+  const options = { n: 1, visitor: true, listen: [], bootstrap: byName(server.addresses()) }
+  const [ann, ben] = [await startNode(t, options), await startNode(t, options)]
+  await ann.topics.announce('chat')
+  const [peer] = await ben.topics.find('chat')
+  assert.equal((await ben.libp2p.dial(peer!.multiaddrs)).direct, false)
+  const { cause } = await until(() => ben.logged('hole-punching-unavailable')[0], 'the warning')
+  assert.equal(cause, 'no build for this machine')
 })

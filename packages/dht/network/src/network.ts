@@ -21,12 +21,13 @@ import { Datagrams, isPlainTcp } from './datagrams/datagrams.ts'
 import { UdpPorts } from './datagrams/ports.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
-import { closeInOrder } from './libp2p/closing.ts'
+import { closeInOrder, noteProgramStreams } from './libp2p/closing.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
+import { isStalled } from './libp2p/stalls.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
 import { Lanes } from './links/lanes.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
@@ -273,6 +274,7 @@ class Libp2pNetwork implements Network {
     watchStreams(host, (fault) => {
       if (this.#stopped === undefined) events.onFault?.(fault)
     })
+    noteProgramStreams(host)
     const { dht } = host.services
     // Nodes that have proved the secret are trusted, however many of them share an address range.
     const isOpen = (cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true
@@ -365,7 +367,12 @@ class Libp2pNetwork implements Network {
       admitted: (connection) => this.#gate.untilAdmitted(connection),
       allowsEarlyData: (connection) => this.#gate.allowsEarlyData(connection)
     })
-    this.#punch = new Punch(host, listen, () => reachability.observers)
+    this.#punch = new Punch(
+      host,
+      listen,
+      () => reachability.observers,
+      (cause) => events.onPunchUnavailable?.(cause)
+    )
     const upgradeToDirect = directUpgrader(host, this.#links, this.#punch)
     this.#presence = new Presence(host, this.#gate, this.#roster, routingTableOf(dht), tuning, {
       events,
@@ -375,7 +382,7 @@ class Libp2pNetwork implements Network {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
         if (identified.protocols.includes(HALLEY_PROTOCOL)) upgradeToDirect(connection, identified)
-        this.#moves.onAdmitted(connection)
+        this.#moves.onAdmitted(connection, identified.agentVersion)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),
       onExpired: (peer) => this.#overlay.onEvicted(peer),
@@ -596,6 +603,7 @@ class Libp2pNetwork implements Network {
     const dialled = new Map<NodeId, string>()
     const direct = new Set<NodeId>()
     for (const connection of this.#host.getConnections()) {
+      if (isStalled(connection)) continue
       const { remotePeer, rtt } = connection
       const id = remotePeer.toString()
       if (connection.direct) direct.add(id)

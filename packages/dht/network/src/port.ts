@@ -196,6 +196,8 @@ export interface NetworkEvents {
   onBootstrapFailed?(address: string, reason: string): void
   /** A DNS lookup has failed. The name's connection or listener works, but serves neither hole punching nor lookups by UDP. */
   onNameFailed?(failure: Error): void
+  /** The socket for hole punching could not be opened, or its library could not be loaded. Called once. */
+  onPunchUnavailable?(cause: string): void
   /** A UDP port could not be opened. Called again without a cause when it is open. */
   onUdpPortTaken?(port: number, cause: string | undefined): void
   /** A peer broke the protocol, and its connection was closed. */

@@ -1,17 +1,101 @@
-// Closes the connections of a node that stops. Relayed connections end first, because their last frames travel on the others.
-import type { Connection, Libp2p } from '@libp2p/interface'
+// Closes the connections of a node that stops. It first delivers what the program has written. Then the relayed connections end, because their
+// last frames travel on the others.
+import { once } from 'node:events'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import { hangUp } from '../faults.ts'
 import { RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+import { cutOff } from './cut-off.ts'
+import { ping } from './heartbeats.ts'
 import { byTimeline } from './muxer.ts'
+import { isLive, isProgramStream } from './stalls.ts'
+import { withAdaptiveTimeout } from './timeouts.ts'
 
-/** How long each step of a stop waits, in milliseconds. */
+/** How long each step of closing waits, in milliseconds. */
 const CLOSE_MS = 300
+/** How long a delivery waits for a peer that takes nothing. */
+const PATIENCE_MS = 10_000
+/** How long the answer to a ping may take while other bytes arrive. A full window needs half of that at 256 kbit/s. */
+const PING_MS = 130_000
+
+/** A stream leaves its connection when both ends have closed it, although its last bytes may still be on their way. */
+const usedByProgram = new WeakSet<Connection>()
+
+export function noteProgramStreams(host: Libp2p): void {
+  host.use((stream, connection, next) => {
+    if (isProgramStream(stream)) usedByProgram.add(connection)
+    return next(stream, connection)
+  })
+}
 
 export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promise<void> {
+  // A delivery fails if the peer is gone. Its streams then end with an error.
+  await Promise.allSettled(
+    host
+      .getConnections()
+      .filter((one) => usedByProgram.has(one) && isLive(one))
+      .map(deliver)
+  )
   const relayed = host.getConnections().filter(({ direct }) => !direct)
   const carriers = relayed.length > 0 ? host.getConnections().filter(carriesRelayed) : []
   await closeAll(relayed)
   await untilRead(carriers)
   await closeAll(host.getConnections())
+}
+
+/**
+ * Waits until the peer has read the program's streams to their ends, which the answer to a ping proves. A peer that writes to a closed socket
+ * gets an error, and loses what it has not read.
+ */
+async function deliver(connection: Connection): Promise<void> {
+  const streams = (): Stream[] => connection.streams.filter(isProgramStream)
+  if (streams().some(isCongested)) {
+    await Promise.all(streams().map(untilSent))
+    await cutOffWriters(connection, streams())
+  }
+  // A stream that cannot close is reset when the connection ends.
+  void Promise.allSettled(streams().map((stream) => stream.close()))
+  // Yamux may let the first ping share the answer to an earlier one, which proves nothing about the bytes written since.
+  await roundTrip(connection)
+  await roundTrip(connection)
+}
+
+/** A writer that is not done fills its stream again within a round trip. Its reader must not take that stream for complete. */
+async function cutOffWriters(connection: Connection, streams: readonly Stream[]): Promise<void> {
+  const written = new Set<Stream>()
+  for (const stream of streams) stream.addEventListener('idle', () => written.add(stream))
+  await roundTrip(connection)
+  for (const stream of streams)
+    if (stream.writeBufferLength > 0 || (written.has(stream) && stream.writeStatus === 'writable'))
+      cutOff(stream)
+}
+
+function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean {
+  return writeBufferLength > 0 || writableNeedsDrain
+}
+
+/** Resolves when the stream's buffer has been empty, or has not shrunk for PATIENCE_MS. */
+async function untilSent(stream: Stream): Promise<void> {
+  const ended = new Promise<boolean>((resolve) => {
+    for (const event of ['idle', 'close'] as const) stream.addEventListener(event, () => resolve(true))
+  })
+  let isOver = stream.writeBufferLength === 0
+  while (!isOver) {
+    const before = stream.writeBufferLength
+    const hasEnded = await withAdaptiveTimeout(PATIENCE_MS, (signal) =>
+      Promise.race([ended, once(signal, 'abort').then(() => false)])
+    )
+    isOver = hasEnded || stream.writeBufferLength >= before
+  }
+}
+
+async function roundTrip(connection: Connection): Promise<void> {
+  if (connection.status !== 'open') return
+  const late = setTimeout(() => hangUp(connection, 'no answer to a ping'), PING_MS)
+  try {
+    await Promise.race([ping(connection, PATIENCE_MS), once(connection, 'close')])
+  } finally {
+    clearTimeout(late)
+  }
 }
 
 function carriesRelayed({ streams }: Connection): boolean {

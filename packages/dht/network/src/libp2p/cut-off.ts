@@ -40,6 +40,13 @@ export function resetUnsent(streams: readonly Stream[]): void {
   }
 }
 
+/** Ends a stream with an error at both ends. */
+export function cutOff(stream: Stream): void {
+  if (!(stream instanceof AbstractStream) || stream.status !== 'open') return
+  stream.sendReset(new Error('the node stops before all bytes are sent'))
+  stream.onRemoteReset()
+}
+
 /** To be called before a connection is aborted. A `close()` that waits for room would otherwise never settle. */
 export function resetClosing(streams: readonly Stream[]): void {
   for (const stream of resettable(streams)) if (stream.writeStatus === 'closing') stream.onRemoteReset()

@@ -3,6 +3,7 @@ import { memoize } from '@halley/model'
 import type { AbortOptions, Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { isUnsupportedProtocol } from '../errors.ts'
+import { isLive } from './stalls.ts'
 import { withAdaptiveTimeout } from './timeouts.ts'
 
 /** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
@@ -52,7 +53,7 @@ export async function speaks(connection: Connection, protocol: string, ms: numbe
   }
 }
 
-/** Whether a connection is open, and does not lead through a relay. */
-export function isOpenAndDirect({ direct, status }: Connection): boolean {
-  return direct && status === 'open'
+/** Whether a connection is open, not stalled, and does not lead through a relay. */
+export function isOpenAndDirect(connection: Connection): boolean {
+  return connection.direct && isLive(connection)
 }

@@ -1,5 +1,6 @@
 // Decides whether a connection is alive: it is dead if nothing at all arrives while a ping waits for its answer (`checkAlive`). Each connection is
-// checked regularly, which also measures its round trip. peers/silence.ts and reach/moves.ts ask for further checks.
+// checked regularly, which also measures its round trip. peers/silence.ts and reach/moves.ts ask for further checks. A connection that
+// carries a program's stream gets more time, as a stalled one (stalls.ts).
 //
 // libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates of the peer store. And it pings all
 // connections at once, which stalls a node with twenty peers for a tenth of a second. These pings are single frames of the stream
@@ -12,6 +13,7 @@ import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
+import { carriesProgram, isStalled, STALL_MS, setStalled } from './stalls.ts'
 import { afterAdaptiveTimeout } from './timeouts.ts'
 
 /**
@@ -59,22 +61,38 @@ interface CheckOptions {
   readonly onBytes?: () => void
   /** Called just before this check closes the connection. */
   readonly onDead?: () => void
+  /** Whether the connection is closed even if it carries a program's stream. */
+  readonly isFinal?: boolean
 }
 
-/** Pings the peer, and closes the connection if it is silent for `timeoutMs` before the answer comes. Resolves to whether it is alive. */
+/** Pings the peer, and stalls or closes the connection if it is silent for `timeoutMs` before the answer comes. Resolves to whether it is alive. */
 export async function checkAlive(
   connection: Connection,
   timeoutMs: number,
-  { timer, onBytes, onDead }: CheckOptions = {}
+  { timer = PLAIN_TIMER, onBytes, onDead, isFinal = false }: CheckOptions = {}
 ): Promise<boolean> {
+  // The ping of a stalled connection has to stay pending, because yamux takes the answer to an abandoned one for a fault.
+  const stalling: SilenceTimer = (_, ms, giveUp) =>
+    timer(connection, ms, () => (stall(connection) ? connection.addEventListener('close', giveUp) : giveUp()))
   try {
-    await ping(connection, timeoutMs, onBytes, timer)
+    await ping(connection, timeoutMs, onBytes, isFinal ? timer : stalling)
     return true
   } catch (error) {
     if (connection.status === 'open') onDead?.()
     hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
     return false
   }
+}
+
+/** Stalls the connection if it carries a program's stream. Returns whether it is stalled. */
+export function stall(connection: Connection): boolean {
+  if (isStalled(connection)) return true
+  if (connection.status !== 'open' || !carriesProgram(connection)) return false
+  setStalled(connection, true)
+  void checkAlive(connection, STALL_MS, { isFinal: true }).then(
+    (isAlive) => isAlive && setStalled(connection, false)
+  )
+  return true
 }
 
 /**

@@ -32,6 +32,7 @@ import { muxer } from './muxer.ts'
 import { proposing, withOptimisticStreams } from './optimistic.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
+import { avoidingStalled } from './stalls.ts'
 import { MOST_GROWTH, withDialTimeout } from './timeouts.ts'
 import { limitTransientPeers } from './transient-peers.ts'
 import { withBuiltIn } from './transports.ts'
@@ -200,6 +201,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     nodeInfo: { userAgent: settings.agent }
   })
   const expectTransientPeer = limitTransientPeers(host)
+  const dialer = host.services.connectionManager
+  dialer.openConnection = avoidingStalled(host, dialer.openConnection.bind(dialer))
   findMovedPeers(host, (peer) => directory.has(peer))
   confirmNamedAddresses(host, settings.listen)
   pushChanges(host)

@@ -1,4 +1,4 @@
-// The stream multiplexer: libp2p's yamux, with fewer window updates and fewer writes.
+// The stream multiplexer: libp2p's yamux, with fewer window updates, fewer writes, and smaller frames.
 //
 // After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
 // updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it still has the rest of the
@@ -26,6 +26,11 @@ const GO_AWAY = 3
 /** The flag, in the fourth byte of a frame, that closes a stream for writing. */
 const FIN = 4
 
+/** The header of a frame with data: version 0 · type 0 · flags (2 bytes) · stream (4) · length (4). */
+const HEADER = { bytes: 12, flagsAt: 2, lengthAt: 8 }
+/** The most data in one frame, which then fits into one message of Noise. */
+const FRAME_BYTES = 65_500
+
 interface Multiplexed {
   /** Yamux has pings, which libp2p's type of a multiplexer lacks. */
   readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
@@ -51,7 +56,7 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
-      connection.send = withFewerUpdates(withJoinedFrames(connection, () => created))
+      connection.send = withFewerUpdates(withSmallFrames(withJoinedFrames(connection, () => created)))
       // Listeners run in their order, so this one comes before that of yamux.
       connection.addEventListener('close', () => resetCutOff(created))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
@@ -94,6 +99,27 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
     waiting.append(frame)
     const isDue = isLast || waiting.byteLength >= JOINED_BYTES || endsProgramStream(frame, muxerOf())
     return isDue ? flush() : !connection.writableNeedsDrain
+  }
+}
+
+/**
+ * Splits large frames. Yamux makes them as large as the window, and its receiver answers only a complete one. So the sender of 2 MiB would
+ * hear nothing for 17 s at 1 Mbit/s, and take the connection for dead.
+ */
+function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
+  return (frame) => {
+    if (frame.byteLength <= HEADER.bytes + FRAME_BYTES) return send(frame)
+    const whole = new Uint8ArrayList(frame)
+    const frames = new Uint8ArrayList()
+    for (let at = HEADER.bytes; at < whole.byteLength; at += FRAME_BYTES) {
+      const data = whole.sublist(at, Math.min(at + FRAME_BYTES, whole.byteLength))
+      const header = Buffer.from(whole.subarray(0, HEADER.bytes))
+      // The flags open or accept the stream, which must happen only once.
+      if (at > HEADER.bytes) header.writeUint16BE(0, HEADER.flagsAt)
+      header.writeUint32BE(data.byteLength, HEADER.lengthAt)
+      frames.append(header, data)
+    }
+    return send(frames)
   }
 }
 

@@ -24,6 +24,7 @@ import type { Gate } from '../cluster/gate.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { dialPeer, parsedPeerId, speaks } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
+import { isStalled, onStall } from '../libp2p/stalls.ts'
 import { withAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
@@ -82,6 +83,8 @@ export class Presence {
   readonly #addresses = new WeakMap<Connection, readonly string[]>()
   /** The connections of plain kad-dht nodes. They take part in lookups, but not in the roster. */
   readonly #plainRouters = new WeakSet<Connection>()
+  /** The agent string that each connection was identified with. */
+  readonly #agents = new WeakMap<Connection, string | undefined>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
   readonly #expected = new Set<NodeId>()
@@ -123,8 +126,13 @@ export class Presence {
       else void this.#expectAdmitted(detail)
       if (detail.direction === 'outbound' && this.hasParted(id)) gate.allowEarlyData(detail)
       parent.onConnection(id)
+      onStall(detail, (isStalled) => (isStalled ? this.#loseIfStalled(detail) : this.#recover(detail)))
       void this.#greet(detail)
     })
+    libp2p.addEventListener(
+      'connection:close',
+      ({ detail }) => isStalled(detail) || this.#loseIfStalled(detail)
+    )
     libp2p.addEventListener('peer:identify', ({ detail }) => this.#onNewAddresses(detail))
     libp2p.addEventListener('peer:disconnect', ({ detail }) => void this.#onDisconnect(detail.toString()))
   }
@@ -370,6 +378,7 @@ export class Presence {
     // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
     if (this.#stopped || connection.status !== 'open') return
     const id = connection.remotePeer.toString()
+    this.#agents.set(connection, agent)
     this.resumed(id)
     const before = this.#identified.get(id)
     this.#identified.set(id, agent ?? before)
@@ -444,13 +453,27 @@ export class Presence {
     if ((await this.#gate.decisionOn(relayed)) === false) this.#expected.delete(id)
   }
 
+  /** libp2p reports no disconnection while a stalled connection is left. */
+  #loseIfStalled({ remotePeer }: Connection): void {
+    const left = this.#libp2p.getConnections(remotePeer)
+    if (left.length > 0 && left.every(isStalled)) void this.#onDisconnect(remotePeer.toString())
+  }
+
+  #recover(connection: Connection): void {
+    if (!this.#agents.has(connection)) return
+    if (!connection.direct) void this.#expectAdmitted(connection)
+    this.#parent.onConnection(connection.remotePeer.toString())
+    this.#onIdentified(connection, this.#agents.get(connection))
+    void this.#addToRoutingTable(connection)
+  }
+
   /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */
   async #onDisconnect(id: NodeId): Promise<void> {
     const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
     if (!this.#expected.delete(id) || isPlain || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
     const source = this.#roster.get(id)?.source
-    const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
+    const isGone = (): boolean => this.#libp2p.getConnections(peer).every(isStalled)
     this.#redialer.redial(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
     await pause(REROUTE_MS, undefined, { ref: false })
     // On a busy machine that takes longer. This joins a dial that is in progress.

@@ -4,6 +4,7 @@
 // while a new one would work at once. The regular pings (libp2p/heartbeats.ts) are too rare to prevent that.
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { checkAlive, type SilenceTimer } from '../libp2p/heartbeats.ts'
+import { isStalled } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 import type { Pauses } from './pauses.ts'
 
@@ -93,10 +94,10 @@ export class Silence {
       void checkAlive(connection, timeoutMs, { timer, onBytes: heard }).then((isAlive) => isAlive && heard())
   }
 
-  /** A connection that is closing takes no pings, and may still have bytes to deliver. */
+  /** A connection that is closing takes no pings, and may still have bytes to deliver. A stalled one has a ping in flight. */
   #connectionsTo(peer: NodeId): Connection[] {
     return this.#host
       .getConnections()
-      .filter(({ remotePeer, status }) => status !== 'closing' && remotePeer.toString() === peer)
+      .filter((one) => one.status !== 'closing' && !isStalled(one) && one.remotePeer.toString() === peer)
   }
 }

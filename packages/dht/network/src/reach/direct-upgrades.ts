@@ -8,6 +8,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { hangUp } from '../faults.ts'
 import { isOpenAndDirect } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
+import { isLive } from '../libp2p/stalls.ts'
 import type { Lanes } from '../links/lanes.ts'
 import { HALLEY_PROTOCOL, isOwnProtocol, LARGE_PROTOCOL } from '../protocol.ts'
 import { ipOf, isPublic, OwnNetworks } from './own-networks.ts'
@@ -55,7 +56,7 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   }
 
   return (connection: Connection, identified: IdentifyInfo): void => {
-    const open = host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
+    const open = host.getConnections(connection.remotePeer).filter(isLive)
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return
     if (relayed.length === open.length) void tryDirect(connection, identified)

@@ -34,6 +34,8 @@ export interface PunchOffer {
   /** The id of the sender's UDX stream. */
   readonly id: number
   readonly at: readonly Endpoint[]
+  /** The sender can continue on another stream after a gap (resumable-stream.ts). Releases before 0.9.0 cannot. */
+  readonly resumes?: true
 }
 
 /** The maximum number of addresses of a peer that a punch sends to. It is small because the peer could name a victim's addresses. */
@@ -83,13 +85,13 @@ export function readHandover({ from }: Fields): NodeId {
   return readPeerId('from', from)
 }
 
-export function readPunchOffer({ token, id, at }: Fields): PunchOffer {
+export function readPunchOffer({ token, id, at, resumes }: Fields): PunchOffer {
   if (!isToken(token)) throw invalid('token', 'up to 16 hex digits')
   if (!isPositiveInteger(id, 2 ** 32 - 1)) throw invalid('id', 'a stream id')
   if (!Array.isArray(at)) throw invalid('at', 'a list')
   // Earlier versions pass on unchecked what third nodes told them, so a bad entry is not the sender's fault.
   const endpoints = at.filter(isEndpoint).map(({ host, port }) => ({ host, port }))
-  return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES) }
+  return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES), ...(resumes === true && { resumes }) }
 }
 
 /** Whether the peer's probes were answered. */

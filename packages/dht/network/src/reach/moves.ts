@@ -2,12 +2,14 @@
 // laptop does, or when a relay loses power.
 //
 // This file decides when a connection is checked (libp2p/heartbeats.ts), and how long it may be silent. If it is dead, this node redials the
-// peer at once, and tells it to close the old connection too.
+// peer at once, and tells it to close the old connection too. If it is only stalled (libp2p/stalls.ts), the peer is told to stall it as well.
 import { every, steadyMs } from '@halley/clock'
+import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import { openStream } from '../libp2p/dial.ts'
-import { checkAlive } from '../libp2p/heartbeats.ts'
+import { checkAlive, stall } from '../libp2p/heartbeats.ts'
+import { isStalled, onStall } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
 import { farEndOf } from './names.ts'
@@ -24,6 +26,8 @@ const GONE_MS = 1_000
 /** The ping timeout at other times. The peer may just be busy, and dropping it would add to the load of an overloaded network. */
 const BUSY_MS = 15_000
 const NOTIFY_TIMEOUT_MS = 5_000
+/** In a notice, and in its answer: the sender still has an older connection. */
+const KEPT = Uint8Array.of(1)
 
 export class Moves {
   readonly #libp2p: Libp2p
@@ -74,20 +78,44 @@ export class Moves {
   }
 
   /** A peer is connected. */
-  onAdmitted(connection: Connection): void {
+  onAdmitted(connection: Connection, agent = ''): void {
     this.#routes.set(connection, this.#routeOf(connection))
-    if (!this.#toNotify.delete(connection.remotePeer.toString())) return
+    onStall(connection, (isStalled) => isStalled && this.#giveUpRelayed(connection))
+    const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
+    const hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
+    const isKept = stalled.length > 0 && parsePeerVersion(agent).forms >= LEVELS.release09
     // A peer that misses the notice finds out by itself.
-    openStream(connection, MOVED_PROTOCOL, NOTIFY_TIMEOUT_MS)
-      .then((stream) => stream.close())
-      .catch(() => {})
+    if (isKept || hasClosed) this.#notify(connection, isKept ? stalled : []).catch(() => {})
   }
 
-  /** Handles a peer's notice, sent on its new connection, that it has closed its older ones. */
-  async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
-    for (const other of this.#libp2p.getConnections(remotePeer))
-      if (other.id !== id) hangUp(other, 'the peer has given up this connection')
+  /** @param kept the stalled connections to the peer, which end if it has none of them any longer */
+  async #notify(connection: Connection, kept: readonly Connection[]): Promise<void> {
+    const stream = await openStream(connection, MOVED_PROTOCOL, NOTIFY_TIMEOUT_MS)
+    if (kept.length === 0) return stream.close()
+    stream.send(KEPT)
     await stream.close()
+    if (await saysKept(stream)) return
+    for (const old of kept) hangUp(old, 'the peer has given up this connection')
+  }
+
+  /** Handles a peer's notice, sent on its new connection, that it has closed or stalled its older ones. */
+  async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
+    const others = this.#libp2p.getConnections(remotePeer).filter((other) => other.id !== id)
+    if (await saysKept(stream)) {
+      // Nothing is closed, because both nodes may have redialled, and so each would close the other's new connection.
+      if (others.filter(stall).length > 0) stream.send(KEPT)
+    } else for (const other of others) hangUp(other, 'the peer has given up this connection')
+    await stream.close()
+  }
+
+  /** The connections through a silent relay are silent too. */
+  #giveUpRelayed({ remotePeer: relay }: Connection): void {
+    if (!this.#libp2p.getConnections(relay).every(isStalled)) return
+    for (const relayed of this.#libp2p.getConnections()) {
+      if (!isViaRelay(relayed.remoteAddr, relay) || stall(relayed)) continue
+      this.#toNotify.add(relayed.remotePeer.toString())
+      hangUp(relayed, 'the relay is silent')
+    }
   }
 
   async #routeOf(connection: Connection): Promise<string | undefined> {
@@ -105,12 +133,20 @@ export class Moves {
   /** A connection that keeps its route, as when only a container has ended, is not hurried: an upload on a slow line hears nothing for seconds. */
   async #checkAfterMove(connection: Connection, hurriedMs: number): Promise<void> {
     const before = await this.#routes.get(connection)
-    const keepsRoute = before !== undefined && before === (await this.#routeOf(connection))
-    await this.#check(connection, keepsRoute ? BUSY_MS : hurriedMs, this.#onRouteLost)
+    const now = await this.#routeOf(connection)
+    const keepsRoute = before !== undefined && before === now
+    // A machine that is offline may get its address back. One that sends from another address has no use for the old connection.
+    const isFinal = !keepsRoute && now !== undefined
+    await this.#check(connection, keepsRoute ? BUSY_MS : hurriedMs, this.#onRouteLost, isFinal)
   }
 
   /** @param onLost called for each peer that a dead connection leads to, also those behind a relay */
-  async #check(connection: Connection, ms: number, onLost?: (peer: NodeId) => void): Promise<void> {
+  async #check(
+    connection: Connection,
+    ms: number,
+    onLost?: (peer: NodeId) => void,
+    isFinal = false
+  ): Promise<void> {
     const { remotePeer, status } = connection
     const onDead = (): void => {
       for (const { remotePeer: peer, remoteAddr } of this.#libp2p.getConnections())
@@ -119,8 +155,13 @@ export class Moves {
           onLost?.(peer.toString())
         }
     }
-    if (status === 'open') await checkAlive(connection, ms, { onDead })
+    if (status === 'open') await checkAlive(connection, ms, { onDead, isFinal })
   }
+}
+
+async function saysKept(stream: Stream): Promise<boolean> {
+  for await (const _ of stream) return true
+  return false
 }
 
 let polled: { readonly networks: OwnNetworks; readonly atMs: number } | undefined

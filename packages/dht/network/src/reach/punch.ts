@@ -12,16 +12,25 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { messageOf } from '../errors.ts'
 import { proposeStream } from '../libp2p/dial.ts'
 import { checkAlive } from '../libp2p/heartbeats.ts'
 import type { Host } from '../libp2p/host.ts'
 import { PUNCH_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
-import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
+import {
+  type Endpoint,
+  PUNCH_ADDRESSES,
+  type PunchOffer,
+  readPunchOffer,
+  readPunchResult,
+  readSignal
+} from './messages.ts'
 import { farEndOf } from './names.ts'
 import { ipOf, isLoopbackIp, OwnNetworks, sourceTowards } from './own-networks.ts'
-import { UdpSocket, type UdxStream } from './udp-socket.ts'
+import { ResumableStream } from './resumable-stream.ts'
+import { type ByteStream, UdpSocket } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
 /** Timeouts: for learning this node's public address, for the probes, and for the whole exchange. */
@@ -36,6 +45,7 @@ const ANYWHERE = ['192.0.2.1', '2001:db8::1']
 export class Punch {
   readonly #host: Host
   readonly #observers: () => readonly Endpoint[]
+  readonly #onUnavailable: ((cause: string) => void) | undefined
   readonly #shares = new Shares(MAX_PUNCHES)
   /** The addresses beyond loopback that the node listens on. */
   readonly #listenIps: readonly string[]
@@ -44,7 +54,13 @@ export class Punch {
   #socket: Promise<UdpSocket | undefined> | undefined
 
   /** @param observers nodes that can report this node's public address */
-  constructor(host: Host, listen: readonly string[], observers: () => readonly Endpoint[]) {
+  constructor(
+    host: Host,
+    listen: readonly string[],
+    observers: () => readonly Endpoint[],
+    onUnavailable?: (cause: string) => void
+  ) {
+    this.#onUnavailable = onUnavailable
     this.#host = host
     this.#listenIps = listen.flatMap((address) => ipOf(address) ?? []).filter((ip) => !isLoopbackIp(ip))
     this.#observers = observers
@@ -87,7 +103,11 @@ export class Punch {
   /** A node that listens only on loopback, or not at all, punches too. But it opens no socket for a connection within its machine. */
   async #socketFor(connection: Connection): Promise<UdpSocket | undefined> {
     if (this.#listenIps.length === 0 && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
-    this.#socket ??= UdpSocket.open(onlyAddressOf(this.#listenIps))
+    this.#socket ??= UdpSocket.open(onlyAddressOf(this.#listenIps)).catch((error: unknown) => {
+      // The node runs without hole punching, and others reach it through relays.
+      this.#onUnavailable?.(messageOf(error))
+      return undefined
+    })
     return this.#socket
   }
 
@@ -102,14 +122,14 @@ export class Punch {
     const id = randomInt(1, 2 ** 32)
     const token = randomBytes(8).toString('hex')
     let peerToken = ''
-    let direct: UdxStream | undefined
+    let direct: ByteStream | undefined
     let isConnected = false
     try {
       const roundTrip = isInitiator ? roundTripOf(relayed) : undefined
       const at = await (this.#prepared.get(relayed) ?? this.#addresses(socket))
       // By the time of another try, the NAT may have forgotten these.
       this.#prepared.delete(relayed)
-      await channel.send({ token, id, at })
+      await channel.send({ token, id, at, resumes: true })
       if (isInitiator) await channel.send({})
       const other = await channel.receive(readPunchOffer)
       peerToken = other.token
@@ -121,7 +141,7 @@ export class Punch {
       else await pause(roundTripMs / 2)
       const endpoint = await socket.probe(other.at, { token, peerToken }, PROBE_TIMEOUT_MS)
       // The stream must exist before the peer sends data.
-      direct = endpoint && socket.connect(id, other.id, endpoint)
+      direct = endpoint && connect(socket, id, other, endpoint)
       await channel.send({ isFound: direct !== undefined })
       const isFound = await channel.receive(readPunchResult)
       if (endpoint === undefined || direct === undefined || !isFound) return false
@@ -164,6 +184,11 @@ export class Punch {
     ]
     return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, PUNCH_ADDRESSES)
   }
+}
+
+function connect(socket: UdpSocket, id: number, other: PunchOffer, endpoint: Endpoint): ByteStream {
+  const numbered = (turn: number) => socket.connect((id + turn) >>> 0, (other.id + turn) >>> 0, endpoint)
+  return other.resumes ? new ResumableStream(numbered) : numbered(0)
 }
 
 /** The address to which `listen` confines the socket. A wildcard, or addresses of both IP versions, leave it open to all. */

@@ -14,6 +14,7 @@ import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { webSocketOf, withinLimit, withPeerId } from '../addresses.ts'
 import type { Host } from '../libp2p/host.ts'
+import { onStall } from '../libp2p/stalls.ts'
 import type { IpFamily, NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
@@ -91,6 +92,8 @@ export class Reachability {
   readonly #peers = new Map<Connection, IdentifyInfo>()
   /** The public addresses that each peer has named with a dial-back. It may not have proved them yet. */
   readonly #untested = new WeakMap<Connection, readonly string[]>()
+  /** The addresses that each peer has advertised last. */
+  readonly #reported = new WeakMap<Connection, Multiaddr[]>()
   #cachedEligible: Eligible | undefined
   #networks = new OwnNetworks()
   /** Caches of `directAddresses` and `#listening`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
@@ -125,10 +128,10 @@ export class Reachability {
       host.addEventListener(event, () => this.#forgetAddresses())
     // A relay may prove an address after it has connected.
     host.addEventListener('peer:identify', ({ detail: { connection, listenAddrs } }) => {
+      if (listenAddrs.length === 0) return
+      this.#reported.set(connection, withinLimit(listenAddrs))
       const known = this.#peers.get(connection)
-      if (known === undefined || listenAddrs.length === 0) return
-      this.#peers.set(connection, { ...known, listenAddrs: withinLimit(listenAddrs) })
-      void this.#relays.seek(this.#peers)
+      if (known !== undefined) this.#add(connection, known)
     })
   }
 
@@ -316,14 +319,24 @@ export class Reachability {
   onAdmitted(connection: Connection, identified: IdentifyInfo): void {
     if (!isDirect(connection)) return
     this.#pushed ??= this.#host.getMultiaddrs().join()
-    this.#peers.set(connection, identified)
-    this.#cachedEligible = undefined
-    const family = familyOf(farEndOf(connection))
     if (connection.direction === 'inbound')
-      this.#results[family].set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
+      this.#results[familyOf(farEndOf(connection))].set(connection.remotePeer.toString(), {
+        isOpen: true,
+        atMs: steadyMs()
+      })
     connection.addEventListener('close', () => this.#lost(connection))
+    onStall(connection, (isStalled) =>
+      isStalled ? this.#lost(connection) : this.#add(connection, identified)
+    )
     const ip = identified.observedAddr && ipOf(identified.observedAddr)
-    if (ip !== undefined && !this.#networks.isOwn(ip)) this.#behindNat.add(family)
+    if (ip !== undefined && !this.#networks.isOwn(ip)) this.#behindNat.add(familyOf(farEndOf(connection)))
+    this.#add(connection, identified)
+  }
+
+  #add(connection: Connection, identified: IdentifyInfo): void {
+    const listenAddrs = this.#reported.get(connection) ?? identified.listenAddrs
+    this.#peers.set(connection, { ...identified, listenAddrs })
+    this.#cachedEligible = undefined
     this.#check()
   }
 
@@ -365,7 +378,7 @@ export class Reachability {
   }
 
   #lost(connection: Connection): void {
-    this.#peers.delete(connection)
+    if (!this.#peers.delete(connection)) return
     this.#cachedEligible = undefined
     // If another connection to that relay is left, this node becomes its client again there.
     this.#relays.lost(connection.remotePeer.toString())

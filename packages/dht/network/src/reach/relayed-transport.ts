@@ -17,6 +17,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, isMultiaddr, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { forwardedError } from '../faults.ts'
 import { isOpenAndDirect } from '../libp2p/dial.ts'
+import { isLive } from '../libp2p/stalls.ts'
 import type { Components } from '../libp2p/types.ts'
 import { RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../protocol.ts'
 import { JsonChannel } from './json-channel.ts'
@@ -60,7 +61,7 @@ export function mustBeDirect(options: DialOptions = {}): boolean {
  */
 export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
   const isConnected = (peer: PeerId): boolean =>
-    host.getConnections(peer).some(({ status, limits }) => status === 'open' && limits === undefined)
+    host.getConnections(peer).some((one) => isLive(one) && one.limits === undefined)
   return async (target, options = {}) => {
     const mayReuse = options.force !== true && !mustBeDirect(options)
     const peer = mayReuse ? addressee(target) : undefined

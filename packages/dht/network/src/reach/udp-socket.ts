@@ -8,10 +8,15 @@
 //
 // A request is as long as its response, so a node cannot be used for amplification attacks.
 /// <reference path="./udx-native.d.ts" />
+import type { EventEmitter } from 'node:events'
 import type { UdxSocket, UdxStream } from 'udx-native'
 import { type Endpoint, isEndpoint, isToken } from './messages.ts'
 
 export type { UdxStream }
+
+/** What a connection needs of a stream. */
+export type ByteStream = EventEmitter &
+  Pick<UdxStream, 'setKeepalive' | 'write' | 'end' | 'destroy' | 'pause' | 'resume'>
 
 const PACKET_BYTES = 96
 const ASK_MS = 250
@@ -47,20 +52,15 @@ export class UdpSocket {
   }
 
   /**
-   * Undefined if the address is not this machine's, or if there is no build of the library for it.
    * @param host default: all addresses, of IPv4 and IPv6
+   * @throws Error if the address is not this machine's, or if there is no build of the library for it
    */
-  static async open(host?: string): Promise<UdpSocket | undefined> {
-    try {
-      const { default: Udx } = await import('udx-native')
-      const udx = new Udx()
-      const socket = udx.createSocket()
-      socket.bind(0, host)
-      return new UdpSocket(socket, (id) => udx.createStream(id))
-    } catch {
-      // The node runs without hole punching, and others reach it through relays.
-      return undefined
-    }
+  static async open(host?: string): Promise<UdpSocket> {
+    const { default: Udx } = await import('udx-native')
+    const udx = new Udx()
+    const socket = udx.createSocket()
+    socket.bind(0, host)
+    return new UdpSocket(socket, (id) => udx.createStream(id))
   }
 
   get port(): number {

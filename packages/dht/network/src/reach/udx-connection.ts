@@ -4,15 +4,15 @@ import type { AbortOptions, Logger } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import type { UdxStream } from './udp-socket.ts'
+import type { ByteStream } from './udp-socket.ts'
 
 /** A NAT may drop an idle mapping after as little as half a minute. */
 const KEEP_ALIVE_MS = 10_000
 
 export class UdxConnection extends AbstractMultiaddrConnection {
-  readonly #stream: UdxStream
+  readonly #stream: ByteStream
 
-  constructor(stream: UdxStream, remoteAddr: Multiaddr, direction: 'inbound' | 'outbound', log: Logger) {
+  constructor(stream: ByteStream, remoteAddr: Multiaddr, direction: 'inbound' | 'outbound', log: Logger) {
     super({ remoteAddr, direction, log })
     this.#stream = stream
     stream.setKeepalive(KEEP_ALIVE_MS)

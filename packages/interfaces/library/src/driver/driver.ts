@@ -45,7 +45,7 @@ import { faultLog, nameLog } from '../health/peer-faults.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { refusalLog } from '../health/refused-entries.ts'
 import { isWaitedFor, RequestTracer } from '../health/request-tracer.ts'
-import { udpPortEvent } from '../health/udp-port.ts'
+import { punchEvent, udpPortEvent } from '../health/udp-port.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
 import { storeDebts } from './disk/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
@@ -195,6 +195,7 @@ export class Driver {
       }),
     onNameFailed: nameLog((entry) => this.#init.log(entry), steadyMs),
     onUdpPortTaken: (...port) => this.#init.log(udpPortEvent(...port)),
+    onPunchUnavailable: (cause) => this.#init.log(punchEvent(cause)),
     onExcluded: (reason, outvotedBy) => this.feed({ type: 'cluster.misfit', reason, outvotedBy }),
     onFault: (fault) => {
       this.#init.counters.add('protocolFaults')

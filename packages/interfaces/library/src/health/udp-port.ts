@@ -21,3 +21,13 @@ export function udpPortEvent(port: number, cause: string | undefined): UntimedEv
   const remedy = `${REMEDY}. This node keeps trying`
   return { level: 'warn', event: 'udp-port-taken', message: problemAt(port), cause, remedy, details }
 }
+
+export function punchEvent(cause: string): UntimedEvent {
+  return {
+    level: 'warn',
+    event: 'hole-punching-unavailable',
+    message: 'this node cannot punch holes, so its connections to peers behind NAT stay relayed',
+    cause,
+    remedy: 'Check that the package udx-native is installed, and has a build for this machine'
+  }
+}

@@ -1,0 +1,80 @@
+// Keeps a silent connection for the streams of the embedding program, while the node itself continues without it.
+//
+// Halley gives up a connection after a few silent seconds, because its requests can fail over, and a new connection recovers sooner than
+// TCP's backoff. A program's stream cannot move to another connection. So a connection that carries one is stalled instead of closed:
+//
+//   1. To the node it is gone: its own streams there end, the peer is reported as lost, and a dial opens another connection.
+//   2. It is back when it answers a ping, and is closed when it has been silent for STALL_MS more (heartbeats.ts).
+//
+// A relay cannot see what its connections carry, so it keeps them all.
+import { getOrInsert } from '@halley/model'
+import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/interface'
+import { HALLEY_PROTOCOLS, isOwnProtocol, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+
+/** TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection for 40. */
+export const STALL_MS = 45_000
+
+const stalled = new WeakSet<Connection>()
+const listeners = new WeakMap<Connection, ((isStalled: boolean) => void)[]>()
+
+export function isStalled(connection: Connection): boolean {
+  return stalled.has(connection)
+}
+
+export function isLive(connection: Connection): boolean {
+  return connection.status === 'open' && !isStalled(connection)
+}
+
+/** Calls the listener when the connection stalls, and when it is back. */
+export function onStall(connection: Connection, listener: (isStalled: boolean) => void): void {
+  getOrInsert(listeners, connection, () => []).push(listener)
+}
+
+export function setStalled(connection: Connection, isNowStalled: boolean): void {
+  if (isNowStalled) {
+    stalled.add(connection)
+    for (const stream of connection.streams.filter(carriesMessages))
+      stream.abort(new Error('the connection is silent'))
+  } else stalled.delete(connection)
+  for (const listener of listeners.get(connection) ?? []) listener(isNowStalled)
+}
+
+/** Whether closing the connection may end a stream of a program. */
+export function carriesProgram({ streams }: Connection): boolean {
+  return streams.some((stream) => isProgramStream(stream) || isRelaying(stream))
+}
+
+/** A stream has no protocol until its two ends have agreed on one. */
+export function isProgramStream({ protocol }: Stream): boolean {
+  return protocol !== '' && !isOwnProtocol(protocol)
+}
+
+function isRelaying({ protocol }: Stream): boolean {
+  return protocol === RELAY_PROTOCOL || protocol === RELAYED_PROTOCOL
+}
+
+function carriesMessages(stream: Stream): boolean {
+  return HALLEY_PROTOCOLS.has(stream.protocol) && !isRelaying(stream)
+}
+
+/** Lets a dial pass over stalled connections, which libp2p would reuse. */
+export function avoidingStalled(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
+  /** libp2p does not join forced dials. */
+  const dials = new Map<string, Promise<Connection>>()
+  return async (target, options = {}) => {
+    const names = [target].flat().map(String)
+    const isTarget = ({ remotePeer, remoteAddr }: Connection): boolean =>
+      names.some((name) => name.endsWith(`${remotePeer}`) || `${remoteAddr}` === `${name}/p2p/${remotePeer}`)
+    const candidates = host.getConnections(isPeerId(target) ? target : undefined)
+    const peer = candidates.find((one) => isStalled(one) && isTarget(one))?.remotePeer
+    if (peer === undefined || options.force === true) return open(target, options)
+    const live = host.getConnections(peer).filter(isLive)
+    // As in libp2p, addresses are tried for a direct connection even if there is a relayed one.
+    const best = live.find(({ direct }) => direct) ?? live.find(({ limits }) => isPeerId(target) && !limits)
+    if (best !== undefined) return best
+    const key = names.join()
+    return getOrInsert(dials, key, () =>
+      open(target, { ...options, force: true }).finally(() => dials.delete(key))
+    )
+  }
+}

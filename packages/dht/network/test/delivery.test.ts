@@ -1,0 +1,81 @@
+// What a program writes reaches its peer: in frames that a slow line can carry, and before a stop closes the connection.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { afterEach, describe, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import type { Stream } from '@libp2p/interface'
+import { until } from '../../../../test/support/wait.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
+import { ROUTES } from './routes.ts'
+import { stopAll } from './world.ts'
+
+const PROTOCOL = '/bytes/1.0.0'
+/** More than any window. */
+const FILE = Uint8Array.from({ length: 2_500_000 }, (_, at) => at % 251)
+
+async function read(stream: Stream): Promise<Uint8Array[]> {
+  return Array.fromAsync(stream, (chunk) => chunk.subarray())
+}
+
+async function connectOver(route: string) {
+  const [near, far] = await ROUTES[route]![0]()
+  await until(() => far.events.connected.has(near.network.self), 'the meeting')
+  const accepted: Stream[] = []
+  await far.host.handle(PROTOCOL, (stream) => void accepted.push(stream))
+  const open = async () => {
+    const writer = await near.host.getConnections(far.host.peerId)[0]!.newStream(PROTOCOL)
+    return { writer, reader: await until(() => accepted.pop(), 'the stream') }
+  }
+  return { near, far, open }
+}
+
+for (const route of Object.keys(ROUTES))
+  describe(`a stop over ${route}`, { timeout: 120_000 }, () => {
+    afterEach(stopAll)
+
+    it('delivers a file that was written in one piece, and that arrives in small frames', async () => {
+      const { near, open } = await connectOver(route)
+      const { writer, reader } = await open()
+      const reading = read(reader)
+      writer.send(FILE)
+      await near.network.stop()
+      const chunks = await reading
+      assert.ok(Buffer.concat(chunks).equals(FILE))
+      assert.ok(Math.max(...chunks.map(({ length }) => length)) < 2 ** 16)
+    })
+
+    it('fails the stream of a writer that is not done, and not an idle one', async () => {
+      const { near, open } = await connectOver(route)
+      const [busy, idle] = [await open(), await open()]
+      const write = async (): Promise<never> => {
+        for (;;) {
+          busy.writer.send(FILE)
+          await once(busy.writer, 'idle')
+        }
+      }
+      write().catch(() => {})
+      await Promise.all([assert.rejects(read(busy.reader)), near.network.stop()])
+      assert.deepEqual(await read(idle.reader), [])
+    })
+  })
+
+it('a stop waits for a busy peer, which would lose the last bytes if it wrote to a closed socket', {
+  timeout: 120_000
+}, async (t) => {
+  t.after(stopAll)
+  const { near, far, open } = await connectOver('TCP')
+  const [words, progress] = [await open(), await open()]
+  const line = byTimeline.get(far.host.getConnections()[0]!.timeline)!.below
+  line.pause()
+  words.writer.send(Buffer.from('goodbye'))
+  await words.writer.close()
+  const stopped = near.network.stop()
+  assert.equal(await Promise.race([stopped, setTimeout(1_500, 'it waits')]), 'it waits')
+  progress.reader.send(Buffer.from('half done'))
+  line.resume()
+  await stopped
+  assert.deepEqual(
+    [`${Buffer.concat(await read(words.reader))}`, await read(progress.reader)],
+    ['goodbye', []]
+  )
+})

@@ -1,0 +1,88 @@
+// A silent connection that carries a program's stream. `npm run nat -- gaps` has real gaps.
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import { formatPeerVersion, ownPeerVersion } from '@halley/model'
+import type { Stream } from '@libp2p/interface'
+import { until } from '../../../../test/support/wait.ts'
+import { checkAlive } from '../src/libp2p/heartbeats.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
+import { isStalled, STALL_MS } from '../src/libp2p/stalls.ts'
+import { bytes, Recorder } from './recorder.ts'
+import { startNode, stopAll } from './world.ts'
+
+const PROTOCOL = '/bytes/1.0.0'
+
+/** Two nodes with a program's stream between them. The far one reads nothing more from that connection. */
+async function inGap() {
+  const options = {
+    agent: formatPeerVersion(ownPeerVersion('test')),
+    dialTimeoutMs: 60_000,
+    relayConnections: 0
+  }
+  const [atNear, atFar] = [new Recorder(), new Recorder()]
+  const far = await startNode(atFar, options)
+  const near = await startNode(atNear, { ...options, listen: [], bootstrap: far.addresses() })
+  near.send(far.self, bytes('before'))
+  await atFar.until('the first frame', () => atFar.frames.length === 1)
+  const accepted: Stream[] = []
+  await far.libp2p.handle(PROTOCOL, (stream) => void accepted.push(stream))
+  const [connection, farEnd] = [near.libp2p.getConnections()[0]!, far.libp2p.getConnections()[0]!]
+  const writer = await connection.newStream(PROTOCOL)
+  const reader = await until(() => accepted[0], 'the stream')
+  const line = byTimeline.get(farEnd.timeline)!.below
+  line.pause()
+  return { near, far, atNear, atFar, connection, farEnd, writer, reader, line }
+}
+
+describe("a silent connection with a program's stream", { timeout: 120_000 }, () => {
+  afterEach(stopAll)
+
+  it('is kept for that stream, while both nodes continue on a new one', async () => {
+    const { near, far, atNear, atFar, connection, farEnd, writer, reader, line } = await inGap()
+    writer.send(bytes('late'))
+    void checkAlive(connection, 100)
+    await atNear.until('the loss of the peer', () => atNear.disconnected.includes(far.self))
+    await until(() => isStalled(farEnd), 'the notice')
+    near.send(far.self, bytes('during'))
+    await atFar.until('a frame on the new connection', () => atFar.texts().includes('during'))
+    assert.notEqual(await near.libp2p.dial(far.libp2p.getMultiaddrs()), connection)
+    line.resume()
+    await until(() => !isStalled(connection) && !isStalled(farEnd), 'the answers')
+    assert.deepEqual([reader.readBufferLength, writer.status], [4, 'open'])
+  })
+
+  it('makes its peer count as connected again when it answers', async (t) => {
+    const { near, far, atNear, connection, line } = await inGap()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    void checkAlive(connection, 100)
+    await atNear.until('the loss of the peer', () => !atNear.connected.has(far.self))
+    line.resume()
+    await atNear.until('its return', () => atNear.connected.has(far.self))
+    assert.deepEqual(near.libp2p.getConnections(), [connection])
+  })
+
+  it('ends as soon as the peer says that it has closed it', async (t) => {
+    const { connection, farEnd, writer, line } = await inGap()
+    // The reset is lost, as behind a router that has forgotten the connection.
+    t.mock.method(line as typeof line & { sendReset(): void }, 'sendReset', () => {})
+    t.mock.method(line, 'send', () => true)
+    line.abort(new Error('silent for too long'))
+    await until(() => farEnd.status !== 'open', 'the end at the peer')
+    assert.equal(connection.status, 'open')
+    void checkAlive(connection, 100)
+    await until(() => writer.status === 'aborted', 'the end of the stream', STALL_MS - 5_000)
+  })
+
+  it('ends when it stays silent', async (t) => {
+    const { near, connection, writer } = await inGap()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    t.mock.timers.enable({ apis: ['setInterval'] })
+    const isAlive = checkAlive(connection, 100)
+    t.mock.timers.tick(100)
+    t.mock.timers.tick(STALL_MS - 100)
+    assert.deepEqual([isStalled(connection), writer.status], [true, 'open'])
+    t.mock.timers.tick(100)
+    assert.deepEqual([await isAlive, writer.status], [false, 'aborted'])
+    t.mock.timers.reset()
+  })
+})
