@@ -17,12 +17,16 @@ import {
 } from '../support/parts.ts'
 import { runChurn } from './crawl/churn.ts'
 import { runCrawl } from './crawl/trial.ts'
+import { runDualStack } from './dual-stack.ts'
 import { runFileDrop } from './file-drop.ts'
+import { runGaps } from './gaps.ts'
 import { checkInternet } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runLookups } from './lookups.ts'
 import { runRendezvous } from './rendezvous.ts'
+import { runRentedServers } from './rented-servers.ts'
 import { runRouters } from './routers.ts'
+import { runSlowLine } from './slow-line.ts'
 import { runVisitors } from './visitors.ts'
 
 /** Each throws if it fails. */
@@ -31,6 +35,10 @@ const PARTS: Readonly<
 > = {
   internet: checkInternet,
   routers: runRouters,
+  'rented-servers': runRentedServers,
+  'dual-stack': runDualStack,
+  'slow-line': runSlowLine,
+  gaps: runGaps,
   'crawl-libtorrent': (internet) => runCrawl(internet, 'libtorrent'),
   'crawl-kad-dht': (internet) => runCrawl(internet, 'kad-dht'),
   'crawl-churn-libtorrent': (internet) => runChurn(internet, 'libtorrent'),

@@ -1,16 +1,29 @@
 // A Halley node that a test drives: it gets one request in each line of standard input, and answers in lines of standard output.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
+import { runInThisContext } from 'node:vm'
 import { multiaddr } from '@multiformats/multiaddr'
-import { type CreateNodeOptions, createNode } from 'halley'
+import type { CreateNodeOptions } from 'halley'
+import { until } from '../support/wait.ts'
 
 export interface Request {
   readonly number: number
-  readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop' | 'logged' | 'dial' | 'announce'
+  readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop' | 'logged' | 'dial' | 'announce' | 'run'
+  /** For `run`: the source of a function, and its arguments after the `Scope`. */
+  readonly source?: string
+  readonly args?: readonly unknown[]
   readonly key?: string
   readonly addresses?: readonly string[]
   readonly isOrdered?: boolean
   readonly put?: { readonly value?: string; readonly code?: string }
+}
+
+/** What a function that a test sends here has instead of its closure. */
+export interface Scope<Kept = object> {
+  readonly node: Awaited<ReturnType<typeof createNode>>
+  /** Stays from one call to the next. */
+  readonly kept: Kept
+  readonly until: typeof until
 }
 
 export interface Answer {
@@ -22,8 +35,10 @@ export interface Answer {
 const say = (message: object): void => void process.stdout.write(`${JSON.stringify(message)}\n`)
 
 const logged: string[] = []
+const { createNode } = (await import(process.argv[3] ?? 'halley')) as typeof import('halley')
 const options = JSON.parse(process.argv[2] ?? '{}') as CreateNodeOptions
 const node = await createNode({ ...options, log: ({ event }) => logged.push(event) })
+const scope: Scope = { node, kept: {}, until }
 say({ id: node.id, addresses: node.addresses() })
 
 for await (const line of createInterface({ input: process.stdin })) void answer(JSON.parse(line))
@@ -35,7 +50,9 @@ async function answer({
   key = '',
   isOrdered,
   put = {},
-  addresses = []
+  addresses = [],
+  source,
+  args = []
 }: Request): Promise<void> {
   const objects = isOrdered ? node.ordered : node
   const calls = {
@@ -46,7 +63,8 @@ async function answer({
     stop: () => node.stop(),
     logged: () => logged,
     announce: () => node.topics.announce(key),
-    dial: () => dialDirectly(addresses)
+    dial: () => dialDirectly(addresses),
+    run: () => runInThisContext(`(${source})`)(scope, ...args)
   }
   try {
     say({ number, result: (await calls[call]()) ?? null })

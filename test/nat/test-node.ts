@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline'
 import type { CreateNodeOptions } from 'halley'
 import type { Internet, Machine } from '../support/internet.ts'
 import { fail } from '../support/parts.ts'
-import type { Answer, Request } from './node.ts'
+import type { Answer, Request, Scope } from './node.ts'
 
 export class TestNode {
   readonly machine: Machine
@@ -13,10 +13,11 @@ export class TestNode {
   readonly #waiting = new Map<number, (answer: Answer) => void>()
   #number = 0
 
-  constructor(internet: Internet, machine: Machine, given: CreateNodeOptions) {
+  /** @param from the module of Halley, if it is that of another checkout */
+  constructor(internet: Internet, machine: Machine, given: CreateNodeOptions, from = 'halley') {
     this.machine = machine
     const options = { listen: ['/ip4/0.0.0.0/tcp/4001'], workers: 1, ...given }
-    this.#process = internet.start(machine, [`${import.meta.dirname}/node.ts`, JSON.stringify(options)])
+    this.#process = internet.start(machine, [`${import.meta.dirname}/node.ts`, JSON.stringify(options), from])
   }
 
   async started(): Promise<this> {
@@ -48,7 +49,15 @@ export class TestNode {
     return answer.result as T
   }
 
-  kill(): void {
-    this.#process.kill('SIGKILL')
+  /** Runs a function in the node's process. It has no closure, and its arguments and its result travel as JSON. */
+  run<Args extends unknown[], Result, Kept = object>(
+    act: (scope: Scope<Kept>, ...args: Args) => Result,
+    ...args: Args
+  ): Promise<Awaited<Result>> {
+    return this.ask('run', { source: String(act), args })
+  }
+
+  kill(signal: NodeJS.Signals = 'SIGKILL'): void {
+    this.#process.kill(signal)
   }
 }

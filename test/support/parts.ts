@@ -18,6 +18,10 @@ export const PART_NAMES = {
   nat: [
     'internet',
     'routers',
+    'rented-servers',
+    'dual-stack',
+    'slow-line',
+    'gaps',
     'lookups',
     'file-drop',
     'ip-versions-xor',

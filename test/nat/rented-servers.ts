@@ -1,0 +1,94 @@
+// Servers whose interfaces have public addresses, set up as the manual says. They listen on wildcards, and have to find out which of their
+// addresses work.
+//
+//   npm run nat -- rented-servers [FOLDER]
+//
+// With FOLDER, the laptop runs that checkout of an earlier release.
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Status } from 'halley'
+import { type Internet, ip4, ip6, type Machine } from '../support/internet.ts'
+import { LAUNCHER } from '../support/program.ts'
+import { eventually, until } from '../support/wait.ts'
+import { ANY, addressOf, homeOf, meet, startAt, VISITOR } from './scenes.ts'
+import type { TestNode } from './test-node.ts'
+
+const pageOf = (path: string): string => readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8')
+
+export async function runRentedServers(internet: Internet, [checkout]: readonly string[]): Promise<void> {
+  const dual = (host: number) => internet.server(`server ${host}`, host, [4, 6])
+  const [first, second, third] = [await dual(11), await dual(12), await dual(13)]
+  const founder = await startByCommand(internet, first)
+  assert.deepEqual(founder.publicAddresses, [addressOf(4, 11), addressOf(6, 11)])
+
+  // Both join by IPv4. The firewall of one has no opening for IPv6.
+  internet.filter('meta nfproto ipv6 tcp dport 4001 drop', [third])
+  const bootstrap = [addressOf(4, 11)]
+  const [open, halfOpen] = await Promise.all([
+    startAt(internet, second, { bootstrap, listen: [ANY[6], ANY[4]] }),
+    startAt(internet, third, { bootstrap, listen: [ANY[4], addressOf(6, 13)] })
+  ])
+  await advertises(open, [addressOf(4, 12), addressOf(6, 12)])
+  await advertises(halfOpen, [addressOf(4, 13), `${addressOf(6, 11)} relay`, `${addressOf(6, 12)} relay`])
+  assert.deepEqual((await halfOpen.ask<Status>('status')).reach?.byIpVersion, { IPv4: 'yes', IPv6: 'no' })
+
+  const [, listen = ''] = /`listen: \['(.*?)'\]`/.exec(pageOf('start/dht.md')) ?? []
+  const { laptop: home } = await homeOf(internet, 101)
+  const [seeder, laptop] = await Promise.all([
+    startAt(internet, await cloudMachine(internet, 21), { bootstrap, listen: [listen], visitor: true }),
+    startAt(internet, home, { ...VISITOR, bootstrap }, checkout && `${checkout}/dist/index.js`)
+  ])
+  await until(async () => (await advertisedBy(seeder)).includes(addressOf(4, 21)), 'the address of the cloud')
+  await meet(laptop, seeder, 'direct')
+  const toHalfOpen = await meet(laptop, halfOpen, 'direct')
+  if (checkout === undefined) assert.ok(toHalfOpen.startsWith(addressOf(4, 13)), toHalfOpen)
+
+  await eventually(() => laptop.ask('put', { key: 'colour', put: { value: 'blue' } }))
+  founder.process.kill('SIGKILL')
+  await eventually(() => laptop.ask('put', { key: 'shape', put: { value: 'round' } }))
+  console.log('the servers advertise what works, and the laptop is served without its bootstrap node')
+}
+
+/** Runs the command of docs/operate/connecting.md for both IP versions. */
+async function startByCommand(internet: Internet, machine: Machine) {
+  const [, command = ''] = /^npx halley (start .*\/ip6\/::.*)$/m.exec(pageOf('operate/connecting.md')) ?? []
+  const folder = mkdtempSync(join(tmpdir(), 'halley-server-'))
+  process.once('exit', () => rmSync(folder, { recursive: true }))
+  const child = internet.start(
+    machine,
+    ['-C', folder, process.execPath, LAUNCHER, ...command.split(' ')],
+    'env'
+  )
+  let printed = ''
+  createInterface({ input: child.stdout! }).on('line', (line) => (printed += `${line}\n`))
+  await until(
+    () => printed.includes(ip4(11)) && printed.includes(ip6(11)),
+    () => `public addresses in: ${printed}`
+  )
+  const addresses = new Set(printed.match(/\/ip[46]\/(11\.|2d00)[^/]+\/tcp\/\d+/g))
+  return { process: child, publicAddresses: [...addresses].sort() }
+}
+
+/** A machine with a private address, to which its provider maps a public one. */
+async function cloudMachine(internet: Internet, host: number): Promise<Machine> {
+  const provider = await internet.router('provider', 'port-restricted', host)
+  internet.run(provider, 'nft add rule ip router in iifname wan dnat to 192.168.1.10')
+  return internet.home('cloud', provider, 10)
+}
+
+/** What the node tells its peers, without loopback, link-local addresses and ids. */
+async function advertisedBy(one: TestNode): Promise<string[]> {
+  const addresses = await one.run(({ node }) => node.libp2p.getMultiaddrs().map(String))
+  return addresses
+    .filter((address) => !/\/(127\.0\.0\.1|::1|fe80:[^/]*)\//.test(address))
+    .map((address) => address.replace(/\/p2p\/\w+/g, '').replace('/p2p-circuit', ' relay'))
+    .sort()
+}
+
+function advertises(node: TestNode, expected: readonly string[]): Promise<void> {
+  // A dial-back that a busy machine has missed is repeated after a minute.
+  return eventually(async () => assert.deepEqual(await advertisedBy(node), expected.toSorted()), 150_000)
+}
