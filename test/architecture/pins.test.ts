@@ -23,6 +23,11 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     'test/libp2p/plain-peers.test.ts'
   ],
   '@libp2p/mdns': ['test/descriptors/descriptors.test.ts'],
+  '@libp2p/utils': [
+    `${NETWORK}/cut-off.test.ts`,
+    `${NETWORK}/encrypter.test.ts`,
+    `${NETWORK}/stalls.test.ts`
+  ],
   '@libp2p/yamux': [
     `${NETWORK}/muxer.test.ts`,
     `${NETWORK}/heartbeats.test.ts`,

@@ -10,11 +10,12 @@ import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
+import { getOrInsert, LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { peerAddressText, withinLimit } from '../addresses.ts'
 import type { ClusterOptions } from '../cluster/greeting.ts'
+import { datagramKeyOf } from '../cluster/secret.ts'
 import { parsedPeerId } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
 import { decodeResponse, encodeMessage, TYPES } from '../overlay/kad-messages.ts'
@@ -44,6 +45,7 @@ const CLOSED_AFTER = { peers: 16, ms: 600_000 }
 /** This node's addresses are cached for so long. libp2p parses them, and may list the machine's interfaces, each time that it is asked. */
 const OWN_ADDRESSES_MS = 5_000
 const NO_SECRET = new Uint8Array(KEY_BYTES)
+const datagramKeys = new WeakMap<Uint8Array, Uint8Array>()
 
 /** An address of plain TCP: its kind of host, the host, and the port. */
 const TCP = /^\/(ip|dns)[46]?\/([^/]+)\/tcp\/(\d+)(?:\/p2p\/\w+)?$/
@@ -86,8 +88,13 @@ export class Datagrams {
   readonly #testedAt = new WeakMap<Connection, string>()
   /** The homes that have not answered their last question. */
   readonly #unanswered = new LruMap<NodeId, true>(UNANSWERED)
+  /** The connections to homes that run a release before 0.9.0. Closed ones are removed with each retest. */
+  readonly #earlierReleases = new Set<Connection>()
   readonly #tests = new Map<Connection, AbortController>()
-  readonly #stopRetests = every(RETEST_MS, () => this.#retest())
+  readonly #stopRetests = every(RETEST_MS, () => {
+    this.#retest()
+    for (const one of this.#earlierReleases) if (one.status !== 'open') this.#earlierReleases.delete(one)
+  })
   #lastQuestion = { atMs: Number.NEGATIVE_INFINITY, peersSince: 0 }
   #own: { readonly atMs: number; readonly addresses: Report['addresses'] } | undefined
   #isSmall = true
@@ -118,6 +125,7 @@ export class Datagrams {
   onHome(connection: Connection, agent: string, addresses: readonly string[]): void {
     const { roster, named, presence } = this.#init
     if (this.#isSmall && roster.size >= this.#init.smallNetwork) this.#grow()
+    if (parsePeerVersion(agent).forms < LEVELS.release09) this.#earlierReleases.add(connection)
     const id = connection.remotePeer.toString()
     const ip = ipOf(farEndOf(connection))
     const listener = listenersIn(addresses).find(({ host, isName }) => isName || host === ip)
@@ -166,7 +174,10 @@ export class Datagrams {
   get #terms(): ClusterTerms {
     const { name, secretOptional } = this.#init.cluster
     const { id, keys } = this.#init.credentials()
-    const psks = keys.length === 0 || secretOptional ? [...keys, NO_SECRET] : keys
+    const derived = keys.map((key) => getOrInsert(datagramKeys, key, () => datagramKeyOf(key)))
+    // Releases before 0.9.0 use the secret's key itself. Their questions are answered, and this node asks as they do while one is connected.
+    const known = this.#earlierReleases.size > 0 ? [...keys, ...derived] : [...derived, ...keys]
+    const psks = keys.length === 0 || secretOptional ? [...known, NO_SECRET] : known
     return { prologue: prologueOf(id, name), psks }
   }
 

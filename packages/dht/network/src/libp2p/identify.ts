@@ -2,6 +2,8 @@
 //
 // A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
 // its addresses only to peers that it has identified, and that do not run 0.3.0. A peer that asks sooner gets an answer without addresses, and a push later.
+//
+// Nor does a visiting node offer Kademlia, because plain peers would put it into their routing tables. It still answers, so that others can join through it.
 import { defined, LEVELS, parsePeerVersion } from '@halley/model'
 import {
   type IdentifyComponents,
@@ -19,7 +21,7 @@ import {
   stop
 } from '@libp2p/interface'
 import { peerAddresses } from '../addresses.ts'
-import { HALLEY_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
 import { withHandler, withParts } from './components.ts'
 import { forUnverifiedAddresses } from './transient-peers.ts'
 import type { Components } from './types.ts'
@@ -37,6 +39,19 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
   const untold = new WeakSet<Connection>()
   const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.get(connection) === true
 
+  const offered = (protocols: string[]): string[] =>
+    protocols.filter((one) => one !== KAD_PROTOCOL || !isVisitor())
+
+  /** Identify takes this node's protocols from its own entry in the peer store. */
+  const withOwnOffer = (components: Components): Components => {
+    const { peerId, peerStore } = components
+    const get: typeof peerStore.get = async (id, options) => {
+      const peer = await peerStore.get(id, options)
+      return id.equals(peerId) ? { ...peer, protocols: offered(peer.protocols) } : peer
+    }
+    return withParts(components, { peerStore: { ...peerStore, get } })
+  }
+
   // Wraps the handler that answers identify requests.
   const discreet = (answer: StreamHandler, components: Components): StreamHandler => {
     let blank: Promise<StreamHandler> | undefined
@@ -48,7 +63,7 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
         })
       if (mayTell(connection)) return answer(stream, connection)
       untold.add(connection)
-      blank ??= withoutAddresses(init, components)
+      blank ??= withoutAddresses(init, withOwnOffer(checked(components)))
       return (await blank)(stream, connection)
     }
   }
@@ -59,8 +74,13 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
     const isDue = (one: Connection): boolean => untold.has(one) && knowsRoles.has(one) && mayTell(one)
     const getConnections = () =>
       connectionManager.getConnections().filter((one) => isDue(one) && untold.delete(one))
+    const registrar = {
+      handle: components.registrar.handle.bind(components.registrar),
+      unhandle: components.registrar.unhandle.bind(components.registrar),
+      getProtocols: () => offered(components.registrar.getProtocols())
+    }
     const service = identifyPush(pushInit)(
-      withParts(checked(components), { connectionManager: { getConnections } })
+      withParts(checked(components), { connectionManager: { getConnections }, registrar })
     )
     events.addEventListener('peer:identify', ({ detail }) => {
       const { connection } = detail
@@ -79,7 +99,7 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
       }
     }
   }
-  return { identify: withHandler((all) => identify(init)(checked(all)), discreet), push }
+  return { identify: withHandler((all) => identify(init)(withOwnOffer(checked(all))), discreet), push }
 }
 
 /** The components through which identify passes on what a peer says. They leave out the addresses that are not usable. */

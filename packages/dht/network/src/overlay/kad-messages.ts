@@ -9,6 +9,8 @@ export const TYPES = { putValue: 0, getValue: 1, addProvider: 2, getProviders: 3
 
 const FIELDS = { type: 1, key: 2, nearer: 8, providers: 9, id: 1, address: 2 }
 const WIRE = { number: 0, bytes: 2 }
+/** The sizes of the wire types I64 and I32. Kademlia has no such field, but a reader has to skip those that it does not know. */
+const FIXED_BYTES: Partial<Record<number, number>> = { 1: 8, 5: 4 }
 
 /** An honest response names k peers, and perhaps the one whose id is the key. */
 const RESPONSE_PEERS = 2 * BUCKET_SIZE
@@ -84,7 +86,14 @@ function fieldsOf(message: Buffer): Field[] {
     throw damaged()
   }
   while (at < message.length) {
-    const [tag, value] = [readNumber(), readNumber()]
+    const tag = readNumber()
+    const fixedBytes = FIXED_BYTES[tag % 8]
+    if (fixedBytes !== undefined) {
+      at += fixedBytes
+      if (at > message.length) throw damaged()
+      continue
+    }
+    const value = readNumber()
     const number = Math.floor(tag / 8)
     if (tag % 8 === WIRE.number) fields.push({ number, value, bytes: undefined })
     else if (tag % 8 !== WIRE.bytes || at + value > message.length) throw damaged()

@@ -1,0 +1,76 @@
+// Rules of Noise, protobuf and libp2p's Kademlia that nodes would work without.
+import assert from 'node:assert/strict'
+import { hkdfSync } from 'node:crypto'
+import { afterEach, describe, it } from 'node:test'
+import { ALWAYS_HOME } from '@halley/membership'
+import { LEVELS } from '@halley/model'
+import { until } from '../../../../test/support/wait.ts'
+import { keyOf } from '../src/cluster/secret.ts'
+import { Asker } from '../src/datagrams/asker.ts'
+import { decodeRequest, encodeMessage, TYPES } from '../src/overlay/kad-messages.ts'
+import { KAD_PROTOCOL } from '../src/protocol.ts'
+import { Recorder } from './recorder.ts'
+import { startHost, startNode, stopAll } from './world.ts'
+
+it('a message of Kademlia may have unknown fields of fixed width, unless they are cut short', () => {
+  const key = Buffer.from('key')
+  const known = encodeMessage(TYPES.findNode, key)
+  for (const unknown of [
+    Buffer.from([15 * 8 + 1, ...Array(8).fill(255)]),
+    Buffer.from([15 * 8 + 5, 8, 1, 8, 1])
+  ]) {
+    for (const parts of [
+      [unknown, known],
+      [known, unknown]
+    ])
+      assert.deepEqual(decodeRequest(Buffer.concat(parts)), { type: TYPES.findNode, key })
+    assert.throws(() => decodeRequest(Buffer.concat([known, unknown.subarray(0, -1)])), {
+      code: 'PROTOCOL_VIOLATED'
+    })
+  }
+})
+
+describe('among real nodes', { timeout: 120_000 }, () => {
+  afterEach(stopAll)
+
+  const key = keyOf('open sesame')
+  for (const [what, level, psk] of [
+    ['a key of its own', LEVELS.release09, hkdfSync('sha256', key, '', 'halley datagram key 1', 32)],
+    ["the handshake's key if an earlier release is connected", LEVELS.release08, key]
+  ] as const)
+    it(`a datagram has ${what}`, async (t) => {
+      const ask = t.mock.method(Asker.prototype, 'ask')
+      const kept = { id: 'one', former: [], isShared: true }
+      const cluster = {
+        kept,
+        secrets: ['open sesame'],
+        placement: 'xor',
+        known: new Set<string>(),
+        isEmpty: () => true,
+        keep() {}
+      }
+      const options = { cluster, smallNetwork: 0, agent: `halley/test forms/${level}` }
+      const first = await startNode(new Recorder(), options)
+      await startNode(new Recorder(), { ...options, bootstrap: first.addresses() })
+      await until(
+        async () => (await Promise.all(ask.mock.calls.map(({ result }) => result))).some(Boolean),
+        'an answer'
+      )
+      for (const call of ask.mock.calls)
+        assert.deepEqual(Buffer.from(call.arguments[0].terms.psk), Buffer.from(new Uint8Array(psk)))
+    })
+
+  it('a visiting node does not offer Kademlia, so that plain peers keep it out of their tables', async (t) => {
+    const node = await startNode(new Recorder(), { role: { ...ALWAYS_HOME, stores: false } })
+    const peer = await startHost(t)
+    const connection = await peer.dial(node.libp2p.getMultiaddrs())
+    const offered = async () => (await peer.peerStore.get(node.libp2p.peerId)).protocols
+    await peer.services.identify.identify(connection)
+    assert.ok(!(await offered()).includes(KAD_PROTOCOL))
+    await node.libp2p.handle('/pushed/1.0.0', () => {})
+    await until(async () => (await offered()).includes('/pushed/1.0.0'), 'the push')
+    assert.ok(!(await offered()).includes(KAD_PROTOCOL))
+    node.setStoring?.(true)
+    await until(async () => (await offered()).includes(KAD_PROTOCOL), 'the offer of a home')
+  })
+})
