@@ -206,7 +206,14 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
 }
 
 /** The lineage and the history name dots, which mean nothing where the version is imported. Nor does the failure of a timer. Incarnations are secret. */
-function versionOf({ lineage, history, timerFailures, predecessors, ...sibling }: Sibling): ExportedVersion {
+function versionOf({
+  lineage,
+  history,
+  createdAt,
+  timerFailures,
+  predecessors,
+  ...sibling
+}: Sibling): ExportedVersion {
   const { state, code, timers, quorum, owner, expiresAt } = sibling
   return {
     value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),

@@ -97,5 +97,5 @@ const TRIAL_ACTOR = '0000000000000000'
 
 /** Histories do not count, because they may grow while a state shrinks. */
 function bytesOf(siblings: readonly Sibling[]): number {
-  return siblings.reduce((sum, { history: _, ...sibling }) => sum + siblingBytes(sibling), 0)
+  return siblings.reduce((sum, { history, createdAt, ...sibling }) => sum + siblingBytes(sibling), 0)
 }

@@ -441,6 +441,7 @@ export class Background {
     this.#serving.queue.tick(now)
     this.handoff.tick(now)
     this.#clock.check()
+    if (!this.calendar.isEmpty && this.#clock.isStoreDue) this.#remember(this.#uptime)
     this.#absence.running(now, this.#init.wall())
     this.homeRanges.tick(now)
     this.#failureDetector.tick(now)
@@ -492,7 +493,7 @@ export class Background {
     const homes = outages && { outages, arrivals: this.#init.tenures.arrivals(outages.homes) }
     this.#init.emit({
       type: 'storage.remember',
-      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored, leaps: this.#clock.check() }
+      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored, clock: this.#clock.toStore() }
     })
   }
 

@@ -18,7 +18,7 @@ import type {
   Timer,
   TimerEntry
 } from '@halley/model'
-import type { Leap } from './ending/cautious-clock.ts'
+import type { StoredClock } from './ending/cautious-clock.ts'
 import type { StoredContacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import type { StoredOutages } from './repair/outages.ts'
@@ -153,7 +153,7 @@ export interface UptimeRecord {
   /** When the node was out of touch with each of the nodes near it. */
   readonly contacts?: StoredContacts | undefined
   /** The leaps of its clock that no peer has confirmed. */
-  readonly leaps?: readonly Leap[] | undefined
+  readonly clock?: StoredClock | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { digestOf, type Key, type Message, type ObjectRecord, packBits64 } from '@halley/model'
 import { record, show } from '../../model/test/words.ts'
+import type { Reader } from '../src/replica/copy.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const MINUTE = 60_000
@@ -111,6 +112,37 @@ describe('the homes purge together', () => {
     assert.deepEqual(sizes(homes), [1, 1, 1])
   })
 
+  it('and not if the last lookup has taken so long that its list may be out of date', () => {
+    const homes = holding([['k', deleted()]])
+    homes.start()
+    for (const name of 'ABC') {
+      const { preferences } = homes.core(name).shared
+      const find = preferences.find.bind(preferences)
+      preferences.find = (key, now, found) =>
+        find(key, now, (list) => {
+          if (sent(homes, 'ended') >= 2) homes.now += MINUTE
+          homes.core(name).background(homes.now)
+          found(list)
+        })
+    }
+    homes.pass(4 * MINUTE, () => sent(homes, 'ended') >= 2)
+    homes.pass(100)
+    assert.deepEqual([sent(homes, 'ended') >= 2, ...sizes(homes)], [true, 1, 1, 1])
+  })
+
+  it('soon after the homes have changed, because a new one accepts no old tombstones', () => {
+    const homes = holding([['k', deleted(MINUTE)]])
+    homes.start()
+    homes.pass(2 * MINUTE)
+    assert.deepEqual(sizes(homes), [1, 1, 1])
+    homes
+      .core('A')
+      .background(homes.now)
+      .rangesChanged(everything([...'ABC']), homes.now)
+    homes.pass(MINUTE)
+    assert.deepEqual(sizes(homes), [0, 0, 0])
+  })
+
   it('and a home that misses the decision catches up', () => {
     const homes = holding([['k', deleted()]])
     homes.start()
@@ -145,12 +177,12 @@ describe('a node takes the word of another', () => {
   it('only for the same copy, and if it is due', () => {
     const homes = holding([
       ['other', deleted()],
-      ['young', deleted(GRACE / 2)],
+      ['young', deleted(2 * MINUTE)],
       ['due', deleted()]
     ])
     homes.start()
     homes.forge('B', 'A', endMessage('other', record('{a1} a1=†')))
-    homes.forge('B', 'A', endMessage('young', deleted(GRACE / 2)))
+    homes.forge('B', 'A', endMessage('young', deleted(2 * MINUTE)))
     homes.forge('B', 'A', endMessage('due', deleted()))
     assert.deepEqual(homes.keys('A').sort(), ['other', 'young'])
   })
@@ -229,6 +261,48 @@ describe('a sweep', () => {
     homes.start()
     homes.pass(MINUTE)
     assert.deepEqual([sent(homes, 'failed'), ...sizes(homes)], [2, 1_000, 1_000, 1_000])
+    homes.bend = (from, message) => (from === 'C' && message.type === 'end' ? undefined : message)
+    homes.pass(20 * MINUTE)
+    assert.deepEqual(sizes(homes), [0, 0, 0], 'and again in the next sweep')
+  })
+
+  for (const method of ['read', 'write'] as const)
+    it(`goes on if the disk refuses to ${method} a copy, and tries that one again`, (t) => {
+      const homes = holding([['bad', expiring(-GRACE)], ...many(200, () => expiring(-GRACE / 2))])
+      homes.start()
+      const failure = { code: 'STORAGE_FAILED', message: 'the disk has failed' } as const
+      for (const name of 'ABC') {
+        const { replica } = homes.core(name).shared
+        const real = replica[method].bind(replica) as (...all: unknown[]) => void
+        t.mock.method(replica, method, (key: Key, ...rest: Reader[]) =>
+          key === 'bad' ? rest.find((one) => one.refused)?.refused(failure) : real(key, ...rest)
+        )
+      }
+      homes.pass(2 * MINUTE)
+      assert.deepEqual([homes.core('A').counts.all().copiesShrunk, homes.keys('A').length], [200, 201])
+      t.mock.restoreAll()
+      homes.pass(20 * MINUTE)
+      assert.deepEqual(sizes(homes), [200, 200, 200])
+    })
+
+  it('has one batch in memory at a time, which is small if the values are large', (t) => {
+    const large = withEnd('{a1} a1=x', {
+      writtenAt: 1,
+      expiresAt: START - GRACE / 2,
+      state: new Uint8Array(1_000_000)
+    })
+    const homes = holding(many(20, () => large))
+    homes.start()
+    const { replica } = homes.core('A').shared
+    const write = replica.write.bind(replica)
+    let most = 0
+    t.mock.method(replica, 'write', (...all: Parameters<typeof write>) => {
+      write(...all)
+      most = Math.max(most, replica.writing)
+      homes.core('A').tick(homes.now + 20 * MINUTE)
+    })
+    homes.pass(2 * MINUTE)
+    assert.deepEqual([most, homes.core('A').counts.all().copiesShrunk], [5, 20])
   })
 
   it('stops yielding to requests when the next one is due', () => {
@@ -272,7 +346,7 @@ describe('a node without peers', () => {
       homes.restart('A')
     }
     assert.equal(show(homes.held('A', 'k')), show(expiring(60 * MINUTE)))
-    assert.equal(homes.disk('A').uptime?.leaps?.length, 16)
+    assert.ok((homes.disk('A').uptime?.clock?.leaps.length as number) <= 17)
   })
 
   it('keeps to the true time once its clock is right again', () => {

@@ -1,6 +1,7 @@
 // Expired values free their room within the hour, and homes purge old tombstones without anybody noticing.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { createOperatorKey } from 'halley'
 import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 import { send, twoSides } from './two-sides.ts'
 
@@ -18,6 +19,7 @@ const CART = `export default {
     local.seen = true
   },
   onGet() { return this.items },
+  onDelete() { return false },
   onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort() }
 }`
 
@@ -136,6 +138,32 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(held(network), times(3, '†'))
   })
 
+  test('nor one that was lost before the object was created', async () => {
+    await using network = await started({ nodes: 4 })
+    await network.advance('2m')
+    ;(network.nodes[3] as TestNode).crash({ forGood: true })
+    await network.advance('5m')
+    await fillCart(network.node)
+    await send(network.node, { item: 'cake' })
+    await network.advance('35m')
+    assert.deepEqual(held(network), times(3, '†'))
+  })
+
+  test('an owned object waits even if it is unchanged, because it passes its code on', async () => {
+    await using network = await started({ nodes: 4 })
+    await network.advance('2m')
+    ;(network.nodes[3] as TestNode).crash({ forGood: true })
+    await network.advance('5m')
+    await network.node.put('k', {
+      code: CART,
+      ttl: '1m',
+      owned: true,
+      ownerKey: createOperatorKey().privateKey
+    })
+    await network.advance('35m')
+    assert.deepEqual(held(network), times(3, 'whole'))
+  })
+
   test('nor one that was lost after the last write', async () => {
     await using network = await started({ nodes: 4 })
     await fillCart(network.node)
@@ -163,6 +191,51 @@ describe('a clock that is ahead destroys no live value', () => {
         await network.advance('1h')
         assert.deepEqual(held(network), times(nodes + 1, 'whole'))
       })
+
+  test('nor a value whose lifetime it has kept while it was cut off', async () => {
+    await using network = await started({ nodes: 2, r: 1, w: 1 })
+    await network.node.put('k', { value: 'first', ttl: '25h' })
+    const wrong = await network.join({ clockAheadMs: 24 * 3_600_000 })
+    await network.advance('2m')
+    network.partition([wrong])
+    await wrong.stop()
+    wrong.restart()
+    await network.advance('10s')
+    await wrong.set('k', 'second', { ttl: 'keep' })
+    await network.advance('90m')
+    network.heal()
+    await network.advance('5m')
+    assert.equal((await network.node.get('k')).value, 'second')
+  })
+
+  test('quick restarts do not delay a node without peers', async () => {
+    await using network = await started({ nodes: 1, n: 1 })
+    await network.node.put('k', { value: 'brief', ttl: '4h' })
+    for (let start = 0; start < 4; start++) {
+      await network.advance('55m')
+      network.node.crash()
+      network.node.restart()
+    }
+    await network.advance('50m')
+    assert.deepEqual(held(network), ['†'])
+  })
+
+  test('a node without peers that is off most of the time purges after the grace time', async () => {
+    await using network = await started({ nodes: 1, n: 1 })
+    const { node } = network
+    const cycle = async (): Promise<void> => {
+      await network.advance('30m')
+      await node.stop()
+      await network.advance('450m')
+      node.restart()
+    }
+    for (let start = 0; start < 25; start++) await cycle()
+    await node.put('k', { value: 'brief', ttl: '1m' })
+    await cycle()
+    assert.deepEqual(held(network), ['†'])
+    for (let start = 0; start < 22; start++) await cycle()
+    assert.deepEqual(held(network), [])
+  })
 
   test('a node without peers does not count the time for which it was off, except for later writes', async () => {
     await using network = await started({ nodes: 1, n: 1 })

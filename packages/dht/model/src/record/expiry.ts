@@ -4,8 +4,7 @@
 // that has shrunk its copy is in sync with one that has not, whatever its release.
 import { defined } from '../defined.ts'
 import type { Millis } from '../time.ts'
-import { dotSetOf, isSubset } from './dot-set.ts'
-import { historyOf } from './history.ts'
+import { creationTimeOf, isFirstVersion } from './history.ts'
 import type { ObjectRecord, Sibling } from './record.ts'
 import { endOfLife, reconciledSiblings } from './siblings.ts'
 
@@ -43,14 +42,26 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
   return { ...record, siblings }
 }
 
+/** A node that was lost in this period may hold a version of the object that lacks its latest changes. */
+export interface Lifespan {
+  readonly from: Millis
+  readonly until: Millis
+}
+
 /**
  * Whether a concurrent write that the record has yet to meet could need a version that has expired by `time`. A renewal of the lifetime brings back
- * the changes that it has not seen, and an owner's deploy upgrades it. The first version of an object has no such changes: every renewal continues it.
+ * the changes that it has not seen, and an owner's deploy upgrades even an earlier object. The first version has no such changes: every renewal continues it.
+ *
+ * @returns the period in which those versions and their ancestors were written, or undefined if there are none
  */
-export function mayBeRevived(record: ObjectRecord, time: Millis): boolean {
-  return record.siblings.some((version) => {
-    if (version.code === undefined || (unneededFrom(record, version) ?? Infinity) > time) return false
-    const isFirst = isSubset(historyOf(version).ancestors, dotSetOf([version.dot]))
-    return !isFirst || version.ownership !== undefined
+export function revivableSpan(record: ObjectRecord, time: Millis): Lifespan | undefined {
+  const revivable = record.siblings.filter((version) => {
+    const hasEnded = (unneededFrom(record, version) ?? Number.POSITIVE_INFINITY) <= time
+    return (
+      hasEnded && version.code !== undefined && (!isFirstVersion(version) || version.ownership !== undefined)
+    )
   })
+  if (revivable.length === 0) return undefined
+  const beginnings = revivable.map((version) => (version.ownership ? 0 : (creationTimeOf(version) ?? 0)))
+  return { from: Math.min(...beginnings), until: Math.max(...revivable.map(({ writtenAt }) => writtenAt)) }
 }

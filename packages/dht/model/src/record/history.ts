@@ -13,6 +13,7 @@ import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
 import { type Quorum, sameQuorum } from '../quorum.ts'
+import type { Millis } from '../time.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
 import { Writer } from '../wire/writer.ts'
@@ -111,6 +112,8 @@ interface Version {
   readonly quorum?: Quorum
   readonly expiresAt?: number
   readonly history?: History
+  readonly writtenAt: Millis
+  readonly createdAt?: Millis
 }
 
 /** What an event has made a new version from. */
@@ -137,6 +140,16 @@ export function historyOf({ dot, history, timers = [] }: Version): History {
     quorum: own,
     timers: timers.map(({ name }) => ({ name, set: own }))
   }
+}
+
+/** Whether the version continues no other, as far as it knows. Only its descendants are then related to it. */
+export function isFirstVersion({ dot, history }: Version): boolean {
+  return history === undefined || !sameDot(history.of, dot)
+}
+
+/** When the version's first ancestor was written. Undefined if a release before 0.9.0 has made the first change. */
+export function creationTimeOf(version: Version): Millis | undefined {
+  return isFirstVersion(version) ? version.writtenAt : version.createdAt
 }
 
 export function wasDeployedTo(version: Version): boolean {

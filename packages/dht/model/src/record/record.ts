@@ -22,9 +22,10 @@ import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
+import { whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
-import { type Basis, HISTORY, type History, nextHistory } from './history.ts'
+import { type Basis, creationTimeOf, HISTORY, type History, nextHistory } from './history.ts'
 import {
   cancelledOut,
   LINEAGE,
@@ -90,6 +91,8 @@ export interface Content extends Extensible {
   readonly history?: History
   readonly upgradeFailure?: StoredUpgradeFailure
   readonly predecessors?: Predecessors
+  /** With a history: when its first ancestor was written, if that is known. Only `applyEdits` sets it. */
+  readonly createdAt?: Millis
 }
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
@@ -99,7 +102,8 @@ export const CONTENT_FIELDS = new TaggedFields<Content>({
   timerFailures: { tag: 5, codec: TIMER_FAILURES },
   history: { tag: 6, codec: HISTORY },
   upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE },
-  predecessors: { tag: 8, codec: PREDECESSORS }
+  predecessors: { tag: 8, codec: PREDECESSORS },
+  createdAt: { tag: 9, codec: whole() }
 })
 
 /** A version with the dot, or id, of the write that made it. */
@@ -258,7 +262,7 @@ export function applyEdits(
     const dot = nextDot({ context, siblings: kept }, actor)
     context = withDot(context, dot)
     touched.add(actor)
-    const { lineage: _lineage, history: _history, ...content } = edit.content
+    const { lineage: _lineage, history: _history, createdAt: _createdAt, ...content } = edit.content
     const version = withHistory({ ...content, dot }, edit)
     edited = [...edited, withLineage(version, edit, parents, seen)]
   }
@@ -277,7 +281,9 @@ export function applyEdits(
 
 function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
   const history = basis && nextHistory(version, basis, derived !== undefined)
-  return history === undefined ? version : { ...version, history }
+  if (basis === undefined || history === undefined) return version
+  const createdAt = creationTimeOf(basis.version)
+  return createdAt === undefined ? { ...version, history } : { ...version, history, createdAt }
 }
 
 function withLineage(

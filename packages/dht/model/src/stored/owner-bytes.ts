@@ -44,7 +44,7 @@ export function hasMergeMetadata({ history, lineage, predecessors, upgradeFailur
 function chargedBytes(version: Content): number {
   const bytes = siblingBytes(version)
   if (version.code === undefined || !hasMergeMetadata(version)) return bytes
-  const { history, lineage, predecessors, upgradeFailure, ...content } = version
+  const { history, createdAt, lineage, predecessors, upgradeFailure, ...content } = version
   const { deployer, upgradeInputs, conversions, ...code } = version.code
   return Math.max(siblingBytes({ ...content, code }), bytes - FREE_METADATA_BYTES)
 }

@@ -82,7 +82,7 @@ export class Accounting {
     for (const { content } of step.edits) {
       if (content === undefined) continue
       // The author has no control over the history, so it is free.
-      const { history: _, ...charged } = content
+      const { history, createdAt, ...charged } = content
       const { owner } = content
       const spender = owner === undefined ? { key } : { key, owner }
       const bytes = (sentBytes(charged) + attachedBytes) * otherReplicas

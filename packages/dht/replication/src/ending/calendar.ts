@@ -18,6 +18,10 @@ export class Calendar {
     this.#graceMs = graceMs
   }
 
+  get isEmpty(): boolean {
+    return this.#due.values().every(({ size }) => size === 0)
+  }
+
   /** When the copy can shrink. Infinity if never. */
   shrinksAt({ goneAt, shrinkAt = goneAt }: Times): Millis {
     return after(shrinkAt, shrinkDelayMs(this.#graceMs))

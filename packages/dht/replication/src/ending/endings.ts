@@ -11,9 +11,9 @@ import {
   firstExpiry,
   type Key,
   type Millis,
-  mayBeRevived,
   type ObjectRecord,
   type Ranges,
+  revivableSpan,
   withoutExpired
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
@@ -51,7 +51,7 @@ export class Endings {
 
   /** The latest time by which any copy may be due. */
   get time(): Millis {
-    return this.#init.clock.timeFor(Number.POSITIVE_INFINITY)
+    return this.#init.clock.time
   }
 
   /** The copy's shrinking, if that is due and needs no other node. */
@@ -59,7 +59,7 @@ export class Endings {
     // Releases before 0.9.0 index a tombstone like an expired value. Storing it again corrects its entry.
     const isTombstone = firstExpiry(record) === undefined && endOfLife(record) !== undefined
     if (isTombstone) return { key, record, shrunk: { ...record }, needsAgreement: false }
-    const ending = this.#shrinking(key, record, this.#timeOf(record))
+    const ending = this.#shrinking(key, record, this.#certainTime(record))
     return ending?.needsAgreement === false ? ending : undefined
   }
 
@@ -71,12 +71,12 @@ export class Endings {
   due(key: Key, record: ObjectRecord, isProposed = false): Ending | undefined {
     const { options, handoff, leases } = this.#init
     const skewMs = isProposed ? Math.min(CLOCK_SKEW_MS, options.graceMs / 10) : 0
-    const time = this.#timeOf(record) + skewMs
-    const isPurgeable = (endOfLife(record) ?? Number.POSITIVE_INFINITY) + options.graceMs <= time
+    const certainTime = this.#certainTime(record) + skewMs
+    const endedAt = endOfLife(record) ?? Number.POSITIVE_INFINITY
+    const isPurgeable = endedAt <= certainTime && endedAt + options.graceMs <= this.time + skewMs
     const isNeeded = handoff.hints.keeps(key) || leases.holds(key)
-    return isPurgeable && !isNeeded
-      ? { key, record, needsAgreement: true }
-      : this.#shrinking(key, record, time)
+    if (isPurgeable && !isNeeded) return { key, record, needsAgreement: true }
+    return this.#shrinking(key, record, certainTime)
   }
 
   /** @param done is told whether the step was taken. It is not if the copy has changed, or the disk refuses. */
@@ -92,22 +92,18 @@ export class Endings {
   }
 
   #shrinking(key: Key, record: ObjectRecord, time: Millis): Ending | undefined {
-    const expiredBy = time - shrinkDelayMs(this.#init.options.graceMs)
+    const { options, ranges, contacts } = this.#init
+    const expiredBy = time - shrinkDelayMs(options.graceMs)
     if ((firstExpiry(record) ?? Number.POSITIVE_INFINITY) > expiredBy) return undefined
-    const needsAgreement = mayBeRevived(record, expiredBy)
-    if (needsAgreement && this.#missesFormerHome(record)) return undefined
-    return { key, record, shrunk: withoutExpired(record, expiredBy), needsAgreement }
+    const revivable = revivableSpan(record, expiredBy)
+    // In a long partition of the overlay, each side finds new homes, and the former ones may hold a renewal. In a ring, they remain homes.
+    if (revivable !== undefined && !ranges()?.complete && contacts.missesAny(revivable)) return undefined
+    return { key, record, shrunk: withoutExpired(record, expiredBy), needsAgreement: revivable !== undefined }
   }
 
-  /** In a long partition of the overlay, each side finds new homes. The former ones may hold a renewal that lacks this side's writes. */
-  #missesFormerHome({ siblings }: ObjectRecord): boolean {
-    const { ranges, contacts } = this.#init
-    // In a ring, a home that is down remains a home.
-    if (ranges()?.complete) return false
-    return contacts.missesAnySince(Math.max(...siblings.map(({ writtenAt }) => writtenAt)))
-  }
-
-  #timeOf({ siblings }: ObjectRecord): Millis {
-    return this.#init.clock.timeFor(Math.min(...siblings.map(({ writtenAt }) => writtenAt)))
+  /** A node that is all by itself measures a lifetime from its write. One that has lost its peers may have written a time that their clocks have set. */
+  #certainTime({ siblings }: ObjectRecord): Millis {
+    const { clock, contacts } = this.#init
+    return clock.certainTime(contacts.hasAny ? 0 : Math.min(...siblings.map(({ writtenAt }) => writtenAt)))
   }
 }

@@ -3,7 +3,15 @@
 //
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
 // been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
-import { CLOCK_SKEW_MS, LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
+import {
+  CLOCK_SKEW_MS,
+  type Lifespan,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  type Range
+} from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]
@@ -111,11 +119,16 @@ export class Contacts {
     return from < time && time <= until && this.#init.wall() - until < this.#init.graceMs
   }
 
-  /** Whether a node that may have missed a write of that time is still away. After the grace time it counts as gone for good. */
-  missesAnySince(time: Millis): boolean {
-    const goneBy = this.#init.wall() - this.#init.graceMs
+  /** Whether this node has exchanged copies with another one that has not left. */
+  get hasAny(): boolean {
+    return [...this.#contacts.values()].some(({ hasLeft }) => !hasLeft)
+  }
+
+  /** Whether a node that was lost in the period is still away. After the grace time it counts as gone for good. */
+  missesAny({ from, until }: Lifespan): boolean {
+    const earliest = Math.max(from - CLOCK_SKEW_MS, this.#init.wall() - this.#init.graceMs)
     const missing = [...this.#contacts.values()].filter(({ isDown, hasLeft }) => isDown && !hasLeft)
-    return missing.some(({ heardAt = 0 }) => goneBy < heardAt && heardAt < time + CLOCK_SKEW_MS)
+    return missing.some(({ heardAt = 0 }) => earliest < heardAt && heardAt < until + CLOCK_SKEW_MS)
   }
 
   /** The node has handed over its copies, and will not come back with others. */
