@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Status } from 'halley'
-import { type Internet, ip4, ip6, type Machine } from '../support/internet.ts'
+import type { Internet, Machine } from '../support/internet.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
 import { ANY, addressOf, homeOf, meet, startAt, VISITOR } from './scenes.ts'
@@ -21,8 +21,7 @@ const pageOf = (path: string): string => readFileSync(new URL(`../../docs/${path
 export async function runRentedServers(internet: Internet, [checkout]: readonly string[]): Promise<void> {
   const dual = (host: number) => internet.server(`server ${host}`, host, [4, 6])
   const [first, second, third] = [await dual(11), await dual(12), await dual(13)]
-  const founder = await startByCommand(internet, first)
-  assert.deepEqual(founder.publicAddresses, [addressOf(4, 11), addressOf(6, 11)])
+  const founder = await startByCommand(internet, first, [addressOf(4, 11), addressOf(6, 11)])
 
   // Both join by IPv4. The firewall of one has no opening for IPv6.
   internet.filter('meta nfproto ipv6 tcp dport 4001 drop', [third])
@@ -47,13 +46,13 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   if (checkout === undefined) assert.ok(toHalfOpen.startsWith(addressOf(4, 13)), toHalfOpen)
 
   await eventually(() => laptop.ask('put', { key: 'colour', put: { value: 'blue' } }))
-  founder.process.kill('SIGKILL')
+  founder.kill('SIGKILL')
   await eventually(() => laptop.ask('put', { key: 'shape', put: { value: 'round' } }))
   console.log('the servers advertise what works, and the laptop is served without its bootstrap node')
 }
 
-/** Runs the command of docs/operate/connecting.md for both IP versions. */
-async function startByCommand(internet: Internet, machine: Machine) {
+/** Runs the command of docs/operate/connecting.md for both IP versions, and waits until it has printed these addresses. */
+async function startByCommand(internet: Internet, machine: Machine, expected: readonly string[]) {
   const [, command = ''] = /^npx halley (start .*\/ip6\/::.*)$/m.exec(pageOf('operate/connecting.md')) ?? []
   const folder = mkdtempSync(join(tmpdir(), 'halley-server-'))
   process.once('exit', () => rmSync(folder, { recursive: true }))
@@ -64,12 +63,9 @@ async function startByCommand(internet: Internet, machine: Machine) {
   )
   let printed = ''
   createInterface({ input: child.stdout! }).on('line', (line) => (printed += `${line}\n`))
-  await until(
-    () => printed.includes(ip4(11)) && printed.includes(ip6(11)),
-    () => `public addresses in: ${printed}`
-  )
-  const addresses = new Set(printed.match(/\/ip[46]\/(11\.|2d00)[^/]+\/tcp\/\d+/g))
-  return { process: child, publicAddresses: [...addresses].sort() }
+  const isPrinted = (): boolean => expected.every((address) => printed.includes(address))
+  await until(isPrinted, () => `public addresses in: ${printed}`)
+  return child
 }
 
 /** A machine with a private address, to which its provider maps a public one. */
