@@ -247,6 +247,17 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Over time',
     load: () => import('./suites/soak.ts')
   },
+  size: {
+    what: 'stalls of the event loop, p99.9, memory and disk of three large nodes, while every background duty runs; needs Linux',
+    takes: '12 min',
+    input:
+      'numbers of keys, by default 100000,1000000, and a folder that keeps the filled databases for the next run; with numbers the result is not kept',
+    isPart: (input = '') => /(^|,)\s*\d+\s*(,|$)/.test(input),
+    isMerged: true,
+    heading: 'A million keys',
+    page: 'clusters',
+    load: () => import('./suites/size.ts')
+  },
   bittorrent: {
     what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',
     takes: '5 min',
