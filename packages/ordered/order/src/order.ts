@@ -63,6 +63,7 @@ import { askAllGroups } from './indexes/fan-out.ts'
 import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
 import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/run.ts'
+import { Sweeps } from './objects/sweeps.ts'
 import { ORDER_COUNTS } from './options.ts'
 import { ClientRequests } from './origin/client-requests.ts'
 import { failureOf, Router } from './origin/router.ts'
@@ -122,6 +123,7 @@ export class Order {
   readonly #creation: Creation
   readonly #indexServer: IndexServer
   readonly #background: Background
+  readonly #sweeps = new Sweeps()
   #witnesses: Witnesses
   readonly #allowances: PeerAllowances
   /** The nodes that were told this one's allowances over their current connection. */
@@ -389,7 +391,8 @@ export class Order {
       this.#router.deadline,
       this.#statusPoll.deadline,
       this.#indexServer.deadline,
-      this.#background.deadline
+      this.#background.deadline,
+      this.#sweeps.deadline
     )
     if (at === Number.POSITIVE_INFINITY) return undefined
     // Work that a tick has left, or has caused, waits for the next millisecond, so that other inputs get their turn.
@@ -405,6 +408,7 @@ export class Order {
     this.#statusPoll.tick()
     this.#indexServer.tick()
     this.#background.tick()
+    this.#sweeps.tick(now)
     // The cores that get the tick after this one see what it has led to.
     this.flush()
   }
@@ -661,6 +665,7 @@ export class Order {
     this.#members = new LocalGroups({
       ...this.#init,
       transport: this.transport,
+      sweeps: this.#sweeps,
       indexing: {
         catalog: () => this.#init.indexes?.() ?? NO_CATALOG,
         background: this.#background,

@@ -9,6 +9,7 @@ import type { IndexParts } from '../indexes/group-indexes.ts'
 import { measureWith } from '../objects/group-clock.ts'
 import type { OrderedEvent } from '../objects/run.ts'
 import { Service } from '../objects/service.ts'
+import type { Sweeps } from '../objects/sweeps.ts'
 import type { NodeTransport } from '../outbox/transport.ts'
 import type { Leader, RaftTimes } from '../raft/leader.ts'
 import { allVoters, type MemberId, nodeOf } from '../raft/members.ts'
@@ -31,6 +32,7 @@ export interface SharedParts extends NodeParts {
   readonly run: (event: OrderedEvent) => void
   readonly transport: NodeTransport
   readonly indexing: IndexParts
+  readonly sweeps: Sweeps
   /** Called when this node learns who leads one of its groups. */
   readonly led: (group: number, epoch: number, term: number, leader: NodeId) => void
 }

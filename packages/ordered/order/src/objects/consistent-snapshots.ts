@@ -129,16 +129,16 @@ export class ConsistentSnapshots {
     return all
   }
 
-  /** Ends the snapshots whose leases are over, and removes some values that were saved for ended ones. Returns whether more may be left. */
-  sweep(): boolean {
+  /** Ends the snapshots whose leases are over, and removes some values that were saved for ended ones. Returns how many. */
+  sweep(): number {
     const { view, age } = this.#store
     for (const [cut, { until }] of this.#leases) if (until <= age) this.#record(cut, undefined)
-    if (!this.#mayHaveSaved) return false
+    if (!this.#mayHaveSaved) return 0
     // Goes through the saved values one snapshot at a time, and skips the snapshots that still have a lease. `isInUse`: one was skipped.
     for (let [span, isInUse] = [under(KEYS.saved), false]; ; isInUse = true) {
       const [first] = view.scan(span)
       this.#mayHaveSaved = isInUse || first !== undefined
-      if (first === undefined) return false
+      if (first === undefined) return 0
       const cut = first[0].slice(KEYS.saved.length, KEYS.saved.length + CUT_DIGITS)
       const own = under(KEYS.saved + cut)
       span = { ...span, after: own.before }
@@ -146,7 +146,7 @@ export class ConsistentSnapshots {
       const changes: Change[] = [[first[0], null]]
       addRemovals(changes, view.scan({ ...own, after: first[0] }))
       this.#store.append(changes)
-      return true
+      return changes.length
     }
   }
 

@@ -212,20 +212,20 @@ export class Receipts {
     return changes
   }
 
-  /** Removes some receipts that have expired. Returns whether more may be left. */
-  sweep(): boolean {
+  /** Removes some receipts that have expired. Returns how many. */
+  sweep(): number {
     this.#enterGeneration()
     const kept = this.#generation - 1
     const hasExpired = this.#oldest !== undefined && this.#oldest < kept
     const counted = this.#room.changes()
     if (counted.length > 0) this.#store.append(counted)
-    if (!hasExpired) return false
+    if (!hasExpired) return 0
     const changes: Change[] = []
     const expired = { after: KEYS.receipt, before: KEYS.receipt + numberKey(kept) }
     for (const [key] of this.#store.view.scan(expired)) if (changes.push([key, null]) === SWEEP_BATCH) break
     this.#store.append(changes)
     if (changes.length < SWEEP_BATCH) this.#oldest = this.#findOldest()
-    return changes.length === SWEEP_BATCH
+    return changes.length
   }
 
   /** All records of one entry have the same generation. */

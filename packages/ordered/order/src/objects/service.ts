@@ -34,6 +34,7 @@ import { type Requester, Requesters } from './requesters.ts'
 import { RowPages } from './row-pages.ts'
 import { type EventRequest, mayShareEntry, type OrderedEvent, Run, type RunSteps } from './run.ts'
 import { Store } from './store.ts'
+import type { Sweeps } from './sweeps.ts'
 import { BACKLOG_FULL, ELSEWHERE, Term, type TermParts } from './term.ts'
 import { Timers } from './timers.ts'
 import { Watches } from './watches.ts'
@@ -41,12 +42,10 @@ import { Watches } from './watches.ts'
 export interface ServiceInit extends TermParts {
   readonly transport: NodeTransport
   readonly indexing: IndexParts
+  readonly sweeps: Sweeps
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
 }
-
-/** Entries that one heartbeat adds for each kind of sweep, such as that of expired receipts. That is faster than a group can issue them. */
-const SWEEPS = 4
 
 export class Service {
   readonly indexes: GroupIndexes
@@ -320,21 +319,21 @@ export class Service {
   beat(): void {
     this.#store.seal()
     this.#watches.expire()
-    this.#sweep(() => this.#receipts.sweep())
-    this.#sweep(() => this.#cuts.sweep())
-    // Garbage is not removed during a consistent snapshot, which would have to save all of it.
-    this.#sweep(() => this.#cuts.size === 0 && this.#store.sweep())
+    for (const sweep of this.#sweeps) this.#init.sweeps.add(sweep)
     if (this.#hasCapacity && this.#cuts.size === 0) this.outbox.dead.sweep()
     if (this.#hasCapacity) this.indexes.follow()
     this.#rowPages.sweep()
     this.rooms.beat()
   }
 
-  /** @param step appends one entry of removals, and returns whether more may be left */
-  #sweep(step: () => boolean): void {
-    for (let entries = 0; entries < SWEEPS && this.#hasCapacity; entries++) {
-      const hasMore = step()
-      if (!hasMore) return
-    }
-  }
+  readonly #sweeps = [
+    () => this.#receipts.sweep(),
+    () => this.#cuts.sweep(),
+    // Garbage is not removed during a consistent snapshot, which would have to save all of it.
+    () => (this.#cuts.size === 0 ? this.#store.sweep() : 0)
+  ].map((sweep) => (): number => {
+    if (!this.#hasCapacity) return 0
+    this.#store.seal()
+    return sweep()
+  })
 }

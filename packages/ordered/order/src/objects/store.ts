@@ -162,12 +162,12 @@ export class Store {
     return version === undefined ? NO_ATTACHMENTS : attachmentsIn(this.view, version.born)
   }
 
-  /** Collects garbage: removes some attachments of objects that are gone. Returns whether more may be left. */
-  sweep(): boolean {
+  /** Collects garbage: removes some attachments of objects that are gone. Returns how many keys that takes. */
+  sweep(): number {
     const next = this.#mayHaveGarbage ? nextSweep(this.view) : undefined
     if (next !== undefined) this.append(next)
     this.#mayHaveGarbage = next !== undefined
-    return this.#mayHaveGarbage
+    return next?.length ?? 0
   }
 
   /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
