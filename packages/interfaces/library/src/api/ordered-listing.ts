@@ -22,8 +22,10 @@ import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
-/** Objects on a page of an export, and the bytes of their rows after which it ends. */
-const EXPORTED_OBJECTS = 1_000
+/** Objects on a page of a scan. A page is made in one turn of the event loop, so one with their records has fewer. */
+const PAGE_OBJECTS = { keysOnly: 1_000, withRecords: 250 }
+
+/** The bytes of rows after which a page of an export ends. */
 const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
 
 export class OrderedListing {
@@ -84,7 +86,8 @@ export class OrderedListing {
     const groupTotal = await this.#groupCount()
     if (groupTotal === 0 && cursor === undefined) return { objects: [], unread: [] }
     if (group >= groupTotal) throw invalidRequest(BAD_CURSOR)
-    const page = await this.#list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
+    const limit = wanted.withRecords ? PAGE_OBJECTS.withRecords : PAGE_OBJECTS.keysOnly
+    const page = await this.#list(group, { ...wanted, after, limit })
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
     return { ...page, next: next.group < groupTotal ? cursorOf(next) : undefined }
   }
