@@ -210,7 +210,7 @@ function asInRoom(action: TimerAction): TimerAction {
 }
 
 /** A failure if these are too many timers for one version. */
-export function timersFull(timers: readonly Timer[] | undefined): Failure | undefined {
+export function timersFull(timers: readonly unknown[] | undefined): Failure | undefined {
   if (timers === undefined || timers.length <= TIMERS) return undefined
   const message = `the object would have ${timers.length} timers; at most ${TIMERS} are allowed`
   return { code: 'TIMER_INVALID', message, details: { used: timers.length, allowed: TIMERS } }

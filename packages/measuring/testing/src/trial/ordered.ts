@@ -67,7 +67,7 @@ export function checkSends(ended: Ended, isOrdered: boolean): Ended {
   }
 }
 
-function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {
+export function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {
   // This is one of the node's error codes, not the sandbox's. That is safe, because callers only print it.
   return {
     outcome: { ok: false, error: { code: code as Failed['error']['code'], message }, usage },

@@ -25,6 +25,7 @@ import {
   toJson,
   type Value
 } from '@halley/model'
+import { timersFull } from '@halley/objects'
 import type {
   EventType,
   Failed,
@@ -36,7 +37,7 @@ import type {
   SandboxEvent
 } from '@halley/sandbox'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
-import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
+import { checkSends, refused, runOrdered, trialRefusal } from './ordered.ts'
 
 export const EVENTS = [
   'get',
@@ -112,9 +113,14 @@ export async function runEvent(
   }
   const given = defined({ state })
   const invoke = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
-    trial.ordered === true
-      ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
-      : checkSends(await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true), false)
+    checkTimerCount(
+      trial.ordered === true
+        ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
+        : checkSends(
+            await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true),
+            false
+          )
+    )
   if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
   const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })
   if (event === 'load' || !loaded.outcome.ok) return loaded
@@ -133,6 +139,19 @@ export async function runEvent(
     state: versions.at(-1) ?? initial,
     event: { ...eventOf(event, trial, payload), siblings: siblingsOf(versions) }
   })
+}
+
+/** Fails a trial whose handler leaves more timers than an object may have. */
+function checkTimerCount(ended: Ended): Ended {
+  const { outcome } = ended
+  const names = new Set<string>()
+  for (const action of outcome.ok ? outcome.actions : []) {
+    if (action.type === 'setTimer') names.add(action.name)
+    if (action.type === 'clearTimer') names.delete(action.name)
+    if (action.type === 'deleteSelf') return ended
+  }
+  const failure = timersFull([...names])
+  return failure === undefined ? ended : refused(failure, outcome.usage)
 }
 
 /** Lints the code. The parser is loaded only here, so that commands which do not need it start faster. */
