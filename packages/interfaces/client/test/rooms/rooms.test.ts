@@ -57,6 +57,9 @@ test('the client refuses each presence that a node would', () => {
 })
 
 test('rooms', async (t) => {
+  // Nodes and clients share this thread. A gateway that finds it busy shrinks a visitor's share of the CPU, and refuses a flood with BUSY
+  // before the limits of rooms apply.
+  t.mock.method(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }))
   await using provider = await IdentityProvider.start()
   await using nodes = new Nodes(provider.options)
   const tokens = await fileOf(t, TOKENS)
