@@ -49,6 +49,8 @@ async function measure(
       { concurrency: 16 }
     )
     running = bytesIn(data)
+    // Free pages depend on the timing of commits. In a database this small they would swamp the figures, so they count as working space.
+    await node.compact()
     const logged: string[] = []
     const schedule = { folder, everyMs: 1_000, keepMs: 60_000 }
     const backups = new ScheduledBackups(schedule, node, gateway, ({ message }) => logged.push(message))
@@ -62,7 +64,7 @@ async function measure(
 }
 
 for (const [bytes, keys, kind] of [
-  [100, 4_000, 'text'],
+  [100, 6_000, 'text'],
   [1_000, 2_000, 'text'],
   [1_900, 3_000, 'text'],
   [30_000, 500, 'binary']
