@@ -31,6 +31,9 @@ const FINAL_KEYS = 1_000
 /** If the copy does not catch up in this many rounds, it never will. */
 const ROUNDS = 20
 
+/** Sorting so many keys takes about 10 ms. */
+const SORTED_KEYS = 20_000
+
 /** Room for LMDB's table of 126 readers. */
 const LOCK_BYTES = 16 * 1024
 
@@ -163,10 +166,10 @@ export class Compaction {
 
   async #catchUp(copy: LmdbEngine): Promise<void> {
     if (this.#changed.size > COMPACTION_KEYS) throw refused(BUSY)
-    const changed = [...this.#changed].sort()
+    const changed = this.#changed
     this.#changed = new Set()
     // The iterator is lazy, so only one batch of values is in memory at a time.
-    const changes = changed.values().map((name): Change => {
+    const changes = sortedInRuns(changed).map((name): Change => {
       const space = SPACES[Number(name[0])]!
       const key = Buffer.from(name.slice(1), 'latin1')
       return { space, key, value: this.source.get(space, key) ?? null }
@@ -186,6 +189,13 @@ export class Compaction {
     await this.#copy?.close()
     await removeDraft(this.#file)
   }
+}
+
+/** Sorted keys share the pages that they are written to. Sorting all at once would block the event loop. */
+function* sortedInRuns(names: Iterable<string>): Generator<string> {
+  const run: string[] = []
+  for (const name of names) if (run.push(name) === SORTED_KEYS) yield* run.splice(0).sort()
+  yield* run.sort()
 }
 
 export function refused(why: string): StorageError {

@@ -1,4 +1,4 @@
-// What a large database needs: read-ahead only where it helps, a warm page cache, and a start that lets the event loop run.
+// What a large database needs: read-ahead only where it helps, a warm page cache, and a start and a compaction that let the event loop run.
 import assert from 'node:assert/strict'
 import { readFileSync, truncateSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -6,7 +6,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { Compaction } from '../src/compaction.ts'
 import { checkDatabaseFile } from '../src/lmdb/check.ts'
+import { openLmdbEngine } from '../src/lmdb/engine.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { bytes, put } from './words.ts'
 
@@ -86,4 +88,28 @@ test('the event loop runs while the pages of a database are checked', async (t) 
   })
   await checkDatabaseFile(file, false).finally(() => clearImmediate(immediate))
   assert.ok(turns >= 3, `${turns} turns`)
+})
+
+test('a compaction sorts the keys that have changed meanwhile in runs', {
+  skip: process.platform === 'win32' && 'this machine cannot compact a database that is in use'
+}, async (t) => {
+  const { file } = await filled(t, 10, 100)
+  const engine = await openLmdbEngine(file)
+  t.after(() => engine.close())
+  const compaction = new Compaction(engine)
+  t.after(() => compaction.discard())
+  const changes = Array.from({ length: 21_000 }, (_, at) => put(`more-${at}`, 'v'))
+  await compaction.source.commit(changes)
+  // The mocks of node:test refuse arrays, and Array.prototype is one.
+  const { sort } = Array.prototype
+  const sorted: number[] = []
+  Array.prototype.sort = function (this: unknown[], compare) {
+    sorted.push(this.length)
+    return sort.call(this, compare)
+  }
+  await compaction.copy().finally(() => (Array.prototype.sort = sort))
+  assert.deepEqual(
+    sorted.filter((keys) => keys >= 1_000),
+    [20_000, 1_000]
+  )
 })
