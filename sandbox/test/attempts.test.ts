@@ -28,6 +28,16 @@ function fresh(): Promise<Sandbox> {
   return createSandbox({ workers: 1, attempts: true })
 }
 
+it('the event loop runs before, between and after the slow steps of a start', async () => {
+  let turns = 0
+  let immediate = setImmediate(function count() {
+    turns++
+    immediate = setImmediate(count)
+  })
+  await Attempts.start(Promise.resolve(module)).finally(() => clearImmediate(immediate))
+  assert.equal(turns, 3)
+})
+
 describe('attempts: what is short', () => {
   it('answers and counts as a worker does', async () => {
     const greeting = got(GREETING, { state: { value: 'hi' }, local: { gets: 3 } })

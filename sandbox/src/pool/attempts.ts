@@ -47,10 +47,13 @@ export class Attempts {
    * @throws if the machine fails its self-check
    */
   static async start(module: Promise<WebAssembly.Module>, now: () => number = steadyMs): Promise<Attempts> {
-    const machine = new Machine(await module, ATTEMPT.imageBytes, ATTEMPT.imageBytes)
-    // Yield to the event loop between the two slow steps.
+    const compiled = await module
+    // These two steps and the first handlers are slow, so each gets an iteration of the event loop. The first wait only reaches the end of this one.
+    await setImmediate()
+    const machine = new Machine(compiled, ATTEMPT.imageBytes, ATTEMPT.imageBytes)
     await setImmediate()
     selfCheck(machine)
+    await setImmediate()
     return new Attempts(machine, now)
   }
 
