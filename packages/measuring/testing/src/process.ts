@@ -119,7 +119,7 @@ export class TestProcess {
         }))
     }
     // Events are not logged, because `network.story()` shows what has happened.
-    const health = new Health(diskOf(clock), () => {}, clock)
+    const health = new Health(diskOf(this.#init), () => {}, clock)
     health.classes = classes
     health.begin({
       ...{ node, network, counters, quorum, requests },
@@ -182,15 +182,14 @@ function requestsOf({ id, simulation, time }: SimulatedNode, runs: () => boolean
 }
 
 /** A test cannot make a disk fail, and a simulated one has no size. */
-function diskOf(clock: HealthClock) {
+function diskOf({ id, simulation }: SimulatedNode) {
   return {
     refusal: undefined,
     warnings: [],
     space: undefined,
     tryAgain: async () => {},
-    // Writes are not counted. A number that always changes makes the node repeat each count of copies.
     get copiesWritten() {
-      return clock.steady()
+      return simulation.machine(id).disk.copiesWritten
     }
   }
 }

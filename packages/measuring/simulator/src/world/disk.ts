@@ -81,6 +81,8 @@ export class Disk {
   versions: StoredVersions | undefined
   /** The highest epoch of any copy. A copy's epoch says which of this disk's successive copies of the key it is. Its `mark` has that, and its N. */
   epoch = 0
+  /** How many stores have changed a copy. */
+  copiesWritten = 0
   /** If set, every store fails until the node has crashed. */
   isBroken = false
   /** While the disk is full, every store fails. */
@@ -274,6 +276,7 @@ export class Disk {
       this.membership = membership
       return
     }
+    if (record !== undefined || forgotten === true) this.copiesWritten++
     const before = this.copy(key)
     const mark = index ?? before.mark
     if (forgotten === true) this.#copies.delete(key)
