@@ -47,6 +47,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
     // The console's page has the types of browsers, which other code must not use.
     step('types page', `${TSC} -p packages/tools/console/src/page`, 5, CODE),
+    // The ring is a private cluster, and the open network has the other placement.
+    month('ring open --every 2d', 15 + WAIT_MINUTES.long),
     simulation('plain', 3, 100),
     simulation('ordered', 3, 150),
     simulation('dishonest', 1, 30),
@@ -89,6 +91,10 @@ function simulation(
   const job = step(`simulator ${family} ${seeds}`, command, 5 + count / 20)
   // The few seeds of the quick tier are not worth a filler's wait.
   return count < 10 ? job : { ...job, minutes: job.minutes + waitMinutes, isFiller: true }
+}
+
+function month(words: string, minutes: number): Job {
+  return { ...step(`month ${words}`, `node test/month/main.ts ${words}`, minutes), isFiller: true }
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {

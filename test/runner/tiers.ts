@@ -53,6 +53,7 @@ const SLOW: readonly string[] = [
   'sandbox/test/{large-states,long-runs,oversize,pool-lost,thread-choice,translation}.test.ts',
   'test/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
   'test/{differential,open}/**/*.test.ts',
+  'test/month/checks.test.ts',
   'test/pages/{classes,lab}.test.ts',
   'test/queries/{changed-fields,clocks,drawn-deploys,filters,live-pages,provisional,simulated,unique}.test.ts',
   'test/released/journals/*.test.ts'

@@ -123,6 +123,8 @@ export interface Simulation {
   readonly events: readonly TraceEvent[]
   /** The trace as text, one line per event. */
   lines(): string[]
+  /** From now on, passes each event to `listener`, and keeps none. */
+  listen(listener: (event: TraceEvent) => void): void
   /** Sends a request to `node`. No time passes until `advance` or `answer` is called. */
   ask(node: NodeId, request: ClientRequest, said?: RequestOptions): Call
   /**
@@ -288,6 +290,7 @@ export function createSimulation(
     },
     events: world.trace.events,
     lines: () => world.trace.events.map(line),
+    listen: (listener) => world.trace.listen(listener),
     ask,
     watch: (node, request, caller, seen) => {
       const end = () => id !== undefined && world.unwatch(node, id)

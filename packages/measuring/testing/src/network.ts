@@ -168,6 +168,11 @@ export interface TestNetwork extends AsyncDisposable {
  * a ring
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
+  return (await assembleNetwork(options)).network
+}
+
+/** The network, with the parts behind it. Halley's own checks measure those, and users never see them. */
+export async function assembleNetwork(options: TestNetworkOptions) {
   warn(mistakesIn(options))
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
@@ -307,7 +312,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
         .flatMap(([node, kept]) => kept.read(inSpace(key)).lines.map((line) => ({ node, ...line })))
         .sort((a, b) => a.at - b.at)
   })
-  return {
+  const network: TestNetwork = {
     nodes,
     join,
     get now() {
@@ -342,6 +347,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     close,
     [Symbol.asyncDispose]: close
   }
+  return { network, simulation, time, nodeParts, logs, sandbox: defaultHandlers.sandbox }
 }
 
 const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
