@@ -51,9 +51,9 @@ export class RoutingTable {
     return this.#known.size
   }
 
-  /** Whether an unknown node would enter the table if it answered. */
+  /** Whether a node would get a new entry if it answered. */
   wants(id: Uint8Array, { ip }: Endpoint): boolean {
-    if (this.self.equals(id) || this.#known.get(hexOf(id))?.ip === ip) return false
+    if (this.self.equals(id)) return false
     const isSecure = isIdOf(id, ip)
     if (!this.#rivalsOf(id, ip).every((rival) => yields(rival, isSecure))) return false
     const index = this.#indexOf(id)

@@ -84,14 +84,35 @@ test('a secure node takes its id and its address from other nodes, which cannot 
   assert.partialDeepStrictEqual([table.size, table.nearest(HASH)], [1, [owner]])
 })
 
-test('a client that has restarted with a new id replaces its old entry, once that is bad', () => {
+test('a client that has restarted with a new id or port replaces its old entry, once that is bad', () => {
+  const before = random(1)
+  for (const after of [at(before.ip, drawn('restarted')), { ...before, port: 1 }]) {
+    const table = new RoutingTable(SELF, 0)
+    for (const node of [before, after]) table.heard(node.id, node, 0)
+    assert.partialDeepStrictEqual([table.size, table.nearest(HASH)], [1, [before]])
+    for (const _ of range(MAX_FAILURES)) table.silent(before.id)
+    table.heard(after.id, after, 0)
+    assert.partialDeepStrictEqual([table.size, table.nearest(HASH)], [1, [after]])
+  }
+})
+
+test('an answer makes up for a missed one, and a displaced node frees its address', () => {
   const table = new RoutingTable(SELF, 0)
-  const [before, after] = [random(1), at(random(1).ip, drawn('restarted'))]
-  for (const node of [before, after]) table.heard(node.id, node, 0)
-  assert.partialDeepStrictEqual([table.size, table.nearest(HASH)], [1, [before]])
-  for (const _ of range(MAX_FAILURES)) table.silent(before.id)
-  table.heard(after.id, after, 0)
-  assert.partialDeepStrictEqual([table.size, table.nearest(HASH)], [1, [after]])
+  const [owner, copy] = [secure(1), at('198.19.0.1', secure(1).id)]
+  for (const node of [copy, owner, random(1)]) table.heard(node.id, node, 0)
+  for (const _ of range(MAX_FAILURES)) {
+    table.heard(owner.id, owner, 0)
+    table.silent(owner.id)
+  }
+  assert.deepEqual(ipsOf(table.nearest(HASH)), [owner.ip, random(1).ip])
+})
+
+test('a gateway that is in the table too is named once, by its distance among the secure nodes', async () => {
+  const wired = new Wired()
+  const nodes = sortByDistance(range(3).map(secure), HASH)
+  for (const node of [beside(HASH, 1), ...nodes]) await meet(wired, node)
+  for (const gateway of wired.gateways.replace([nodes[1]!])) wired.gateways.report(gateway, true)
+  assert.deepEqual(await named(wired, nodes[0]!.ip), ipsOf([...nodes, beside(HASH, 1)]))
 })
 
 test('a lookup asks the nearest nodes, but ends only when the nearest secure ones have answered', async () => {
