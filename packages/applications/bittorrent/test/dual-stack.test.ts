@@ -151,6 +151,8 @@ test('a gateway', async (t) => {
     const { token } = (await client.ask('get_peers', { info_hash })).r
     await client.ask('announce_peer', { info_hash, port: 1, token })
     await eventually(async () => assert.deepEqual(await both.ways[0].ask(info_hash), [101]))
+    await both.admin.deploy(policy('true', "[{ ip: '192.0.2.9', port: 100 + peers.length }]"))
+    assert.deepEqual(await both.ways[0].ask(info_hash), [100], 'another object sees one')
   })
 
   await t.test('varies its intervals by up to a tenth, but only if the operator says so', async (t) => {
