@@ -166,7 +166,7 @@ type MessageContent =
       readonly dots: readonly Dot[]
     }
   /**
-   * Asks a home whether these copies may shrink to tombstones or be purged, whichever is due. `digests` has 8 bytes for each. With `isAgreed`, all
+   * Asks a home whether these copies may shrink to tombstones, or be purged. `digests` has 8 bytes for each. With `isAgreed`, all
    * homes have said yes, and the receiver does it. Answered by `ended`.
    */
   | {
@@ -174,6 +174,7 @@ type MessageContent =
       readonly n: number
       readonly keys: readonly Key[]
       readonly digests: Uint8Array
+      readonly step: 'shrink' | 'purge'
       readonly isAgreed: boolean
     }
   /** For each key: whether the home agrees. */

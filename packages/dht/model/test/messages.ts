@@ -380,7 +380,15 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ],
   [
     'a proposal to end copies',
-    { type: 'end', id: 25, n: 3, isAgreed: false, keys: ['k', 'ä'], digests: new Uint8Array(16).fill(5) }
+    {
+      type: 'end',
+      id: 25,
+      n: 3,
+      step: 'purge',
+      isAgreed: false,
+      keys: ['k', 'ä'],
+      digests: new Uint8Array(16).fill(5)
+    }
   ],
   ['the answer to it', { type: 'ended', id: 25, agrees: [true, false] }],
   ['a lock', { type: 'lock', id: 26, key: 'k' }],

@@ -231,13 +231,12 @@ export class Background {
     this.senders = senders
     this.#clock = new CautiousClock({ ...init, graceMs })
     this.calendar = new Calendar(graceMs)
-    const ranges = (): Ranges | undefined => this.#ranges
-    const endings = new Endings({ ...parts, handoff, ranges, clock: this.#clock, contacts: this.#contacts })
+    const endings = new Endings({ ...parts, handoff, clock: this.#clock, contacts: this.#contacts })
     const agreement = new Agreement({
       ...parts,
       roles,
       endings,
-      ranges,
+      ranges: () => this.#ranges,
       isDoubted: (key) => this.#quarantine.doubted(key) !== undefined
     })
     this.#sweep = new Sweep({

@@ -44,7 +44,15 @@ function missingCopies(homes: Homes): readonly number[] | undefined {
 }
 
 function endMessage(key: Key, copy: ObjectRecord): Message {
-  return { type: 'end', id: 1, n: 3, isAgreed: true, keys: [key], digests: packBits64([digestOf(key, copy)]) }
+  return {
+    type: 'end',
+    id: 1,
+    n: 3,
+    step: 'purge',
+    isAgreed: true,
+    keys: [key],
+    digests: packBits64([digestOf(key, copy)])
+  }
 }
 
 describe('the homes purge together', () => {
@@ -151,6 +159,23 @@ describe('the homes purge together', () => {
     assert.deepEqual(sizes(homes), [0, 0, 0])
   })
 
+  it('whatever the N of the objects', () => {
+    const pair = withEnd('{a2} a2=†', { writtenAt: 1, quorum: { n: 2, r: 1, w: 1 } })
+    const homes = holding([['of three', deleted()]])
+    for (const name of 'AB') homes.hold(name, 'of two', pair)
+    homes.start(() => ({ complete: true, of: (n) => everything([...'ABC'].slice(0, n)).of(n) }))
+    homes.pass(MINUTE)
+    assert.deepEqual(sizes(homes), [0, 0, 0])
+  })
+
+  it('but not a copy that one of them keeps for another node', () => {
+    const homes = holding([['k', deleted(MINUTE)]], {}, 'ABCD')
+    homes.start(() => everything([...'ABC']))
+    homes.forge('D', 'B', { type: 'lease', id: 1, key: 'k', forMs: 30 * MINUTE, bytes: 300 })
+    homes.pass(20 * MINUTE)
+    assert.deepEqual(sizes(homes), [1, 1, 1])
+  })
+
   it('with the outsider', () => {
     const homes = holding([['k', deleted()]], { reclaimEveryMs: 1_000 * MINUTE }, 'ABCD')
     homes.hold('D', 'k', deleted())
@@ -166,7 +191,10 @@ describe('the homes purge together', () => {
       { earlier: 'C', exchangeEveryMs: 1_000 * MINUTE }
     )
     homes.hold('C', 'key 0', record('{a1} a1=x'))
-    homes.bend = (from, message) => (from === 'C' && message.type === 'end' ? undefined : message)
+    homes.bend = (from, message) => {
+      assert.ok(from !== 'C' || message.type !== 'ended')
+      return from === 'C' && message.type === 'end' ? undefined : message
+    }
     homes.start()
     homes.pass(2 * MINUTE, () => homes.keys('A').length === 1 && homes.keys('B').length === 1)
     assert.deepEqual(sizes(homes), [1, 1, 100])

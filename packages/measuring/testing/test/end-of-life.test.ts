@@ -129,6 +129,20 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(held(k.network), times(3, 'whole'))
   })
 
+  for (const open of [false, true])
+    test(`but a visiting node is not waited for, with open: ${open}`, async () => {
+      await using network = await started({ open })
+      await fillCart(network.node)
+      const visitor = await network.join({ visitor: true })
+      await visitor.put('plain', { value: 1 })
+      await visitor.set('plain', 2)
+      await send(visitor, { item: 'cake' })
+      await network.advance('5s')
+      visitor.crash()
+      await network.advance('35m')
+      assert.deepEqual(held(network), times(3, '†'))
+    })
+
   test('but a node that has left is not waited for', async () => {
     await using network = await started({ nodes: 4 })
     await network.advance('2m')
@@ -138,16 +152,17 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(held(network), times(3, '†'))
   })
 
-  test('nor one that was lost before the object was created', async () => {
-    await using network = await started({ nodes: 4 })
-    await network.advance('2m')
-    ;(network.nodes[3] as TestNode).crash({ forGood: true })
-    await network.advance('5m')
-    await fillCart(network.node)
-    await send(network.node, { item: 'cake' })
-    await network.advance('35m')
-    assert.deepEqual(held(network), times(3, '†'))
-  })
+  for (const placement of ['xor', 'ring'] as const)
+    test(`nor one that was lost before the object was created: ${placement}`, async () => {
+      await using network = await started({ nodes: 4, n: 4, placement })
+      await network.advance('2m')
+      ;(network.nodes[3] as TestNode).crash({ forGood: true })
+      await network.advance('5m')
+      await fillCart(network.node)
+      await send(network.node, { item: 'cake' })
+      await network.advance('35m')
+      assert.deepEqual(held(network), times(3, '†'))
+    })
 
   test('an owned object waits even if it is unchanged, because it passes its code on', async () => {
     await using network = await started({ nodes: 4 })
@@ -164,12 +179,54 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(held(network), times(3, 'whole'))
   })
 
-  test('nor one that was lost after the last write', async () => {
-    await using network = await started({ nodes: 4 })
-    await fillCart(network.node)
+  test('also if the sides have been in touch for a moment', async () => {
+    await using k = await twoSides(CART, { latencyMs: 50 })
+    await send(k.left, { item: 'tea', lifetime: '25m' })
+    await k.split()
+    await send(k.left, { lifetime: '30d' })
+    await send(k.right, { item: 'cake' })
+    await k.network.advance('3m')
+    k.network.heal()
+    for (const end = k.network.now + 1_000; k.network.now < end; await k.network.advance(100))
+      await k.left.set('other', k.network.now)
+    k.network.partition([k.left])
+    await k.network.advance('1h')
+    assert.ok(!held(k.network).join().includes('†'))
+  })
+
+  test('also if an extra copy has taken the renewal, in a ring', async () => {
+    await using network = await started({ nodes: 4, r: 1, w: 1, placement: 'ring' })
+    await network.node.put('k', { value: 'finds the homes', ttl: '1s' })
+    await network.advance('2s')
+    const isHome = ({ id }: TestNode) => network.replicas('k').some(({ node }) => node === id)
+    const [home, extra] = [network.nodes.find(isHome), network.nodes.find((one) => !isHome(one))] as [
+      TestNode,
+      TestNode
+    ]
+    await home.put('k', { code: CART.replace('onGet()', 'selectReplicas(all) { return all }, onGet()') })
+    await send(home, { item: 'tea', lifetime: '20m' })
+    await network.advance('11m')
+    network.partition([extra])
+    await network.advance('30s')
+    await send(extra, { lifetime: '30d' })
+    await send(home, { item: 'cake' })
+    await network.advance('1h')
+    network.heal()
     await network.advance('5m')
-    ;(network.nodes[3] as TestNode).crash({ forGood: true })
-    await network.advance('30m')
+    assert.deepEqual((await home.get('k')).value, ['cake', 'tea'])
+  })
+
+  test('and once a node has been back for a while, the object shrinks', async () => {
+    await using network = await started()
+    const away = network.nodes[2] as TestNode
+    await fillCart(network.node)
+    await network.advance('1m')
+    away.crash()
+    await network.advance('1h')
+    away.restart()
+    await network.advance('4m')
+    assert.deepEqual(held(network), times(3, 'whole'))
+    await network.advance('20m')
     assert.deepEqual(held(network), times(3, '†'))
   })
 })

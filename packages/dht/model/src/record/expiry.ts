@@ -42,26 +42,18 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
   return { ...record, siblings }
 }
 
-/** A node that was lost in this period may hold a version of the object that lacks its latest changes. */
-export interface Lifespan {
-  readonly from: Millis
-  readonly until: Millis
-}
-
 /**
  * Whether a concurrent write that the record has yet to meet could need a version that has expired by `time`. A renewal of the lifetime brings back
  * the changes that it has not seen, and an owner's deploy upgrades even an earlier object. The first version has no such changes: every renewal continues it.
  *
- * @returns the period in which those versions and their ancestors were written, or undefined if there are none
+ * @returns since when a node may have had a copy from which to make such a write, or undefined if none could need the versions
  */
-export function revivableSpan(record: ObjectRecord, time: Millis): Lifespan | undefined {
-  const revivable = record.siblings.filter((version) => {
+export function revivableSince(record: ObjectRecord, time: Millis): Millis | undefined {
+  const times = record.siblings.flatMap((version) => {
     const hasEnded = (unneededFrom(record, version) ?? Number.POSITIVE_INFINITY) <= time
-    return (
-      hasEnded && version.code !== undefined && (!isFirstVersion(version) || version.ownership !== undefined)
-    )
+    if (!hasEnded || version.code === undefined) return []
+    if (version.ownership !== undefined) return 0
+    return isFirstVersion(version) ? [] : (creationTimeOf(version) ?? 0)
   })
-  if (revivable.length === 0) return undefined
-  const beginnings = revivable.map((version) => (version.ownership ? 0 : (creationTimeOf(version) ?? 0)))
-  return { from: Math.min(...beginnings), until: Math.max(...revivable.map(({ writtenAt }) => writtenAt)) }
+  return times.length === 0 ? undefined : Math.min(...times)
 }

@@ -29,6 +29,7 @@ import {
   checked,
   flagged,
   list,
+  oneOf,
   optional,
   struct,
   text,
@@ -106,19 +107,23 @@ const LISTING: Fields<'listing'> = {
   }
 }
 
-/** n · isAgreed · the keys · 8 bytes for each */
+const STEP = oneOf(['shrink', 'purge'])
+
+/** n · step · isAgreed · the keys · 8 bytes for each */
 const END: Fields<'end'> = {
-  write(to, { n, isAgreed, keys, digests }) {
+  write(to, { n, step, isAgreed, keys, digests }) {
     N.write(to, n)
+    STEP.write(to, step)
     BOOLEAN.write(to, isAgreed)
     KEYS.write(to, keys)
     to.raw(digests)
   },
   read(from) {
     const n = N.read(from, 'n')
+    const step = STEP.read(from, 'step')
     const isAgreed = BOOLEAN.read(from, 'isAgreed')
     const keys = KEYS.read(from, 'keys')
-    return { n, isAgreed, keys, digests: from.raw(8 * keys.length) }
+    return { n, step, isAgreed, keys, digests: from.raw(8 * keys.length) }
   }
 }
 

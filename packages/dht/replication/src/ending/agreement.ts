@@ -1,7 +1,8 @@
-// Lets all homes of some keys take the next step of endings.ts together. Their hash trees then differ for no longer than after a write, so neither
+// Lets all homes of some keys take a step of endings.ts together. Their hash trees then differ for no longer than after a write, so neither
 // anti-entropy nor the count of copies notices. Whichever home finds a step due first proposes it, for many keys at once:
 //
-//   1. It asks the other homes, which must all be up. A home agrees if it has no copy, or has the same one and finds a step due too.
+//   1. It asks the other homes. A home agrees if it has no copy, or has the same one and finds the step due too. For a purge, all homes must be up.
+//      For shrinking, a stand-in takes the place of one that is down.
 //   2. It checks that the same nodes are still the homes.
 //   3. It tells them which keys all have agreed to, and each takes the step.
 //
@@ -23,11 +24,12 @@ import {
   unpackBits64
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
+import type { PreferenceList } from '../preference-lists.ts'
 import { askVersions } from '../repair/queries.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Roles } from '../replica/roles.ts'
 import { collectAll } from './collect-all.ts'
-import type { Ending, Endings } from './endings.ts'
+import type { Ending, Endings, Step } from './endings.ts'
 
 export interface AgreementInit extends BackgroundParts {
   readonly roles: Roles
@@ -37,6 +39,14 @@ export interface AgreementInit extends BackgroundParts {
   readonly isDoubted: (key: Key) => boolean
   /** Whether the node's release knows the message `end`. */
   readonly endsCopiesTogether: (node: NodeId) => boolean
+}
+
+/** One step, for keys with `n` homes. */
+export interface Motion {
+  readonly step: Step
+  readonly n: number
+  /** The homes that have failed to answer, and are not asked again. Further ones are added. */
+  readonly silent: Set<NodeId>
 }
 
 interface Proposal extends Ending {
@@ -56,47 +66,48 @@ export class Agreement {
 
   // ── proposing ──
 
-  /**
-   * Takes the steps that are due for the keys, if all their homes agree.
-   *
-   * @param silent the homes that have failed to answer, and are not asked again. Further ones are added.
-   * @param done gets the keys whose steps this node has taken
-   */
-  propose(n: number, keys: readonly Key[], silent: Set<NodeId>, done: (ended: Key[]) => void): void {
+  /** Takes the step for those of the keys for which it is due, and all homes agree. @param done gets the keys for which this node has taken it */
+  propose(motion: Motion, keys: readonly Key[], done: (ended: Key[]) => void): void {
     collectAll<Key, Proposal>(
       keys,
-      (key, prepared) => this.#prepare(n, key, silent, prepared),
+      (key, prepared) => this.#prepare(motion, key, prepared),
       (proposals) =>
-        this.#askHomes(n, proposals, silent, (agreed) =>
-          this.#withSameHomes(n, agreed, (confirmed) => this.#carryOut(n, confirmed, done))
+        this.#askHomes(motion, proposals, (agreed) =>
+          this.#withSameHomes(motion, agreed, (confirmed) => this.#carryOut(motion, confirmed, done))
         )
     )
   }
 
-  #prepare(n: number, key: Key, silent: Set<NodeId>, done: (proposal?: Proposal) => void): void {
+  #prepare(motion: Motion, key: Key, done: (proposal?: Proposal) => void): void {
     const { self, preferences, replica, endings, isDown, now } = this.#init
+    const { step, n, silent } = motion
     preferences.find(key, now(), (list) => {
-      const all = list.slice(0, n)
+      const all = this.#homesOn(list, motion)
       const homes = all.filter((home) => home !== self)
       if (!all.includes(self) || homes.some((home) => isDown(home) || silent.has(home))) return done()
       const onCopy = ({ record }: Copy): void => {
-        const ending = (ownQuorum(record)?.n ?? this.#init.n) === n ? endings.due(key, record) : undefined
+        const isListed = !isEmptyRecord(record) && (ownQuorum(record)?.n ?? this.#init.n) === n
+        const ending = isListed ? endings.due(step, key, record) : undefined
         done(ending && { ...ending, homes })
       }
       replica.read(key, { onCopy, refused: () => done() }, true)
     })
   }
 
-  #askHomes(n: number, proposals: Proposal[], silent: Set<NodeId>, done: (agreed: Proposal[]) => void): void {
+  #homesOn(list: PreferenceList, { step, n }: Motion): readonly NodeId[] {
+    return (step === 'purge' ? list : list.filter((node) => !this.#init.isDown(node))).slice(0, n)
+  }
+
+  #askHomes(motion: Motion, proposals: Proposal[], done: (agreed: Proposal[]) => void): void {
     const refused = new Set<Proposal>()
     const ask = ([home, asked]: [NodeId, Proposal[]], answered: () => void): void => {
       const heard = (agrees: readonly boolean[] | undefined): void => {
-        if (agrees === undefined) silent.add(home)
+        if (agrees === undefined) motion.silent.add(home)
         for (const [at, proposal] of asked.entries()) if (agrees?.[at] !== true) refused.add(proposal)
         answered()
       }
-      if (this.#init.endsCopiesTogether(home)) this.#send(home, n, asked, false, heard)
-      else this.#askEarlierRelease(home, n, asked, heard)
+      if (this.#init.endsCopiesTogether(home)) this.#send(home, motion, asked, false, heard)
+      else this.#askEarlierRelease(home, motion.n, asked, heard)
     }
     const questions = byNode(proposals, ({ homes }) => homes)
     collectAll(questions, ask, () => done(proposals.filter((proposal) => !refused.has(proposal))))
@@ -126,27 +137,29 @@ export class Agreement {
   }
 
   // A node that has become a home meanwhile has not agreed. After a long lookup, this process may have been paused, and the list may be out of date.
-  #withSameHomes(n: number, agreed: Proposal[], done: (confirmed: Proposal[]) => void): void {
+  #withSameHomes(motion: Motion, agreed: Proposal[], done: (confirmed: Proposal[]) => void): void {
     const { self, preferences, options, now } = this.#init
     const askedAt = now()
     collectAll<Proposal, Proposal>(
       agreed,
       (proposal, checked) =>
         preferences.find(proposal.key, askedAt, (list) => {
-          const isSame = list.slice(0, n).every((home) => home === self || proposal.homes.includes(home))
+          const isSame = this.#homesOn(list, motion).every(
+            (home) => home === self || proposal.homes.includes(home)
+          )
           checked(isSame ? proposal : undefined)
         }),
       (confirmed) => done(now() - askedAt > options.preferenceAgeMs ? [] : confirmed)
     )
   }
 
-  #carryOut(n: number, agreed: Proposal[], done: (ended: Key[]) => void): void {
+  #carryOut(motion: Motion, agreed: Proposal[], done: (ended: Key[]) => void): void {
     const { endings, ranges, endsCopiesTogether } = this.#init
     // The outsider (repair/home-ranges.ts) has no vote, but compares its copies with the homes.
     const holders = ({ key, homes }: Proposal): NodeId[] =>
-      [homes, ranges()?.outsiderOf?.(n, key) ?? []].flat()
+      [homes, ranges()?.outsiderOf?.(motion.n, key) ?? []].flat()
     for (const [node, told] of byNode(agreed, holders))
-      if (endsCopiesTogether(node)) this.#send(node, n, told, true, () => {})
+      if (endsCopiesTogether(node)) this.#send(node, motion, told, true, () => {})
     collectAll<Proposal, Key>(
       agreed,
       (proposal, taken) => endings.take(proposal, (isTaken) => taken(isTaken ? proposal.key : undefined)),
@@ -156,7 +169,7 @@ export class Agreement {
 
   #send(
     to: NodeId,
-    n: number,
+    { n, step }: Motion,
     proposals: readonly Proposal[],
     isAgreed: boolean,
     done: (agrees: readonly boolean[] | undefined) => void
@@ -164,7 +177,7 @@ export class Agreement {
     const { rpcs, rpcDeadline } = this.#init
     const keys = proposals.map(({ key }) => key)
     const digests = packBits64(proposals.map(({ key, record }) => digestOf(key, record)))
-    rpcs.query(to, rpcDeadline(), { type: 'end', n, keys, digests, isAgreed }, (answer) =>
+    rpcs.query(to, rpcDeadline(), { type: 'end', n, step, keys, digests, isAgreed }, (answer) =>
       done(answer?.type === 'ended' ? answer.agrees : undefined)
     )
   }
@@ -174,7 +187,7 @@ export class Agreement {
   /** Answers another home's `end`. `done` gets whether this node agrees, for each key. */
   answer(from: NodeId, message: Message & { type: 'end' }, done: (agrees: boolean[]) => void): void {
     const { options, replica, roles, endings, isDoubted } = this.#init
-    const { n, keys, isAgreed } = message
+    const { n, step, keys, isAgreed } = message
     const digests = unpackBits64(message.digests)
     const decide = (key: Key, decided: (agrees: boolean) => void, at: number): void => {
       const range = roles.rangeOf(n, key)
@@ -183,7 +196,7 @@ export class Agreement {
       const onCopy = ({ record }: Copy): void => {
         if (isEmptyRecord(record)) return decided(true)
         const isSame = compareBits64(digestOf(key, record), digests[at] as Bits64) === 0
-        const ending = isSame ? endings.due(key, record, true) : undefined
+        const ending = isSame ? endings.due(step, key, record, true) : undefined
         if (ending !== undefined && isAgreed) endings.take(ending, decided)
         else decided(ending !== undefined)
       }

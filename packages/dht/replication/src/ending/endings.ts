@@ -9,11 +9,11 @@ import {
   CLOCK_SKEW_MS,
   endOfLife,
   firstExpiry,
+  isEmptyRecord,
   type Key,
   type Millis,
   type ObjectRecord,
-  type Ranges,
-  revivableSpan,
+  revivableSince,
   withoutExpired
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
@@ -25,16 +25,16 @@ export interface EndingsInit extends BackgroundParts {
   readonly handoff: Handoff
   readonly clock: CautiousClock
   readonly contacts: Contacts
-  readonly ranges: () => Ranges | undefined
 }
 
-/** What is due for a copy. */
+export type Step = 'shrink' | 'purge'
+
+/** A step that is due for a copy. */
 export interface Ending {
   readonly key: Key
   readonly record: ObjectRecord
   /** What the record becomes. Absent for a purge. */
   readonly shrunk?: ObjectRecord
-  readonly needsAgreement: boolean
 }
 
 /** How long an expired value stays whole. Other clocks may be behind, and a renewal may still be in flight. */
@@ -56,27 +56,20 @@ export class Endings {
 
   /** The copy's shrinking, if that is due and needs no other node. */
   dueAlone(key: Key, record: ObjectRecord): Ending | undefined {
-    // Releases before 0.9.0 index a tombstone like an expired value. Storing it again corrects its entry.
-    const isTombstone = firstExpiry(record) === undefined && endOfLife(record) !== undefined
-    if (isTombstone) return { key, record, shrunk: { ...record }, needsAgreement: false }
-    const ending = this.#shrinking(key, record, this.#certainTime(record))
-    return ending?.needsAgreement === false ? ending : undefined
+    if (isEmptyRecord(record)) return undefined
+    const ending = this.due('shrink', key, record)
+    return revivableSince(record, this.time) === undefined ? ending : undefined
   }
 
   /**
-   * The step that this node agrees to, if any.
+   * The step, if it is due and this node agrees to it.
    *
    * @param isProposed another home has found it due, whose clock may be a little ahead
    */
-  due(key: Key, record: ObjectRecord, isProposed = false): Ending | undefined {
-    const { options, handoff, leases } = this.#init
-    const skewMs = isProposed ? Math.min(CLOCK_SKEW_MS, options.graceMs / 10) : 0
-    const certainTime = this.#certainTime(record) + skewMs
-    const endedAt = endOfLife(record) ?? Number.POSITIVE_INFINITY
-    const isPurgeable = endedAt <= certainTime && endedAt + options.graceMs <= this.time + skewMs
-    const isNeeded = handoff.hints.keeps(key) || leases.holds(key)
-    if (isPurgeable && !isNeeded) return { key, record, needsAgreement: true }
-    return this.#shrinking(key, record, certainTime)
+  due(step: Step, key: Key, record: ObjectRecord, isProposed = false): Ending | undefined {
+    const skewMs = isProposed ? Math.min(CLOCK_SKEW_MS, this.#init.options.graceMs / 10) : 0
+    if (step === 'shrink') return this.#shrinking(key, record, skewMs)
+    return this.#mayPurge(key, record, skewMs) ? { key, record } : undefined
   }
 
   /** @param done is told whether the step was taken. It is not if the copy has changed, or the disk refuses. */
@@ -91,14 +84,25 @@ export class Endings {
     replica.write(key, change, { stored, refused: () => done(false) })
   }
 
-  #shrinking(key: Key, record: ObjectRecord, time: Millis): Ending | undefined {
-    const { options, ranges, contacts } = this.#init
-    const expiredBy = time - shrinkDelayMs(options.graceMs)
-    if ((firstExpiry(record) ?? Number.POSITIVE_INFINITY) > expiredBy) return undefined
-    const revivable = revivableSpan(record, expiredBy)
-    // In a long partition of the overlay, each side finds new homes, and the former ones may hold a renewal. In a ring, they remain homes.
-    if (revivable !== undefined && !ranges()?.complete && contacts.missesAny(revivable)) return undefined
-    return { key, record, shrunk: withoutExpired(record, expiredBy), needsAgreement: revivable !== undefined }
+  #shrinking(key: Key, record: ObjectRecord, skewMs: Millis): Ending | undefined {
+    const { options, contacts } = this.#init
+    const expiry = firstExpiry(record)
+    // Nothing is left to shrink. Releases before 0.9.0 index a tombstone like an expired value, and storing it again corrects its entry.
+    if (expiry === undefined) return { key, record, shrunk: { ...record } }
+    const delayMs = shrinkDelayMs(options.graceMs)
+    const expiredBy = this.#certainTime(record) + skewMs - delayMs
+    if (expiry > expiredBy) return undefined
+    // Any node that had a copy may hold a renewal, and needs a while after its return to hand that over.
+    const since = revivableSince(record, expiredBy)
+    if (since !== undefined && contacts.hasLostAnySince(since, delayMs)) return undefined
+    return { key, record, shrunk: withoutExpired(record, expiredBy) }
+  }
+
+  #mayPurge(key: Key, record: ObjectRecord, skewMs: Millis): boolean {
+    const { options, handoff, leases } = this.#init
+    const endedAt = endOfLife(record)
+    if (endedAt === undefined || handoff.hints.keeps(key) || leases.holds(key)) return false
+    return endedAt + options.graceMs <= this.time + skewMs && endedAt <= this.#certainTime(record) + skewMs
   }
 
   /** A node that is all by itself measures a lifetime from its write. One that has lost its peers may have written a time that their clocks have set. */

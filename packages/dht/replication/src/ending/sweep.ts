@@ -2,7 +2,7 @@
 // in batches, one at a time. A copy that cannot proceed goes back into the calendar, and holds up no other.
 //
 // A sweep yields to requests, unless the next one is already due. Otherwise a node that is always busy would fill up with expired values.
-import type { Deadline, IndexEntry, Millis, NodeId } from '@halley/model'
+import type { Deadline, IndexEntry, Key, Millis, NodeId } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
 import { bytesOf } from '../repair/queries.ts'
@@ -11,7 +11,7 @@ import { jittered } from '../throttle.ts'
 import type { Agreement } from './agreement.ts'
 import type { Calendar } from './calendar.ts'
 import { collectAll } from './collect-all.ts'
-import type { Endings } from './endings.ts'
+import type { Endings, Step } from './endings.ts'
 
 export interface SweepInit extends BackgroundParts {
   readonly calendar: Calendar
@@ -129,29 +129,34 @@ export class Sweep {
   }
 
   #end(batch: readonly IndexEntry[], done: () => void): void {
-    const { calendar, agreement } = this.#init
-    const { n } = batch[0] as IndexEntry
-    const shrink = (entry: IndexEntry, remains: (entry?: IndexEntry) => void): void =>
-      this.#shrinkAlone(entry, (isShrunk) =>
-        remains(isShrunk && calendar.purgedAt(entry) > this.#time ? undefined : entry)
-      )
-    collectAll(batch, shrink, (remaining) => {
-      const keys = remaining.map(({ key }) => key)
-      agreement.propose(n, keys, this.#silent, (ended) => {
-        for (const entry of remaining) if (!ended.includes(entry.key)) calendar.add(entry.position, entry)
-        done()
-      })
-    })
+    const { calendar } = this.#init
+    const toShrink = batch.filter((entry) => calendar.shrinksAt(entry) <= this.#time)
+    const toPurge = batch.filter((entry) => calendar.purgedAt(entry) <= this.#time)
+    collectAll<IndexEntry, IndexEntry>(
+      toShrink,
+      (entry, remains) => this.#shrinkAlone(entry.key, (isShrunk) => remains(isShrunk ? undefined : entry)),
+      (whole) => this.#propose('shrink', whole, () => this.#propose('purge', toPurge, done))
+    )
   }
 
-  #shrinkAlone(entry: IndexEntry, done: (isShrunk: boolean) => void): void {
-    const { calendar, replica, endings } = this.#init
-    if (calendar.shrinksAt(entry) > this.#time) return done(false)
+  #shrinkAlone(key: Key, done: (isShrunk: boolean) => void): void {
+    const { replica, endings } = this.#init
     const onCopy = ({ record }: Copy): void => {
-      const ending = endings.dueAlone(entry.key, record)
+      const ending = endings.dueAlone(key, record)
       if (ending === undefined) done(false)
       else endings.take(ending, done)
     }
-    replica.read(entry.key, { onCopy, refused: () => done(false) }, true)
+    replica.read(key, { onCopy, refused: () => done(false) }, true)
+  }
+
+  #propose(step: Step, entries: readonly IndexEntry[], done: () => void): void {
+    const { calendar, agreement } = this.#init
+    const [first] = entries
+    if (first === undefined) return done()
+    const keys = entries.map(({ key }) => key)
+    agreement.propose({ step, n: first.n, silent: this.#silent }, keys, (ended) => {
+      for (const entry of entries) if (!ended.includes(entry.key)) calendar.add(entry.position, entry)
+      done()
+    })
   }
 }

@@ -3,15 +3,7 @@
 //
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
 // been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
-import {
-  CLOCK_SKEW_MS,
-  type Lifespan,
-  LruMap,
-  type Message,
-  type Millis,
-  type NodeId,
-  type Range
-} from '@halley/model'
+import { CLOCK_SKEW_MS, LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]
@@ -21,6 +13,8 @@ interface Contact {
   /** Undefined if the node was up when this one stopped, and has not been heard since the restart. */
   heardAt: Millis | undefined
   isDown: boolean
+  /** When it was first heard again after it was down. */
+  backAt?: Millis | undefined
   /** It has handed over all its copies, and has not returned since. */
   hasLeft?: boolean | undefined
   /** The latest long silence that has ended. */
@@ -99,7 +93,15 @@ export class Contacts {
       for (const { writtenAt } of message.record.siblings)
         if (writtenAt < now + CLOCK_SKEW_MS) heardAt = Math.max(heardAt, writtenAt)
     const hasLeft = before?.isDown === false ? before.hasLeft : undefined
-    this.#contacts.set(node, { node, heardAt, isDown: false, hasLeft, silence: this.#silenceOf(node) })
+    const backAt = before?.isDown ? now : before?.backAt
+    this.#contacts.set(node, {
+      node,
+      heardAt,
+      isDown: false,
+      backAt,
+      hasLeft,
+      silence: this.#silenceOf(node)
+    })
     if (before?.isDown !== false) this.#init.changed()
   }
 
@@ -124,11 +126,14 @@ export class Contacts {
     return [...this.#contacts.values()].some(({ hasLeft }) => !hasLeft)
   }
 
-  /** Whether a node that was lost in the period is still away. After the grace time it counts as gone for good. */
-  missesAny({ from, until }: Lifespan): boolean {
-    const earliest = Math.max(from - CLOCK_SKEW_MS, this.#init.wall() - this.#init.graceMs)
-    const missing = [...this.#contacts.values()].filter(({ isDown, hasLeft }) => isDown && !hasLeft)
-    return missing.some(({ heardAt = 0 }) => earliest < heardAt && heardAt < until + CLOCK_SKEW_MS)
+  /** Whether a node that was last heard after `time` is away, or has been back for less than `settleMs`. After the grace time it counts as gone for good. */
+  hasLostAnySince(time: Millis, settleMs: Millis): boolean {
+    const now = this.#init.wall()
+    const earliest = Math.max(time - CLOCK_SKEW_MS, now - this.#init.graceMs)
+    return [...this.#contacts.values()].some(({ isDown, backAt, hasLeft, heardAt = now }) => {
+      const isAway = isDown || (backAt !== undefined && now < backAt + settleMs)
+      return isAway && !hasLeft && heardAt > earliest
+    })
   }
 
   /** The node has handed over its copies, and will not come back with others. */
