@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
-import type { Stream } from '@libp2p/interface'
+import type { MessageStream, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { checkAlive } from '../src/libp2p/heartbeats.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { isStalled, STALL_MS } from '../src/libp2p/stalls.ts'
+import { OwnNetworks } from '../src/reach/own-networks.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
@@ -71,6 +72,18 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     assert.equal(connection.status, 'open')
     void checkAlive(connection, 100)
     await until(() => writer.status === 'aborted', 'the end of the stream', STALL_MS - 5_000)
+  })
+
+  it('ends at both nodes if the new connection shows that this machine has moved', async (t) => {
+    const { connection, farEnd } = await inGap()
+    t.mock.method(OwnNetworks.prototype, 'routeTo', async () => 'another')
+    t.mock.method(
+      byTimeline.get(connection.timeline)!.below as MessageStream & { sendReset(): void },
+      'sendReset',
+      () => {}
+    )
+    void checkAlive(connection, 100)
+    await until(() => connection.status !== 'open' && farEnd.status !== 'open', 'both ends', STALL_MS - 5_000)
   })
 
   it('ends when it stays silent', async (t) => {

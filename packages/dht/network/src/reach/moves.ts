@@ -9,7 +9,7 @@ import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import { openStream } from '../libp2p/dial.ts'
 import { checkAlive, stall } from '../libp2p/heartbeats.ts'
-import { isStalled, onStall } from '../libp2p/stalls.ts'
+import { carriesProgram, isLive, isStalled, onStall } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
 import { farEndOf } from './names.ts'
@@ -81,15 +81,27 @@ export class Moves {
   onAdmitted(connection: Connection, agent = ''): void {
     this.#routes.set(connection, this.#routeOf(connection))
     onStall(connection, (isStalled) => isStalled && this.#giveUpRelayed(connection))
-    const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
-    const hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
-    const isKept = stalled.length > 0 && parsePeerVersion(agent).forms >= LEVELS.release09
     // A peer that misses the notice finds out by itself.
-    if (isKept || hasClosed) this.#notify(connection, isKept ? stalled : []).catch(() => {})
+    this.#notify(connection, agent).catch(() => {})
   }
 
-  /** @param kept the stalled connections to the peer, which end if it has none of them any longer */
-  async #notify(connection: Connection, kept: readonly Connection[]): Promise<void> {
+  /** Tells the peer what has become of the older connections to it. The stalled ones end if it has none of them any longer. */
+  async #notify(connection: Connection, agent: string): Promise<void> {
+    let hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
+    const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
+    // The next poll would notice a move too, but only after this notice.
+    for (const old of stalled) {
+      if ((await this.#routeChangeOf(old)) !== 'moved') continue
+      hangUp(old, 'this machine has moved')
+      hasClosed = true
+    }
+    const knowsStalls = parsePeerVersion(agent).forms >= LEVELS.release09
+    const kept = knowsStalls ? stalled.filter(({ status }) => status === 'open') : []
+    // The peer would close all others, also one that has come back from a stall meanwhile.
+    const isInUse = (other: Connection): boolean =>
+      other !== connection && isLive(other) && carriesProgram(other)
+    const mayClose = hasClosed && !this.#libp2p.getConnections(connection.remotePeer).some(isInUse)
+    if (kept.length === 0 && !mayClose) return
     const stream = await openStream(connection, MOVED_PROTOCOL, NOTIFY_TIMEOUT_MS)
     if (kept.length === 0) return stream.close()
     stream.send(KEPT)
@@ -132,12 +144,21 @@ export class Moves {
 
   /** A connection that keeps its route, as when only a container has ended, is not hurried: an upload on a slow line hears nothing for seconds. */
   async #checkAfterMove(connection: Connection, hurriedMs: number): Promise<void> {
+    const change = await this.#routeChangeOf(connection)
+    await this.#check(
+      connection,
+      change === 'none' ? BUSY_MS : hurriedMs,
+      this.#onRouteLost,
+      change === 'moved'
+    )
+  }
+
+  /** A machine that is offline may get its address back. One that has moved sends from another address, and has no use for the connection. */
+  async #routeChangeOf(connection: Connection): Promise<'none' | 'offline' | 'moved'> {
     const before = await this.#routes.get(connection)
     const now = await this.#routeOf(connection)
-    const keepsRoute = before !== undefined && before === now
-    // A machine that is offline may get its address back. One that sends from another address has no use for the old connection.
-    const isFinal = !keepsRoute && now !== undefined
-    await this.#check(connection, keepsRoute ? BUSY_MS : hurriedMs, this.#onRouteLost, isFinal)
+    if (now === undefined) return 'offline'
+    return now === before ? 'none' : 'moved'
   }
 
   /** @param onLost called for each peer that a dead connection leads to, also those behind a relay */
