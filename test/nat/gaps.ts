@@ -1,5 +1,5 @@
 // A laptop's line loses every packet for 20 s. Its program's streams survive that on each kind of connection, while the nodes give each other up
-// as usual. Then the laptop moves, which ends a stream at once.
+// as usual. They also survive while the laptop is offline, and end when it comes back in another network.
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
@@ -75,6 +75,12 @@ export async function runGaps(internet: Internet): Promise<void> {
   console.log(`its streams have caught up ${Math.round(performance.now() - began - GAP_MS)} ms after the gap`)
 
   internet.disconnect(laptop.machine)
+  await until(async () => (await peersOf(laptop)) === 0, 'the laptop to notice that it is offline')
+  assert.deepEqual(await laptop.run(({ kept }: Scope<Streams>) => kept.all.map(({ status }) => status)), [
+    'open',
+    'open',
+    'open'
+  ])
   internet.connect(laptop.machine, punched.router, 77)
   const haveEnded = () =>
     laptop.run(({ kept }: Scope<Streams>) => kept.all.every(({ status }) => status !== 'open'))

@@ -19,6 +19,7 @@ import { runChurn } from './crawl/churn.ts'
 import { runCrawl } from './crawl/trial.ts'
 import { runDualStack } from './dual-stack.ts'
 import { runFileDrop } from './file-drop.ts'
+import { runFirewalls } from './firewalls.ts'
 import { runGaps } from './gaps.ts'
 import { checkInternet } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
@@ -39,6 +40,7 @@ const PARTS: Readonly<
   'dual-stack': runDualStack,
   'slow-line': runSlowLine,
   gaps: runGaps,
+  firewalls: runFirewalls,
   'crawl-libtorrent': (internet) => runCrawl(internet, 'libtorrent'),
   'crawl-kad-dht': (internet) => runCrawl(internet, 'kad-dht'),
   'crawl-churn-libtorrent': (internet) => runChurn(internet, 'libtorrent'),
@@ -60,7 +62,8 @@ requireInstalled([
   program('ip', 'iproute2'),
   program('tc', 'iproute2'),
   program('nft', 'nftables'),
-  ...(name === 'rendezvous' ? [program('curl'), program('socat')] : [])
+  ...(name === 'rendezvous' ? [program('curl'), program('socat')] : []),
+  ...(name === 'firewalls' ? [program('nginx', 'nginx-light'), program('openssl')] : [])
 ])
 const run =
   PARTS[name as PartName<'nat'>] ?? fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)

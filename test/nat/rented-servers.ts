@@ -5,23 +5,18 @@
 //
 // With FOLDER, the laptop runs that checkout of an earlier release.
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import type { Status } from 'halley'
 import type { Internet, Machine } from '../support/internet.ts'
-import { LAUNCHER } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
+import { quote, startHalley } from './commands.ts'
 import { ANY, addressOf, homeOf, meet, startAt, VISITOR } from './scenes.ts'
 import type { TestNode } from './test-node.ts'
-
-const pageOf = (path: string): string => readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8')
 
 export async function runRentedServers(internet: Internet, [checkout]: readonly string[]): Promise<void> {
   const dual = (host: number) => internet.server(`server ${host}`, host, [4, 6])
   const [first, second, third] = [await dual(11), await dual(12), await dual(13)]
-  const founder = await startByCommand(internet, first, [addressOf(4, 11), addressOf(6, 11)])
+  const command = quote('operate/connecting.md', /^npx halley (start .*\/ip6\/::.*)$/m)
+  const founder = await startHalley(internet, first, command, [addressOf(4, 11), addressOf(6, 11)])
 
   // Both join by IPv4. The firewall of one has no opening for IPv6.
   internet.filter('meta nfproto ipv6 tcp dport 4001 drop', [third])
@@ -34,7 +29,7 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   await advertises(halfOpen, [addressOf(4, 13), `${addressOf(6, 11)} relay`, `${addressOf(6, 12)} relay`])
   assert.deepEqual((await halfOpen.ask<Status>('status')).reach?.byIpVersion, { IPv4: 'yes', IPv6: 'no' })
 
-  const [, listen = ''] = /`listen: \['(.*?)'\]`/.exec(pageOf('start/dht.md')) ?? []
+  const listen = quote('start/dht.md', /`listen: \['(.*?)'\]`/)
   const { laptop: home } = await homeOf(internet, 101)
   const [seeder, laptop] = await Promise.all([
     startAt(internet, await cloudMachine(internet, 21), { bootstrap, listen: [listen], visitor: true }),
@@ -49,23 +44,6 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   founder.kill('SIGKILL')
   await eventually(() => laptop.ask('put', { key: 'shape', put: { value: 'round' } }))
   console.log('the servers advertise what works, and the laptop is served without its bootstrap node')
-}
-
-/** Runs the command of docs/operate/connecting.md for both IP versions, and waits until it has printed these addresses. */
-async function startByCommand(internet: Internet, machine: Machine, expected: readonly string[]) {
-  const [, command = ''] = /^npx halley (start .*\/ip6\/::.*)$/m.exec(pageOf('operate/connecting.md')) ?? []
-  const folder = mkdtempSync(join(tmpdir(), 'halley-server-'))
-  process.once('exit', () => rmSync(folder, { recursive: true }))
-  const child = internet.start(
-    machine,
-    ['-C', folder, process.execPath, LAUNCHER, ...command.split(' ')],
-    'env'
-  )
-  let printed = ''
-  createInterface({ input: child.stdout! }).on('line', (line) => (printed += `${line}\n`))
-  const isPrinted = (): boolean => expected.every((address) => printed.includes(address))
-  await until(isPrinted, () => `public addresses in: ${printed}`)
-  return child
 }
 
 /** A machine with a private address, to which its provider maps a public one. */

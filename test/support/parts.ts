@@ -22,6 +22,7 @@ export const PART_NAMES = {
     'dual-stack',
     'slow-line',
     'gaps',
+    'firewalls',
     'lookups',
     'file-drop',
     'ip-versions-xor',
