@@ -63,8 +63,6 @@ export const GATEWAY_LIMITS = {
   keepAliveMs: 72_000,
   /** Requests in flight on one connection. */
   socketRequests: 1_024,
-  /** Bytes of unread answers on a WebSocket. A client with more is disconnected. */
-  socketBufferBytes: 64 * KiB * KiB,
   /** How often WebSockets are checked. Proxies close a silent connection after a minute. */
   socketCheckMs: 30_000,
   /** Time for a client to acknowledge that its WebSocket is closed. */

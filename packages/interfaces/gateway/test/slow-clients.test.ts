@@ -10,7 +10,7 @@ import { WebSocket } from 'ws'
 import { until } from '../../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT } from './fake-node.ts'
-import { connected, type Served, served } from './served.ts'
+import { connected, opened, type Served, served } from './served.ts'
 
 const MB = 1_000_000
 
@@ -79,6 +79,19 @@ test('short answers on a WebSocket have pings between them too', async (t) => {
   } finally {
     socket.terminate()
   }
+})
+
+test('a WebSocket that asks for 100 large values at once gets them all', async (t) => {
+  const serving = await served(t)
+  store(serving, 'x'.repeat(MB))
+  const { socket, send } = await opened(serving.gateway.url)
+  let answers = 0
+  socket.on('message', () => answers++).pause()
+  for (let id = 0; id < 100; id++) send({ id, path: '/v1/objects/k' })
+  await until(() => serving.node.asked.length === 100)
+  socket.resume()
+  await until(() => answers === 100 || socket.readyState !== socket.OPEN)
+  assert.deepEqual([answers, serving.notices], [100, []])
 })
 
 test('server-sent events go on while a long one is read slowly, and end when nothing is read', async (t) => {

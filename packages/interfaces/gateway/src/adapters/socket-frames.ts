@@ -16,7 +16,6 @@ import type { WebSocket } from 'ws'
 import type { Connection, Connections } from '../connections/connections.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import { stringify } from '../json-text.ts'
-import { GATEWAY_LIMITS } from '../limits.ts'
 
 const PIECES_PROTOCOL = 'halley.pieces'
 
@@ -83,8 +82,6 @@ export class Outbox {
     if (this.#queued.push(text) === 1) setImmediate(() => this.#flush())
     this.#queuedCharacters += text.length
     this.#connections.hold(this.#connection, text.length)
-    if (this.unreadBytes > GATEWAY_LIMITS.socketBufferBytes)
-      this.#connections.drop(this.#connection, 'it sends requests, but does not read the answers')
   }
 
   /** Resolves when the client has room for more. */
