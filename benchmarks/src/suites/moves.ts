@@ -43,12 +43,10 @@ export interface MovesResult {
 }
 
 export async function bench(input = '', isShort = false): Promise<MovesResult> {
-  const words = input.match(/[^,\s]+/g) ?? []
+  const words: string[] = input.match(/[^,\s]+/g) ?? []
   const named = PLACEMENTS.filter((placement) => words.includes(placement))
   const number = words.find((word) => /^[1-9]\d*$/.test(word))
-  const [checkout, ...others] = words.filter(
-    (word) => word !== number && !named.some((placement) => placement === word)
-  )
+  const [checkout, ...others] = words.filter((word) => word !== number && !named.includes(word as Placement))
   if (others.length > 0 || (checkout !== undefined && !existsSync(join(checkout, 'package.json'))))
     throw new RangeError(
       `${input} is not a list of a number of keys, xor or ring, and the folder of a checkout.`
