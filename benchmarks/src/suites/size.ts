@@ -8,7 +8,7 @@ import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { count, failed, figure, quantile, sum, table } from '../figures.ts'
 import { cpuMicrosOf, memoryOf } from '../network/usage.ts'
-import { ask, deploy, NAMES, temporaryFolder } from '../nodes.ts'
+import { ask, NAMES, temporaryFolder } from '../nodes.ts'
 import { DUTY_MS, LargeCluster } from '../size/cluster.ts'
 import { filledDatabase, TOMBSTONES } from '../size/fill.ts'
 import { type Load, SESSION, trafficDuring } from '../size/traffic.ts'
@@ -91,17 +91,19 @@ async function run(database: string, keys: number, { perSecond, seconds }: typeo
   }
 
   await phase('start', () => start(cluster))
-  await deploy(cluster.url(0), 'session', await classCode(SESSION))
+  // On a busy machine, the groups may take minutes to form.
+  const code = await classCode(SESSION)
+  await eventually(() => ask(`${cluster.url(0)}/v1/classes/session`, 'PUT', { code }), DUTY_MS)
   // The first calls compile the class, and start the threads of the sandbox.
   for (const { http } of cluster.nodes)
-    await eventually(() => ask(`${http}/v1/classes/session/0/touch`, 'POST', []))
+    await eventually(() => ask(`${http}/v1/classes/session/0/touch`, 'POST', []), DUTY_MS)
   await trafficDuring(setTimeout(1_000 * Math.min(seconds, 5)), load())
   await phase('`kill -9` and restart', () => restart(cluster))
-  await phase('scheduled export, key listing', () => scheduledExport(cluster))
   await phase('backup', () => download(`${cluster.url(0)}/v1/copy`))
   await phase('compaction', () => ask(`${cluster.url(0)}/v1/compact`, 'POST', {}))
   const compacted = figure(cluster.fileBytes / 1e6)
   await phase('health checks and metrics', () => monitor(cluster, seconds))
+  await phase('scheduled export, key listing', () => scheduledExport(cluster))
   const restMsPerSecond = await restingCost(cluster, seconds)
   const counters = await cluster.counters()
   const duties = Object.fromEntries(Object.keys(DUTIES).map((name) => [name, counters[name] ?? 0]))
@@ -153,7 +155,7 @@ async function monitor(cluster: LargeCluster, seconds: number): Promise<void> {
     idle = Object.keys(DUTIES).filter((name) => !counters[name])
     return idle.length === 0 && performance.now() > end
   }
-  await until(hasAllRun, () => `the counters ${idle.join(', ')}`, 1_000 * seconds + 2 * LIMIT_MS)
+  await until(hasAllRun, () => `the counters ${idle.join(', ')}`, 1_000 * seconds + 5 * LIMIT_MS)
 }
 
 /** The node replays its log, reads its index, receives hints, and catches up with its Raft groups. */
