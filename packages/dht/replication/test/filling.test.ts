@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Failure, Message, NodeId, ObjectRecord, Ranges } from '@halley/model'
 import { record } from '../../model/test/words.ts'
-import { FETCHING } from '../src/repair/inbound.ts'
+import { FETCHING, isOverload } from '../src/repair/inbound.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const SECOND = 1_000
@@ -30,6 +30,11 @@ function handingOver(options: HomesOptions = {}, copyOf?: (at: number) => Object
   const homes = holding('BCA', 'A', { ...TWO, ...options }, copyOf)
   homes.start((name) => (name === 'A' ? NOTHING : everything(['B', 'C'])))
   return homes
+}
+
+/** The ranges with which only B begins exchanges. */
+function onlyB(name: NodeId): Ranges {
+  return everything(name === 'B' ? ['A', 'B'] : [name])
 }
 
 function sent(homes: Homes, type: Message['type']): number {
@@ -93,7 +98,7 @@ describe('a home that lacks many copies', () => {
       message.type === 'record' && ++answers === 500
         ? { type: 'failed', id: message.id, failure: BUSY }
         : message
-    homes.start()
+    homes.start(onlyB)
     let fewest = Number.POSITIVE_INFINITY
     homes.pass(2 * SECOND, () => {
       if (answers >= 500) fewest = Math.min(fewest, homes.core('B').background(homes.now).state.inFlight)
@@ -103,11 +108,95 @@ describe('a home that lacks many copies', () => {
     fill(homes, 'B', SECOND)
   })
 
+  it('continues with the next home without a pause', () => {
+    const homes = new Homes('ABC')
+    for (let at = 0; at < KEYS; at++) homes.hold(at % 2 === 0 ? 'A' : 'C', `key ${at}`, SMALL)
+    homes.start((name) => (name === 'B' ? everything(homes.list) : everything([name])))
+    homes.pass(SECOND, () => sent(homes, 'read') > 0)
+    fill(homes, 'B', 200)
+  })
+
+  it('continues with the ranges that it keeps, if others change meanwhile', () => {
+    const homes = holding('AB', 'A', TWO)
+    const rangesUpTo = (length: number): Ranges => ({
+      complete: true,
+      of: () => Array.from({ length }, (_, at) => ({ prefix: 2 * at, bits: 8, homes: ['A', 'B'] }))
+    })
+    homes.start((name) => (name === 'B' ? rangesUpTo(128) : everything(['A'])))
+    homes.pass(SECOND, () => sent(homes, 'read') > 0)
+    homes.core('B').background(homes.now).rangesChanged(rangesUpTo(64), homes.now)
+    homes.pass(SECOND)
+    assert.ok(homes.keys('B').length > KEYS / 5)
+  })
+
+  it('leaves to a former home those that it has asked about first', () => {
+    const homes = holding('AB', 'A', TWO)
+    homes.start(onlyB)
+    const offered = Array.from({ length: 500 }, (_, at) => `key ${at}`)
+    for (const key of offered) homes.forge('A', 'B', { type: 'versions', id: 1, n: 2, key })
+    homes.pass(SECOND, () => sent(homes, 'read') > 0)
+    for (const key of offered) homes.forge('A', 'B', { type: 'write', id: 1, key, record: SMALL })
+    fill(homes, 'B', SECOND)
+    assert.equal(sent(homes, 'read'), KEYS - offered.length)
+  })
+
+  it('puts off a former home that asks about a copy while it is being fetched', () => {
+    const homes = holding('AB', 'A', TWO)
+    let key = ''
+    let answer: Message | undefined
+    homes.bend = (_, message) => {
+      if (message.type === 'read') key = message.key
+      if (message.id === 1) answer = message
+      return message.type === 'record' ? { type: 'failed', id: message.id, failure: BUSY } : message
+    }
+    const ask = (about: string): Message | undefined => {
+      homes.forge('A', 'B', { type: 'versions', id: 1, n: 2, key: about })
+      return answer
+    }
+    homes.start(onlyB)
+    homes.pass(SECOND, () => key !== '')
+    const fetched = key
+    assert.deepEqual(ask(fetched), { type: 'failed', id: 1, failure: FETCHING })
+    homes.pass(10)
+    assert.equal(ask(fetched)?.type, 'known')
+    assert.deepEqual([FETCHING, BUSY].map(isOverload), [false, true])
+  })
+
   it('fetches those that a former home has asked about, but never sends', () => {
     const homes = holding('AB', 'A', TWO)
-    homes.start()
+    homes.start(onlyB)
     for (let id = 0; id < KEYS; id++) homes.forge('A', 'B', { type: 'versions', id, n: 2, key: `key ${id}` })
     fill(homes, 'B', 2 * SECOND)
+  })
+})
+
+describe('a home whose peer says that it fetches', () => {
+  /** A has all keys, and B those that `isAtB` selects. B says that it fetches, but never does. */
+  function withFetchingPeer(isAtB: (at: number) => boolean): Homes {
+    const homes = holding('AB', 'A', TWO)
+    for (let at = 0; at < KEYS; at++) if (isAtB(at)) homes.hold('B', `key ${at}`, SMALL)
+    homes.bend = (_, message) => (message.type === 'sums' ? { ...message, fetches: true } : message)
+    homes.start((name) => everything(name === 'A' ? ['A', 'B'] : ['B']))
+    homes.pass(SECOND)
+    return homes
+  }
+
+  it('does not list what only it has', () => {
+    assert.equal(
+      sent(
+        withFetchingPeer(() => false),
+        'list'
+      ),
+      0
+    )
+  })
+
+  it('sends nothing in an urgent exchange, and ends any other at once', () => {
+    const homes = withFetchingPeer((at) => at % 2 === 0)
+    assert.ok(sent(homes, 'list') > 0 && sent(homes, 'write') === 0)
+    homes.traffic.clear()
+    homes.pass(60 * SECOND)
+    assert.deepEqual([...homes.traffic.keys()], ['compare', 'sums'])
   })
 })
 
