@@ -16,9 +16,11 @@ const nodes = new Map<number, Libp2p>()
 
 const commands = {
   async start(name: number, ip: string, port: number) {
+    const addresses = [`/ip4/${ip}/tcp/${port}`]
     const node = await createLibp2p({
       privateKey: (await identityOf(1, name)).privateKey,
-      addresses: { listen: [`/ip4/${ip}/tcp/${port}`] },
+      // Without AutoNAT, libp2p advertises a public address only if it is announced.
+      addresses: { listen: addresses, announce: addresses },
       transports: [tcp()],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux()],
