@@ -8,6 +8,9 @@ import type { Internet, Machine } from '../support/internet.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { until } from '../support/wait.ts'
 
+/** A command compiles its sources first, which takes a busy machine over a minute. */
+const START_MS = 180_000
+
 /** What the first group of the pattern matches on a page of the manual. */
 export function quote(page: string, pattern: RegExp): string {
   const [, text] = pattern.exec(readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8')) ?? []
@@ -38,7 +41,8 @@ export async function startHalley(
   child.stdout!.on('data', (bytes) => (printed += bytes))
   await until(
     () => expected.every((text) => printed.includes(text)),
-    () => `${expected.join(' and ')} in: ${printed}`
+    () => `${expected.join(' and ')} in: ${printed}`,
+    START_MS
   )
   return child
 }

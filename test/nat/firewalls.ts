@@ -1,4 +1,4 @@
-// Servers whose public ports are closed: one behind the manual's nginx, and a cluster in a private network.
+// Servers whose public ports are closed: one behind the manual's nginx, one with an opening for only IPv4, and a cluster in a private network.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -8,13 +8,14 @@ import { type Internet, ip4 } from '../support/internet.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
 import { newFolder, quote, startHalley } from './commands.ts'
-import { homeOf, startAt } from './scenes.ts'
+import { ANY, addressOf, homeOf, startAt } from './scenes.ts'
 
 const PAGE = 'operate/connecting.md'
 const NAME = 'node1.example.org'
 
 export async function runFirewalls(internet: Internet): Promise<void> {
   await behindProxy(internet)
+  await halfOpen(internet)
   await inPrivateNetwork(internet)
 }
 
@@ -59,6 +60,17 @@ async function behindProxy(internet: Internet): Promise<void> {
   await eventually(async () => halley(laptop, `put colour --value '"blue"'`))
   assert.match(halley(server, 'get colour'), /blue/)
   console.log('a laptop has joined through nginx')
+}
+
+async function halfOpen(internet: Internet): Promise<void> {
+  const machine = await internet.server('half open', 12, [4, 6])
+  internet.filter('meta nfproto ipv6 tcp dport 4001 drop', [machine])
+  await startAt(internet, await internet.server('open', 13, [4, 6]), { listen: [ANY[4], ANY[6]] })
+  const command = quote(PAGE, /^npx halley (start .*\/ip6\/::.*)$/m)
+  await startHalley(internet, machine, `${command} --bootstrap ${addressOf(4, 13)}`, ['127.0.0.1:7070'])
+  const status = () => internet.run(machine, `${process.execPath} ${LAUNCHER} status`)
+  await eventually(async () => assert.match(status(), /others can dial this node.*\n *but not with IPv6/))
+  console.log('the status names the IP version that is closed')
 }
 
 /** Peers would dial the public addresses first, and wait for their timeouts. */
