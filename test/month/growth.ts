@@ -33,6 +33,9 @@ const BOUNDED: readonly string[] = [
   'Witnesses.#inquiries',
   // What is left of one round of anti-entropy.
   'ExchangeQueue.#plans',
+  // As many slots as there have been entries at a time. Entries that stay would show in `#indices`.
+  'TransitMap.#values',
+  'TransitMap.#free',
   // A free list, which is never longer than the tree has been large.
   'HashTree.#unusedGroups'
 ]
