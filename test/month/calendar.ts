@@ -30,6 +30,8 @@ export interface Fault {
   /** Is called some minutes later, or in the next stage if the fault `isLong`. */
   readonly end?: (network: TestNetwork) => void
   readonly isLong?: true
+  /** For how long after its beginning copies may move, by the monotonic clock, which skipped time does not advance. */
+  readonly settlingMs?: number
 }
 
 const nodeOf = (network: TestNetwork, at: number) => network.nodes[at] as TestNode
@@ -57,7 +59,8 @@ function partition(...side: number[]): Fault {
 export const FAULTS: ReadonlyMap<number, Fault> = new Map([
   [2, partition(0, 3)],
   [4, { ...crash(3), name: 'n3 is down for two days', isLong: true }],
-  [8, { name: 'n5 joins', begin: (network) => network.join() }],
+  // On an open network, ten minutes of probation come before ten minutes of transition.
+  [8, { name: 'n5 joins', begin: (network) => network.join(), settlingMs: 20 * MINUTE }],
   [10, { name: 'n4 leaves', begin: (network) => nodeOf(network, 4).stop({ leave: true }) }],
   [16, restart(2)],
   [18, crash(5)],

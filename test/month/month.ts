@@ -62,7 +62,7 @@ const AUDITS = 10
 /** In this many shifts, each node has had a sweep for expired values, whose interval varies by half. */
 const SWEEP_SHIFTS = Math.ceil((1.5 * NODE_DEFAULTS.reclaimEveryMs) / SHIFT_MS)
 
-/** After a fault, the cluster has this long to recover. It includes the probation of a new node. */
+/** After a fault, the cluster has this long to recover. */
 const RECOVERY_MS = 30 * MINUTE
 
 /** Time is not skipped while work is pending. Without this limit, work that never ends would make a run take hours. */
@@ -97,6 +97,8 @@ class Month {
   /** The fault that has begun, and has yet to end. */
   #fault: Fault | undefined
   #recoveredAt = 0
+  /** By the monotonic clock. */
+  #settledAt = 0
   /** The counters of repair at the end of the last shift, if that was calm. */
   #repairs: Figures | undefined
 
@@ -150,13 +152,11 @@ class Month {
   }
 
   async #restUntil(at: number): Promise<void> {
-    const { simulation, time } = this.#assembly
-    const machine = simulation.machine(VETERANS[0])
-    const limit = machine.steady + LONGEST_REST_MS
+    const limit = this.#steady + LONGEST_REST_MS
     this.#isResting = true
-    await time.wait(() => machine.steady > limit, at)
+    await this.#assembly.time.wait(() => this.#steady > limit, at)
     this.#isResting = false
-    if (machine.steady > limit)
+    if (this.#steady > limit)
       throw new Error(
         `the cluster finds no rest on day ${this.#day}: a send is stuck, or timers keep falling due`
       )
@@ -173,7 +173,9 @@ class Month {
     const begunAt = network.now
     this.#shiftTimes.push(network.time)
     this.#fault ??= fault
-    const isCalm = this.#fault === undefined && begunAt >= this.#recoveredAt
+    if (fault?.settlingMs !== undefined) this.#settledAt = this.#steady + fault.settlingMs
+    const isCalm =
+      this.#fault === undefined && begunAt >= this.#recoveredAt && this.#steady >= this.#settledAt
     this.#ledger.isCalm = isCalm
     // Between two calm shifts, the time of rest counts too.
     const repairsBefore = this.#repairs ?? repairsOf(this.#assembly)
@@ -235,6 +237,11 @@ class Month {
 
   #report(finding: string): void {
     this.#settings.report(`day ${this.#day}: ${finding}`)
+  }
+
+  /** The monotonic clock of a node that never restarts. */
+  get #steady(): number {
+    return this.#assembly.simulation.machine(VETERANS[0]).steady
   }
 
   get #day(): number {
