@@ -20,6 +20,7 @@ import type { Storage } from '@halley/storage'
 import { type CopyStreams, copyStreams } from '../backup/copy-stream.ts'
 import { exportOne } from '../backup/export-one.ts'
 import { importAlwaysWritable } from '../backup/import.ts'
+import { collectPatiently } from '../backup/patient-pages.ts'
 import { usableAddresses } from '../driver/cluster/ring.ts'
 import type { Health } from '../health/health.ts'
 import type { Topics } from '../topics/topics.ts'
@@ -140,7 +141,9 @@ async function exportAll({ node, network, requests }: Parts, next: string | unde
   // A ring also has members that this node has not met since its start.
   const members = node.membership?.joined.filter((id) => id !== network.self).sort() ?? []
   const query = pageQuery(next, [...new Set([...homes, ...members])])
-  return exportPage(await requests.collect(query), next, wallMs(), query.nodes.length)
+  const collect = () => requests.collect(query)
+  const page = await (next === undefined ? collect() : collectPatiently(collect))
+  return exportPage(page, next, wallMs(), query.nodes.length)
 }
 
 async function compact({ storage, health }: Parts): Promise<Compacted> {
