@@ -65,6 +65,7 @@ test('a trace: the line counts sessions, nodes and skipped rows, and many sessio
   const { line, warnings } = read([...rows, 'y,2,2', '#REF!,1,2'])
   assert.match(line, /3 rows skipped/)
   assert.match(warnings, /2 of the 11 sessions are skipped/)
+  assert.match(read([...rows, '#N/A,1,2']).warnings, /rows that begin with a spreadsheet error are skipped/)
 })
 
 test('the report of both simulators has one line for each file, whatever the number of runs', async (t) => {

@@ -6,7 +6,7 @@
 //                                                          c,90,70,0                                          b,c,70
 import { basename } from 'node:path'
 import { readTime } from '../experiment/quantities.ts'
-import { beginsWithError } from '../spreadsheet/cells.ts'
+import { isError } from '../spreadsheet/cells.ts'
 import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { MISSING, namedColumns, SHORT_UNITS, unitOf } from './header.ts'
@@ -200,10 +200,6 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   for (const [at, all] of Map.groupBy(measured, ([one, other]) => one * size + other))
     rtt[at] = all.reduce((sum, [, , ms]) => sum + ms, 0) / all.length
   return { size, rtt, layout: 'a list of pairs', broken: rows.filter(isBroken) }
-}
-
-function isError(cell = ''): boolean {
-  return cell === '#N/A' || beginsWithError(cell)
 }
 
 /** The columns of the two hosts, and of their round trip. */

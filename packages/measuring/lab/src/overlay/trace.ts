@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { showDuration } from '@halley/model'
 import { readTime } from '../experiment/quantities.ts'
-import { beginsWithError } from '../spreadsheet/cells.ts'
+import { isError } from '../spreadsheet/cells.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
 import { CRAWLED, originOfTrace, withoutPauses } from './crawled-trace.ts'
 import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
@@ -137,11 +137,11 @@ export function readTrace(path: string, warn?: DataLog['warn'], read?: DataLog['
 /** A spreadsheet error in an unused first column does no harm. If one has replaced a node or a time, the rows that begin with one are skipped. */
 function readDespiteErrors(path: string, warn?: (text: string) => void) {
   const table = readTable(path, 'keep')
-  const isFaulty = ({ cells }: Line) => beginsWithError(cells[0] ?? '')
+  const isFaulty = ({ cells }: Line) => isError(cells[0])
   const faulty = table.lines.filter(isFaulty)
   if (faulty[0] === undefined) return { ...chooseReading(table, path, warn), faulty: 0 }
   const trial = orRefusal(() => chooseReading(table, path))
-  const isHarmless = !(trial instanceof RangeError) && !trial.names.some(beginsWithError)
+  const isHarmless = !(trial instanceof RangeError) && !trial.names.some(isError)
   if (isHarmless) return { ...chooseReading(table, path, warn), faulty: 0 }
   warn?.(
     `In the trace ${path}, rows that begin with a spreadsheet error are skipped (${faulty.length}, the first in line ${faulty[0].number}).`

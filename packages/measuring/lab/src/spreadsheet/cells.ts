@@ -52,6 +52,11 @@ export function beginsWithError(text: string): boolean {
   return text.trimStart().search(FORMULA_ERROR) === 0
 }
 
+/** For a cell that must have a value, such as the name of a node. */
+export function isError(cell = ''): boolean {
+  return cell === '#N/A' || beginsWithError(cell)
+}
+
 /** Excel takes the delimiter from a first line such as `sep=;`. */
 export function isDelimiterHint(row: string): boolean {
   return /^\s*"?sep=/i.test(row)
