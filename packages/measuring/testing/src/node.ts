@@ -77,7 +77,7 @@ export interface TestNodeInit extends ProcessInit, Pick<ClassParts, 'eventRules'
   readonly reconnected?: () => void
 }
 
-interface TestNodeParts {
+export interface TestNodeParts {
   readonly node: TestNode
   readonly classes: NodeClasses
   readonly running: TestProcess
