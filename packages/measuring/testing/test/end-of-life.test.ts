@@ -216,6 +216,19 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual((await home.get('k')).value, ['cake', 'tea'])
   })
 
+  test('a node counts as back even if it shares no keys with the homes any more', async () => {
+    await using network = await started({ nodes: 6 })
+    await network.node.put('c', { code: CART, ttl: '10m' })
+    await network.advance('5s')
+    network.partition([network.nodes[2] as TestNode])
+    await network.advance('1m')
+    await network.node.put('c', { value: { item: 'tea', lifetime: '10m' }, update: true })
+    await network.advance('80m')
+    network.heal()
+    await network.advance('1h')
+    assert.deepEqual(held(network, 'c'), times(3, '†'))
+  })
+
   test('and once a node has been back for a while, the object shrinks', async () => {
     await using network = await started()
     const away = network.nodes[2] as TestNode

@@ -19,6 +19,7 @@ import {
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
 import type { Contacts } from '../repair/contacts.ts'
+import { compareSums } from '../repair/queries.ts'
 import type { CautiousClock } from './cautious-clock.ts'
 
 export interface EndingsInit extends BackgroundParts {
@@ -42,8 +43,12 @@ export function shrinkDelayMs(graceMs: Millis): Millis {
   return Math.min(5 * CLOCK_SKEW_MS, graceMs / 2)
 }
 
+/** Lost nodes that are probed at a time. On an open network, most are gone for good. */
+const PROBES = 8
+
 export class Endings {
   readonly #init: EndingsInit
+  #probedAt = Number.NEGATIVE_INFINITY
 
   constructor(init: EndingsInit) {
     this.#init = init
@@ -94,8 +99,19 @@ export class Endings {
     if (expiry > expiredBy) return undefined
     // Any node that had a copy may hold a renewal, and needs a while after its return to hand that over.
     const since = revivableSince(record, expiredBy)
-    if (since !== undefined && contacts.hasLostAnySince(since, delayMs)) return undefined
-    return { key, record, shrunk: withoutExpired(record, expiredBy) }
+    if (since === undefined || !contacts.hasLostAnySince(since, delayMs))
+      return { key, record, shrunk: withoutExpired(record, expiredBy) }
+    this.#probeLostNodes(since)
+    return undefined
+  }
+
+  /** A node that shares no keys with this one any more may be back without this one ever hearing from it. The answer to an empty comparison tells. */
+  #probeLostNodes(since: Millis): void {
+    const { contacts, options, n, now } = this.#init
+    if (now() < this.#probedAt + options.reclaimEveryMs / 2) return
+    this.#probedAt = now()
+    for (const node of contacts.downSince(since).slice(0, PROBES))
+      compareSums(this.#init, node, { n, regions: [] }, () => {})
   }
 
   #mayPurge(key: Key, record: ObjectRecord, skewMs: Millis): boolean {

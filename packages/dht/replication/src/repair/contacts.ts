@@ -126,14 +126,26 @@ export class Contacts {
     return [...this.#contacts.values()].some(({ hasLeft }) => !hasLeft)
   }
 
-  /** Whether a node that was last heard after `time` is away, or has been back for less than `settleMs`. After the grace time it counts as gone for good. */
+  /** Whether a node that was last heard after `time` is away, or has been back for less than `settleMs`. */
   hasLostAnySince(time: Millis, settleMs: Millis): boolean {
-    const now = this.#init.wall()
-    const earliest = Math.max(time - CLOCK_SKEW_MS, now - this.#init.graceMs)
-    return [...this.#contacts.values()].some(({ isDown, backAt, hasLeft, heardAt = now }) => {
-      const isAway = isDown || (backAt !== undefined && now < backAt + settleMs)
-      return isAway && !hasLeft && heardAt > earliest
-    })
+    const settled = this.#init.wall() - settleMs
+    return this.#heardSince(time).some(
+      ({ isDown, backAt }) => isDown || (backAt !== undefined && backAt > settled)
+    )
+  }
+
+  /** The nodes that are down and were last heard after `time`, the most recently heard first. */
+  downSince(time: Millis): NodeId[] {
+    const down = this.#heardSince(time).filter(({ isDown }) => isDown)
+    return down.sort((a, b) => (b.heardAt ?? 0) - (a.heardAt ?? 0)).map(({ node }) => node)
+  }
+
+  /** After the grace time, a node counts as gone for good. */
+  #heardSince(time: Millis): Contact[] {
+    const earliest = Math.max(time - CLOCK_SKEW_MS, this.#init.wall() - this.#init.graceMs)
+    return [...this.#contacts.values()].filter(
+      ({ hasLeft, heardAt = Number.POSITIVE_INFINITY }) => !hasLeft && heardAt > earliest
+    )
   }
 
   /** The node has handed over its copies, and will not come back with others. */
