@@ -79,3 +79,22 @@ it('a stop waits for a busy peer, which would lose the last bytes if it wrote to
     ['goodbye', []]
   )
 })
+
+it('a stop cuts off a peer that is not done in two minutes', { timeout: 120_000 }, async (t) => {
+  t.after(stopAll)
+  const { near, far, open } = await connectOver('TCP')
+  const { writer, reader } = await open()
+  const line = byTimeline.get(far.host.getConnections()[0]!.timeline)!.below
+  line.pause()
+  writer.send(FILE)
+  const real = globalThis.setTimeout
+  t.mock.method(globalThis, 'setTimeout', (run: () => void, ms: number, ...more: []) =>
+    real(run, ms === 120_000 ? 100 : ms, ...more)
+  )
+  const closed = once(near.host.getConnections(far.host.peerId)[0]!, 'close')
+  const stopped = near.network.stop()
+  assert.match(`${(await closed)[0].error}`, /before all bytes are read/)
+  await stopped
+  line.resume()
+  await assert.rejects(read(reader))
+})

@@ -14,8 +14,8 @@ import { withAdaptiveTimeout } from './timeouts.ts'
 const CLOSE_MS = 300
 /** How long a delivery waits for a peer that takes nothing. */
 const PATIENCE_MS = 10_000
-/** How long the answer to a ping may take while other bytes arrive. A full window needs half of that at 256 kbit/s. */
-const PING_MS = 130_000
+/** How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop. That is 15 MB at 1 Mbit/s. */
+const DELIVERY_MS = 120_000
 
 /** A stream leaves its connection when both ends have closed it, although its last bytes may still be on their way. */
 const usedByProgram = new WeakSet<Connection>()
@@ -33,13 +33,18 @@ export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promis
     host
       .getConnections()
       .filter((one) => usedByProgram.has(one) && isLive(one))
-      .map(deliver)
+      .map(deliverInTime)
   )
   const relayed = host.getConnections().filter(({ direct }) => !direct)
   const carriers = relayed.length > 0 ? host.getConnections().filter(carriesRelayed) : []
   await closeAll(relayed)
   await untilRead(carriers)
   await closeAll(host.getConnections())
+}
+
+async function deliverInTime(connection: Connection): Promise<void> {
+  const late = setTimeout(() => hangUp(connection, 'the node stops before all bytes are read'), DELIVERY_MS)
+  await deliver(connection).finally(() => clearTimeout(late))
 }
 
 /**
@@ -90,12 +95,7 @@ async function untilSent(stream: Stream): Promise<void> {
 
 async function roundTrip(connection: Connection): Promise<void> {
   if (connection.status !== 'open') return
-  const late = setTimeout(() => hangUp(connection, 'no answer to a ping'), PING_MS)
-  try {
-    await Promise.race([ping(connection, PATIENCE_MS), once(connection, 'close')])
-  } finally {
-    clearTimeout(late)
-  }
+  await Promise.race([ping(connection, PATIENCE_MS), once(connection, 'close')])
 }
 
 function carriesRelayed({ streams }: Connection): boolean {
