@@ -304,7 +304,11 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     time.end()
     await Promise.all([defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close()))
   }
-  const idsOf = (group: readonly Named[]) => group.map(({ id }) => id)
+  const idsOf = (group: readonly Named[]) =>
+    group.map((node) => {
+      if (typeof node === 'string') throw new TypeError(`'${node}' is not a node: pass one of network.nodes`)
+      return node.id
+    })
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
     replicas: <State>(key: string) => replicasOf(simulation, inSpace(key)) as TestReplica<State>[],
     logs: (key) =>

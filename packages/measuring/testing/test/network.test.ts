@@ -283,3 +283,8 @@ describe('test network: replicas', () => {
       }
     }))
 })
+
+it('a partition takes nodes, and says so if it is given ids', async () => {
+  await using network = await createTestNetwork({ nodes: 2 })
+  assert.throws(() => network.partition(['n1' as never]), /'n1' is not a node/)
+})
