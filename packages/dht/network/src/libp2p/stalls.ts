@@ -59,7 +59,7 @@ function carriesMessages(stream: Stream): boolean {
 
 /** Lets a dial pass over stalled connections, which libp2p would reuse. */
 export function avoidingStalled(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
-  /** libp2p does not join forced dials. */
+  /** libp2p does not join forced dials. Several new connections would keep the peer from being told that the old ones are dead (reach/moves.ts). */
   const dials = new Map<string, Promise<Connection>>()
   return async (target, options = {}) => {
     const names = [target].flat().map(String)
@@ -72,7 +72,7 @@ export function avoidingStalled(host: Pick<Libp2p, 'getConnections'>, open: Libp
     // As in libp2p, addresses are tried for a direct connection even if there is a relayed one.
     const best = live.find(({ direct }) => direct) ?? live.find(({ limits }) => isPeerId(target) && !limits)
     if (best !== undefined) return best
-    const key = names.join()
+    const key = names.some((name) => name.includes('/p2p-circuit')) ? `${peer} by a relay` : `${peer}`
     return getOrInsert(dials, key, () =>
       open(target, { ...options, force: true }).finally(() => dials.delete(key))
     )
