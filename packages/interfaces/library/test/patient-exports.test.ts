@@ -1,7 +1,7 @@
 // An export of many pages outlasts a node that is busy for a moment.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BackgroundQueue } from '../../../dht/replication/src/throttle.ts'
+import { Replication } from '@halley/replication'
 import { collectPatiently } from '../src/backup/patient-pages.ts'
 import { Nodes } from './ordered-nodes.ts'
 
@@ -12,15 +12,15 @@ test('a node that lets a listing time out is asked again', async (t) => {
   for (let at = 0; at < 300; at += 20)
     await Promise.all(Array.from({ length: 20 }, (_, more) => node.put(`key ${at + more}`, { value: 1 })))
   const first = await node.export()
-  const { arrived } = BackgroundQueue.prototype
+  const { receive } = Replication.prototype
   let dropped = 0
   t.mock.method(
-    BackgroundQueue.prototype,
-    'arrived',
-    function (this: BackgroundQueue, ...rpc: Parameters<typeof arrived>) {
+    Replication.prototype,
+    'receive',
+    function (this: Replication, ...rpc: Parameters<typeof receive>) {
       const [, message] = rpc
       if (message.type === 'list' && message.after !== undefined && dropped === 0) dropped++
-      else arrived.apply(this, rpc)
+      else receive.apply(this, rpc)
     }
   )
   const second = await node.export(first.next)
