@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { openLmdbStorage } from '@halley/storage'
 import { createNode, type HalleyNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
@@ -49,8 +50,6 @@ async function measure(
       { concurrency: 16 }
     )
     running = bytesIn(data)
-    // Free pages depend on the timing of commits. In a database this small they would swamp the figures, so they count as working space.
-    await node.compact()
     const logged: string[] = []
     const schedule = { folder, everyMs: 1_000, keepMs: 60_000 }
     const backups = new ScheduledBackups(schedule, node, gateway, ({ message }) => logged.push(message))
@@ -58,6 +57,9 @@ async function measure(
     await until(() => logged.length > 0)
     assert.match(logged.join(), /written to/)
   }
+  // Free pages depend on the timing of commits, also of those during a compaction of a running node. In a database this small they would swamp the
+  // figures, so they count as working space.
+  await (await openLmdbStorage({ folder: data, compact: true })).close()
   const database = statSync(join(data, 'halley.mdb')).size
   const backup = bytesIn(folder) / readdirSync(folder).length
   return { copy: database / keys, backup: backup / keys, working: running - database }
