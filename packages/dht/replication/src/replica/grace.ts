@@ -7,7 +7,7 @@ import { endOfLife, isOwnedRecord, type Millis, type ObjectRecord } from '@halle
 
 /**
  * Returns the test for whether a record may be purged: its last version was deleted, or expired, longer ago than the grace time. Such a
- * record counts as no record. It is dropped once all homes agree, and a replica that has nothing of the key does not accept it.
+ * record counts as no record. The homes drop it together (../ending/agreement.ts), and a replica without the key accepts it only as a stand-in.
  */
 export function createIsPurgeable(graceMs: number, now: () => Millis): (record: ObjectRecord) => boolean {
   return (record) => {
