@@ -41,15 +41,15 @@ export function selectCurrent(
 
   const losers = event.options.isOpenNetwork ? outrankedIn(record) : new Set<string>()
   const outranked = selected.rivalry?.outranked ?? losers
-  const speakers = live.filter(({ born }) => !outranked.has(born))
-  const isForRival = speakers.some(({ born }) => losers.has(born))
+  const deciding = live.filter(({ born }) => !outranked.has(born))
+  const isForRival = deciding.some(({ born }) => losers.has(born))
   const replaced = byCode.replaced.filter(({ version, successor }) => {
     if (ended.includes(successor)) return !isForRival && !losers.has(version.born)
     // An outranked predecessor takes no part in most events, so only a merge upgrades it.
-    return speakers.includes(successor) && (!outranked.has(version.born) || request.op === 'merge')
+    return deciding.includes(successor) && (!outranked.has(version.born) || request.op === 'merge')
   })
   // The key of a deleted object is free.
-  if (speakers.length === 0 && replaced.length === 0) return { live: [] }
+  if (deciding.length === 0 && replaced.length === 0) return { live: [] }
   const passedOver = new Set(selected.rivalry?.passedOver)
   for (const version of alive) if (!live.includes(version)) passedOver.add(version)
   return { live, rivalry: { outranked, passedOver: [...passedOver], replaced } }

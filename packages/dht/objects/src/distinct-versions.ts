@@ -2,7 +2,7 @@
 // write has to supersede them all.
 import { combine, type Dot, groupByState, type Sibling, shareSettings } from '@halley/model'
 import { dotsOf } from './edits.ts'
-import { asHeirOf, hasSay } from './rivals.ts'
+import { hasSay, withInheritedIdentity } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
 export function withDistinctVersions<Facts extends EventFacts>(facts: Facts): Facts {
@@ -10,7 +10,7 @@ export function withDistinctVersions<Facts extends EventFacts>(facts: Facts): Fa
   const standsFor = new Map<Dot, readonly Dot[]>()
   const live = groupByState(facts.live).map(({ host, members }) => {
     const combined = combine({ host, members: members.filter((one) => one === host || hasSay(facts, one)) })
-    const version = host.code === undefined ? host : asHeirOf(combined, members, facts)
+    const version = host.code === undefined ? host : withInheritedIdentity(combined, members, facts)
     const dots = [...new Set(members.flatMap((member) => dotsOf(facts, member)))]
     standsFor.set(version.dot, dots)
     if (members.some((member) => facts.made.has(member))) made.set(version, dots)

@@ -129,8 +129,8 @@ export function hasSay({ rivalry }: Pick<Versions, 'rivalry'>, { born }: Pick<Si
   return rivalry === undefined || !rivalry.outranked.has(born)
 }
 
-/** The live versions that decide the event. */
-export function speakers(facts: Versions): readonly Sibling[] {
+/** The live versions that decide the event: all except those of outranked rivals. */
+export function decidingVersions(facts: Versions): readonly Sibling[] {
   return facts.rivalry === undefined ? facts.live : facts.live.filter((version) => hasSay(facts, version))
 }
 
@@ -152,16 +152,16 @@ export function hasRivals(facts: Versions): boolean {
 }
 
 /** A key for grouping versions by object: equal for the versions of one object, and different for its rivals. */
-export function partyOf(facts: Versions, { born }: Sibling): string {
+export function objectIdOf(facts: Versions, { born }: Sibling): string {
   return hasRivals(facts) ? born : ''
 }
 
 /**
- * The versions whose refusal or error does not end the event: those of an outranked rival, and those whose equal may still take it.
+ * The versions whose refusal or error does not end the event: those of an outranked rival, and those whose rival of equal rank may still accept it.
  *
  * @param outcomes those of the first few of `versions`
  */
-export function overruled(
+export function ignoredRefusers(
   facts: Versions,
   versions: readonly Sibling[],
   outcomes: readonly Outcome[]
@@ -177,23 +177,26 @@ export function overruled(
 }
 
 /**
- * Sets the incarnation and the owning node of a version (`heir`) that replaces several. Outranked rivals pass on neither. The heir of equal rivals gets a new
+ * Sets the incarnation and the owning node of a version that replaces several. Outranked rivals pass on neither. The successor of equal rivals gets a new
  * incarnation, and an owning node only if they all have the same. Otherwise one rival would gain power over the result: a node that knows the incarnation may
  * bypass the handlers (dht/replication/src/replica/senders.ts), and so may the owning node.
  *
- * @param heir has the incarnation and the owning node of the last of `replaced`
+ * @param successor has the incarnation and the owning node of the last of `replaced`
  */
-export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
-  heir: Version,
+export function withInheritedIdentity<Version extends Pick<Sibling, 'born' | 'owner'>>(
+  successor: Version,
   replaced: readonly Sibling[],
   facts: Omit<Versions, 'live'>
 ): Version {
   const versions = replaced.filter((version) => hasSay(facts, version))
   const borns = [...new Set(versions.map(({ born }) => born))].sort()
-  if (facts.options.isOpenNetwork !== true || borns.length < 2) return heir
-  const { owner: _, ...unowned } = heir
+  if (facts.options.isOpenNetwork !== true || borns.length < 2) return successor
+  const { owner: _, ...unowned } = successor
   const isOwned = versions.every(({ owner }) => owner === versions[0]?.owner)
-  return { ...(isOwned ? heir : unowned), born: sha256(borns.join()).slice(0, heir.born.length) } as Version
+  return {
+    ...(isOwned ? successor : unowned),
+    born: sha256(borns.join()).slice(0, successor.born.length)
+  } as Version
 }
 
 // ── `local` ──

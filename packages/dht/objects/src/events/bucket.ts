@@ -8,7 +8,8 @@
 //   - No request waits for homes that are down (`scopeOf` in ../turn.ts).
 import type { Code, Content, Edit, PutRequest } from '@halley/model'
 import { type EventFacts, invoke, refused, type Step } from '../step.ts'
-import { commitPut, putStep } from './put.ts'
+import { putStep } from './put.ts'
+import { commitPut } from './put-commit.ts'
 
 export function bucketPutStep(facts: EventFacts<PutRequest>): Step {
   const step = entryStep(facts)

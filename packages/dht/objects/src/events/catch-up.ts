@@ -25,7 +25,7 @@ import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
 import type { Outcome } from '../invocation.ts'
 import { hasOwner, needsAdoption } from '../owners.ts'
-import { type Rivalry, speakers } from '../rivals.ts'
+import { decidingVersions, type Rivalry } from '../rivals.ts'
 import { type CommitStep, type EventFacts, handles, nextStage, type Step } from '../step.ts'
 import { isBackground } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
@@ -110,7 +110,11 @@ function withUpgraded(facts: EventFacts, upgraded: EventFacts['made']): EventFac
     replaced: replaced.filter(({ version }) => !includesDot(dots, version.dot))
   }
   const rivals = facts.live.filter(({ born }) => outranked.has(born))
-  return afterUpgrades({ ...facts, rivalry }, [...rivals, ...upgraded.keys(), ...speakers(facts)], upgraded)
+  return afterUpgrades(
+    { ...facts, rivalry },
+    [...rivals, ...upgraded.keys(), ...decidingVersions(facts)],
+    upgraded
+  )
 }
 
 /** The edit that notes why a version was not upgraded. Its basis has no siblings, so that its code still counts as replaced. */
@@ -133,7 +137,7 @@ function failureEdit({ version, successor }: Replaced, { code, message }: Failur
 function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readonly Edit[]): Step {
   const { request } = facts
   const superseded = step.edits.flatMap(({ supersedes }) => supersedes)
-  const untouched = speakers(facts).filter(
+  const untouched = decidingVersions(facts).filter(
     (one) => !dotsOf(facts, one).some((dot) => includesDot(superseded, dot))
   )
   const deletes = step.edits.some(({ content }) => content?.kind === 'tombstone')

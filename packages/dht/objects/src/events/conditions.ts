@@ -18,6 +18,7 @@ import {
   NO_CODE_PIN,
   type ObjectRecord,
   type PutRequest,
+  type Sibling,
   sha256,
   showDot,
   TOPIC_PREFIX,
@@ -27,33 +28,37 @@ import { isPassedOver } from '../rivals.ts'
 import type { EventFacts } from '../step.ts'
 import { pinOf, type TurnRequest } from '../turn-request.ts'
 
-/** The condition that does not hold, if any, and what was found. */
+/** The failure if `match` or `noneMatch` does not hold. It says what was found. */
 export function preconditionFailure(facts: EventFacts): Failure | undefined {
-  const { request, live } = facts
-  const conditions = conditionsOf(request)
+  const conditions = conditionsOf(facts.request)
   if (conditions === undefined) return undefined
   const { match, noneMatch } = conditions
-  const exists = live.length > 0
-  const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
-    exists && (contexts === '*' || contexts.some((context) => isCurrent(facts, context)))
-  const isMatchUnmet = match !== undefined && !matches(match)
-  if (!isMatchUnmet && (noneMatch === undefined || !matches(noneMatch))) return undefined
+  if (match !== undefined) {
+    if (facts.live.length === 0) return failure('there is no object under this key')
+    if (!matches(facts, match))
+      return failureWithVersions(facts, 'the object is not as the given context has it')
+  }
+  if (noneMatch !== undefined && matches(facts, noneMatch)) {
+    const advice = createsOwned(facts.request)
+      ? ", and a put with an owner's key only creates one (a deploy gives it new code)"
+      : ''
+    return failureWithVersions(facts, `there is an object under this key already${advice}`)
+  }
+  return undefined
+}
 
-  if (!exists) return failure('there is no object under this key')
-  const found = live.map(({ dot }) => showDot(dot)).join(', ')
-  const versions = live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
-  if (isMatchUnmet) return failure(`the object is not as the given context has it: ${versions}`, { found })
-  const advice = createsOwned(request)
-    ? ", and a put with an owner's key only creates one (a deploy gives it new code)"
-    : ''
-  return failure(`there is an object under this key already${advice}: ${versions}`, { found })
+/** Whether the object exists, and is as one of the contexts has it. `*` matches any object. */
+function matches(facts: EventFacts, contexts: '*' | readonly VersionVector[]): boolean {
+  if (facts.live.length === 0) return false
+  return contexts === '*' || contexts.some((context) => isCurrent(facts, context))
 }
 
 /** Whether a condition names versions that the record lacks. Other replicas may have them. */
 export function namesUnknownVersions(request: TurnRequest, record: ObjectRecord): boolean {
   const match = conditionsOf(request)?.match ?? '*'
-  if (match !== '*') for (const context of match) if (!descends(record.context, context)) return true
-  return false
+  if (match === '*') return false
+  const knowsAll = match.every((context) => descends(record.context, context))
+  return !knowsAll
 }
 
 /** The request with the context that its condition implies: if `match` holds, the client has seen all versions, and supersedes them. */
@@ -65,16 +70,22 @@ export function withImpliedContext<Request extends PutRequest | DeleteRequest>(
   return match === '*' ? request : { ...request, context: record.context }
 }
 
-/** Whether the context covers all versions. Two coordinators may write equal versions for one put; covering one of them is enough. */
+/** Whether the client has seen exactly what is stored: the record knows every write in the context, and the context covers every version. */
 function isCurrent(facts: EventFacts, context: VersionVector): boolean {
   const { record } = facts
-  // A rival's changes are not the object's, unless this write would supersede them unseen.
-  const siblings = record.siblings.filter(({ dot }) => !isPassedOver(facts, dot))
-  const seen = siblings.filter((sibling) => hasSeen(context, sibling)).map(({ dot }) => dot)
-  return (
-    descends(record.context, context) &&
-    siblings.every((sibling) => dotsOfEquals(siblings, sibling).some((dot) => includesDot(seen, dot)))
-  )
+  // Only the versions that this write could supersede count. A rival that it leaves alone may have changed.
+  const versions = record.siblings.filter(({ dot }) => !isPassedOver(facts, dot))
+  const seenDots = versions.filter((version) => hasSeen(context, version)).map(({ dot }) => dot)
+  // Two coordinators may write equal versions for one put. It is enough to have seen one of them.
+  const isSeen = (version: Sibling): boolean =>
+    dotsOfEquals(versions, version).some((dot) => includesDot(seenDots, dot))
+  return descends(record.context, context) && versions.every(isSeen)
+}
+
+function failureWithVersions({ live }: EventFacts, what: string): Failure {
+  const found = live.map(({ dot }) => showDot(dot)).join(', ')
+  const versions = live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
+  return failure(`${what}: ${versions}`, { found })
 }
 
 function failure(what: string, details?: Failure['details']): Failure {
@@ -82,7 +93,10 @@ function failure(what: string, details?: Failure['details']): Failure {
   return { code: 'PRECONDITION_FAILED', message, ...(details === undefined ? {} : { details }) }
 }
 
-/** The reason why the pin does not hold, or undefined. A get or a delete of an absent object passes, because there is no code that could differ. So does a put that creates a bucket (bucket.ts). */
+/**
+ * The failure if the object has other code than the request pins. A get or a delete of an absent object passes, because there is no code that
+ * could differ. So does a put that creates a bucket (bucket.ts).
+ */
 export function pinMismatch({ request, live }: EventFacts): Failure | undefined {
   const pin = pinOf(request)
   if (pin === undefined) return undefined
@@ -99,8 +113,8 @@ export function pinMismatch({ request, live }: EventFacts): Failure | undefined 
 const BUCKET_KEY = new RegExp(`^${TOPIC_PREFIX}([0-9a-f]{64})/`)
 
 /**
- * A topic belongs to nobody. Whoever creates one of its buckets could otherwise drop the other peers: with other code, a later deploy, a short
- * lifetime or a single copy.
+ * The failure if a put would give its client control of a topic, which belongs to nobody. The client that creates a bucket could otherwise drop the
+ * other peers: with other code, a later deploy, a short lifetime or a single copy.
  */
 export function topicTakeover({ request }: EventFacts): Failure | undefined {
   if (request.op !== 'put' || request.restored !== undefined) return undefined
@@ -108,7 +122,8 @@ export function topicTakeover({ request }: EventFacts): Failure | undefined {
   if (hash === undefined) return undefined
   const { code, pin, over, expiresAt, quorum, claim } = request
   const hasOptions = (over ?? expiresAt ?? quorum ?? claim) !== undefined
-  if (!hasOptions && (code === undefined ? pin : sha256(code)) === hash) return undefined
+  const namedCode = code === undefined ? pin : sha256(code)
+  if (namedCode === hash && !hasOptions) return undefined
   const message = `this key belongs to a topic: it takes only a put that has or pins the code ${hash}, without a lifetime, a quorum or an owner`
   return { code: 'REFUSED', message }
 }

@@ -5,9 +5,9 @@
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import { type DeleteRequest, type Edit, hasSeen, isOrdered, isRetry, knowsWritesOf } from '@halley/model'
 import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
-import { hasSay, overruled } from '../rivals.ts'
+import { hasSay, ignoredRefusers } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
-import { answerOf } from './put.ts'
+import { answerOf } from './put-commit.ts'
 
 export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const { request, record, live, outcomes } = facts
@@ -26,7 +26,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   }
   const deciders = own.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
-  const staying = overruled(facts, deciders, outcomes)
+  const staying = ignoredRefusers(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
     if (!outcome.ok) return { do: 'fail', failure: outcome.failure }

@@ -37,7 +37,8 @@ import { type EventFacts, failPut, handles, invoke, localChange, type Step } fro
 import { actsAsOwner } from '../turn-request.ts'
 import { conversionsAfter, missedBy } from './conversions.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
-import { codeOf, commitPut, handlersInvalid, putStep } from './put.ts'
+import { handlersInvalid, putStep } from './put.ts'
+import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
 import { freshInputs, upgradeForDeploy } from './upgrade.ts'
 

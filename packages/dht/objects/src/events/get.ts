@@ -30,7 +30,7 @@ import {
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
-import { hasSay, isKin, overruled, partyOf, speakers } from '../rivals.ts'
+import { decidingVersions, hasSay, ignoredRefusers, isKin, objectIdOf } from '../rivals.ts'
 import {
   type Answer,
   type EventFacts,
@@ -53,7 +53,7 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
 
   // `outcomes[i]` belongs to `withOnGet[i]`.
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
-  const ignored = overruled(facts, withOnGet, outcomes)
+  const ignored = ignoredRefusers(facts, withOnGet, outcomes)
   for (const [at, outcome] of outcomes.entries())
     if (!outcome.ok && !ignored.includes(withOnGet[at] as Sibling))
       return { do: 'fail', failure: outcome.failure }
@@ -69,7 +69,7 @@ function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code)
   const { state } = version
   const { request } = facts
   // The payload may be a secret, which an unrelated rival must not see.
-  const maySeePayload = hasSay(facts, version) || isKin(version, speakers(facts))
+  const maySeePayload = hasSay(facts, version) || isKin(version, decidingVersions(facts))
   const payload = maySeePayload ? request.payload : undefined
   // This visitor is a client with a web page's token, and has nothing to do with a visiting node.
   const isVisitor = request.instance?.mode === 'visit' || request.instance?.mode === 'call-existing'
@@ -104,7 +104,7 @@ function fits(step: Step): boolean {
 /** A version that the get has changed. */
 interface Rewrite {
   /** Which of the objects under the key it belongs to. */
-  readonly party: string
+  readonly objectId: string
   readonly edit: Edit
   readonly reply: Mutable<Reply>
 }
@@ -135,9 +135,9 @@ function answerStep(
     const edit = ran === undefined ? mergeEdit(facts, sibling) : ownEdit(facts, sibling, ran)
     if (edit === undefined || !mayWrite || unchanged.includes(sibling)) continue
     // Invariant 3: a later version of the same object takes the place of an earlier one.
-    const party = partyOf(facts, sibling)
-    rewritten = rewritten.filter((earlier) => earlier.party !== party)
-    rewritten.push({ party, edit, reply })
+    const objectId = objectIdOf(facts, sibling)
+    rewritten = rewritten.filter((earlier) => earlier.objectId !== objectId)
+    rewritten.push({ objectId, edit, reply })
   }
 
   const edits = rewritten.map(({ edit }) => edit)

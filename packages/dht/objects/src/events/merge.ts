@@ -25,7 +25,7 @@ import {
 } from '@halley/model'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
 import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
-import { asHeirOf, hasRivals, hasSay, partOf, speakers } from '../rivals.ts'
+import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { type Merged, type MergeResult, mergeAll } from './merge-in-pairs.ts'
@@ -79,7 +79,7 @@ function mergeEach<S extends EventFacts>(
     const result = withMissedTicks(rest, { merged, members: speakersOf(facts, group), outcome }, trials)
     if ('next' in result) return result.next
     trials += result.runs
-    results.push({ group, merged: asHeirOf(result.merged, group, facts) })
+    results.push({ group, merged: withInheritedIdentity(result.merged, group, facts) })
   }
   return next({ facts: withMerged({ ...rest, outcomes: rest.outcomes.slice(trials) }, results), results })
 }
@@ -140,7 +140,7 @@ function groupsOf(live: readonly Sibling[], handler: string | undefined): readon
 
 /** The group without its outranked rivals, which give a merge only their states. If it has no other versions, they merge as equals. */
 function speakersOf(facts: EventFacts, group: Group): Group {
-  const own = speakers({ ...facts, live: group })
+  const own = decidingVersions({ ...facts, live: group })
   return own.length > 0 ? own : group
 }
 
