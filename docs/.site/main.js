@@ -3,15 +3,19 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { build, serve } from 'vitepress'
+import { makeSitePages } from '../../test/interfaces/pages/pages.ts'
+import { survey } from '../../test/interfaces/report.ts'
 import { brokenLinks } from './links.js'
 import { stagePages } from './pages.js'
+import { writeRedirects } from './redirects.js'
 
 const HERE = import.meta.dirname
 const [PAGES, DIST] = [join(HERE, 'pages'), join(HERE, 'dist')]
 
 rmSync(PAGES, { recursive: true, force: true })
-stagePages(join(HERE, '../..'), PAGES)
+stagePages(join(HERE, '../..'), PAGES, makeSitePages(await survey()))
 await build(HERE)
+writeRedirects(DIST)
 const broken = brokenLinks(DIST)
 for (const link of broken) console.error(link)
 if (broken.length > 0) process.exit(1)

@@ -2,14 +2,20 @@
 // source file or a folder that a page links to becomes a page too, since a reader of the site may have no checkout.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, extname, join, posix } from 'node:path'
+import { withLinksToReference } from './reference.js'
 
 const IMAGE = /\.(?:png|svg)$/
 
 /** The target of a relative link, unless it is in a block of code. */
 const LINK = /^(```|~~~~~)[\s\S]*?^\1|\]\(([^)#\s:]+)(?=[)#])/gm
 
-/** @param {string} root the checkout @param {string} folder where the pages are written */
-export function stagePages(root, folder) {
+/**
+ * @param {string} root the checkout
+ * @param {string} folder where the pages are written
+ * @param {readonly import('./reference.js').SitePage[]} generated the pages that only the site has
+ */
+export function stagePages(root, folder, generated) {
+  const texts = new Map(generated.map(({ path, text }) => [path, text]))
   const paths = new Set(['README.md', 'docs/README.md'])
   for (const path of paths) {
     if (IMAGE.test(path)) {
@@ -18,10 +24,12 @@ export function stagePages(root, folder) {
       continue
     }
     const page = pageOf(root, path)
-    const text = markdownOf(root, path).replace(LINK, (whole, _fence, link) => {
+    const markdown = texts.get(path) ?? withLinksToReference(path, markdownOf(root, path), generated)
+    const text = markdown.replace(LINK, (whole, _fence, link) => {
       if (link === undefined) return whole
       const target = targetOf(root, posix.join(posix.dirname(page), link))
-      if (!existsSync(join(root, target))) throw new Error(`${path}: ${link} leads nowhere`)
+      if (!texts.has(target) && !existsSync(join(root, target)))
+        throw new Error(`${path}: ${link} leads nowhere`)
       paths.add(target)
       return `](./${posix.relative(posix.dirname(page), pageOf(root, target))}`
     })
@@ -38,8 +46,8 @@ function targetOf(root, path) {
 
 /** @param {string} root @param {string} path */
 function pageOf(root, path) {
-  if (statSync(join(root, path)).isDirectory()) return `${path}/index.md`
   if (IMAGE.test(path) || path.endsWith('.md')) return path.replace(/README\.md$/, 'index.md')
+  if (statSync(join(root, path)).isDirectory()) return `${path}/index.md`
   return `${path.replace(/\.(?=[^/]*$)/g, '-')}.md`
 }
 

@@ -4,8 +4,11 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, it } from 'node:test'
+import { checkLinks } from '../architecture/documents.ts'
+import { assertNone } from '../architecture/packages.ts'
+import { exists, read } from '../architecture/repository.ts'
 import { added, broken } from './compare.ts'
-import { makePages } from './pages/pages.ts'
+import { makePages, makeSitePages } from './pages/pages.ts'
 import { makeReport, promised, REPORT, survey } from './report.ts'
 
 /** Changes since a release that break no program, with the reason. Correcting a wrong result is not a breaking change. */
@@ -71,11 +74,21 @@ describe('interfaces', () => {
 
 describe('reference pages', () => {
   const pages = makePages(promised(now), surveyed)
+  const sitePages = makeSitePages(surveyed)
 
   it('cut no type short', () => {
     // Three dots are no omission in a rest parameter, `...args`, or in a command's usage, `[keys...]`.
-    const omissions = pages.flatMap(({ text }) => text.match(/(?<!\w)\.\.\.(?![\w[]).*/g) ?? [])
+    const omissions = [...pages, ...sitePages].flatMap(
+      ({ text }) => text.match(/(?<!\w)\.\.\.(?![\w[]).*/g) ?? []
+    )
     assert.deepEqual(omissions, [])
+  })
+
+  it('that only the site has are in the index, and have no broken links', () => {
+    const found = (path: string) =>
+      sitePages.find((page) => page.path === path)?.text ?? (exists(path) ? read(path) : undefined)
+    for (const { path, section, text } of sitePages)
+      assertNone(checkLinks(path, `${text}[index](library.md#${section})`, found))
   })
 
   for (const { path, text } of pages)

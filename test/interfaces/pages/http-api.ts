@@ -12,8 +12,10 @@ import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 
 const PARAMETERS = ['parameter', 'in', 'meaning']
 
-/** A header or a query parameter that so many routes share is described only once. */
-const COMMON_FROM = 8
+const ANSWERS = ['answer', 'in', 'meaning']
+
+/** A parameter or a part of an answer that so many routes share is described only once. */
+const COMMON_FROM = 3
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
@@ -33,20 +35,24 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
     throw new Error(
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
     )
-  const common = commonParameters(described)
+  const common = {
+    parameters: commonRows(described.flatMap(parametersOf)),
+    answers: commonRows(described.flatMap(answersOf))
+  }
   return `# HTTP API
 
 ${MADE}
 
 A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
-[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the scope of the route, or a later one in
+[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. The token must have the scope of the route, or a later one in
 the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:CLASS\` allows only the routes that name it.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, answers have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
 - A key or id in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
-- What JSON lacks is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
+- A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
 - A route that takes parameters refuses those that are not listed here, so that no misspelt one is ignored.
+- A route answers with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
@@ -63,9 +69,15 @@ ${table(
 
 ## Common parameters
 
-Each route says which of these it takes.
+Each route says which of these it takes, apart from those in its path.
 
-${table(PARAMETERS, [...common.values()])}
+${table(PARAMETERS, [...common.parameters.values()])}
+
+## Common answers
+
+Each route says which of these headers and properties its answer has.
+
+${table(ANSWERS, [...common.answers.values()])}
 
 ${described.map((route) => section(route, common)).join('\n\n')}
 
@@ -73,8 +85,8 @@ ${ROOMS_ON_A_WEBSOCKET}
 
 ## Errors
 
-[errors.md](errors.md) says of each code what happened, what to do, and whether a retry helps. A route may answer those that it names, and those
-of any request.
+[errors.md](errors.md) explains each code: what happened, what to do, and whether a retry helps. A route may return the errors that it lists,
+and those of any request.
 
 ${table(
   ['errors of', 'codes'],
@@ -101,28 +113,49 @@ function firstSentence(text: string): string {
   return text.split(/(?<=\.) (?=[A-Z`])/, 1)[0]!
 }
 
-function optionsOf({ about }: Described): string[][] {
-  return [...rows('query', about.query), ...rows('header', about.headers)]
-}
-
-/** The rows of the common parameters, by their text. */
-function commonParameters(routes: readonly Described[]): Map<string, string[]> {
-  const uses = [...Map.groupBy(routes.flatMap(optionsOf), String)]
-  return new Map(uses.filter(([, all]) => all.length >= COMMON_FROM).map(([text, [row]]) => [text, row!]))
-}
-
-function section(route: Described, common: ReadonlyMap<string, unknown>): string {
-  const { own = [], shared } = Object.groupBy(optionsOf(route), (row) =>
-    common.has(String(row)) ? 'shared' : 'own'
-  )
-  const { does, body, answerHeaders, answer, errors = [] } = route.about
-  const { statuses = { 200: 'always' }, example = `http://127.0.0.1:7070${route.path}` } = route.about
-  const parameters = [
-    ...rows('path', route.path.includes(':key') ? { key: 'name of the object' } : route.about.path),
-    ...own,
-    ...rows('body', body)
+function parametersOf({ path, about }: Described): string[][] {
+  return [
+    ...rows('path', path.includes(':key') ? { key: 'name of the object' } : about.path),
+    ...rows('query', about.query),
+    ...rows('header', about.headers),
+    ...rows('body', about.body)
   ]
-  const answers = [...rows('status', statuses), ...rows('header', answerHeaders), ...rows('body', answer)]
+}
+
+function answersOf({ about }: Described): string[][] {
+  return [...rows('header', about.answerHeaders), ...rows('body', about.answer)]
+}
+
+/** Rows by their text. */
+type CommonRows = ReadonlyMap<string, string[]>
+
+/** Routes refer to a common row by its name alone. So of several meanings of one name, only the most frequent one is common. */
+function commonRows(all: readonly string[][]): CommonRows {
+  const common = [...Map.groupBy(all, ([name]) => name).values()].flatMap((namesakes) => {
+    const [uses = []] = [...Map.groupBy(namesakes, String).values()].sort((a, b) => b.length - a.length)
+    return uses.length >= COMMON_FROM ? uses.slice(0, 1) : []
+  })
+  return new Map(common.sort().map((row) => [String(row), row]))
+}
+
+/** A table of a route's own rows, and a line that names its common ones. */
+function listing(
+  head: readonly string[],
+  all: readonly string[][],
+  common: CommonRows,
+  link: string
+): string[] {
+  const own = all.filter((row) => !common.has(String(row)))
+  const shared = all.filter((row) => common.has(String(row)) && row[1] !== 'path')
+  return [
+    ...(own.length === 0 ? [] : [table(head, own)]),
+    ...(shared.length === 0 ? [] : [`${link}: ${shared.map(([name]) => name).join(', ')}.`])
+  ]
+}
+
+function section(route: Described, common: { parameters: CommonRows; answers: CommonRows }): string {
+  const { does, statuses, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
+  const answers = [...rows('status', statuses), ...answersOf(route)]
   const groups = errors.filter((one) => one in ERRORS_OF).map((one) => `[${one}](#${groupId(one)})`)
   const codes = errors.filter((one) => !(one in ERRORS_OF))
   const named = [...(groups.length === 0 ? [] : [`those of ${groups.join(', ')}`]), ...codes.map(link)]
@@ -130,11 +163,8 @@ function section(route: Described, common: ReadonlyMap<string, unknown>): string
     `## ${titleOf(route)}`,
     does,
     `\`\`\`\ncurl ${example}\n\`\`\``,
-    ...(parameters.length === 0 ? [] : [table(PARAMETERS, parameters)]),
-    ...(shared === undefined
-      ? []
-      : [`[Common parameters](#common-parameters): ${shared.map(([name]) => name).join(', ')}.`]),
-    table(['answer', 'in', 'meaning'], answers),
+    ...listing(PARAMETERS, parametersOf(route), common.parameters, '[Common parameters](#common-parameters)'),
+    ...listing(ANSWERS, answers, common.answers, '[Common answers](#common-answers)'),
     ...(named.length === 0 ? [] : [`Errors: ${named.join(', ')}.`])
   ].join('\n\n')
 }

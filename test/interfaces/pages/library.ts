@@ -1,9 +1,9 @@
-// Generates the reference of the library from its types and doc comments: docs/reference/library.md, and a page for each entry point.
+// Generates the site's reference of the library from its types and doc comments: a page for each entry point.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Described, Export, Member } from '../exports.ts'
 import { layOut } from './declaration-layout.ts'
-import { anchor, MADE, sentence, table } from './markdown.ts'
+import { anchor, MADE, type SitePage, sentence, table } from './markdown.ts'
 
 /** What each entry point has, in the order of the index. A type that several export is described under the first. */
 const MODULES: Readonly<Record<string, string>> = {
@@ -31,7 +31,7 @@ const LINKED_FROM = 3
 type Anchors = Map<string, { readonly id: string; readonly of: Export }>
 
 /** @throws Error if an entry point is missing from MODULES */
-export function libraryPages(all: readonly Export[]): { readonly name: string; readonly text: string }[] {
+export function libraryPages(all: readonly Export[]): SitePage[] {
   const unknown = all.find(({ module }) => !(module in MODULES))
   if (unknown !== undefined) throw new Error(`${unknown.module} is missing from MODULES`)
   const internal = new Set(
@@ -46,7 +46,7 @@ export function libraryPages(all: readonly Export[]): { readonly name: string; r
   )
   const anchors = anchorsOf(shown)
   const owners = ownersOf(shown)
-  const pages = Object.entries(MODULES).map(([module, purpose]) => {
+  return Object.entries(MODULES).map(([module, purpose]) => {
     const exports = shown.filter((one) => one.module === module)
     const own = exports.filter((one) => anchors.get(one.declaration)?.of === one)
     const parts = [
@@ -56,16 +56,9 @@ export function libraryPages(all: readonly Export[]): { readonly name: string; r
       exports.map((one) => linkTo(one, anchors)).join(', '),
       ...own.flatMap((one) => exportSection(one, anchors, owners))
     ]
-    return { name: pageOf(module), text: `${parts.filter((part) => part !== '').join('\n\n')}\n` }
+    const text = `${parts.filter((part) => part !== '').join('\n\n')}\n`
+    return { path: `docs/reference/${pageOf(module)}`, section: module.replaceAll('/', ''), text }
   })
-  const rows = Object.entries(MODULES).map(([module, purpose]) => [
-    `[\`${module}\`](${pageOf(module)})`,
-    purpose
-  ])
-  return [
-    { name: 'library.md', text: `# Library\n\n${MADE}\n\n${table(['import', 'has'], rows)}\n` },
-    ...pages
-  ]
 }
 
 function pageOf(module: string): string {

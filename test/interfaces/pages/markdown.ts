@@ -1,5 +1,14 @@
 // Markdown helpers for the generated pages.
 
+/** A page that only the site has, because an editor, `--help` or a node shows the same. */
+export interface SitePage {
+  /** From the root of the repository. */
+  readonly path: string
+  /** The anchor of the section of docs/reference/library.md that stands for this page in a checkout and in the package. */
+  readonly section: string
+  readonly text: string
+}
+
 /** Under the title of each page. */
 export const MADE =
   '<!-- Made from the code by `npm run interfaces`. Change the text there, beside what it describes. -->'

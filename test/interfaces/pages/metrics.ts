@@ -1,4 +1,4 @@
-// Generates docs/reference/metrics.md from the help text that a node reports with each metric.
+// Generates the site's page of metrics from the help text that a node reports with each metric.
 import { COUNTERS, TROUBLE } from 'halley'
 import type { Metric } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
@@ -12,10 +12,9 @@ export function metricsPage(metrics: readonly Metric[]): string {
 
 ${MADE}
 
-\`GET /metrics\` answers in the format of Prometheus. \`halley status\` and \`GET /v1/status\` have the same counts by shorter names. A link to a
-metric ends in its name, such as \`metrics.md#halley_peers\`.
+\`GET /metrics\` answers in the Prometheus format. \`halley status\` and \`GET /v1/status\` show the same counts under shorter names.
 
-Counters begin at 0 when a node starts: what matters is how fast they grow.
+Counters start at 0 when a node starts, so watch how fast they grow.
 
 ## Trouble
 
@@ -27,7 +26,7 @@ ${counts(trouble)}
 
 ${counts(others)}
 
-## What there is at the moment
+## Gauges and histograms
 
 ${figures(rest)}
 
@@ -66,7 +65,7 @@ function counts(metrics: readonly Metric[]): string {
 
 function figures(metrics: readonly Metric[]): string {
   return table(
-    ['metric', 'type', 'tells'],
+    ['metric', 'type', 'meaning'],
     metrics.map((metric) => [nameOf(metric), metric.kind, sentence(metric.help)])
   )
 }

@@ -1,4 +1,4 @@
-// Generates docs/reference/options.md from the flags' `--help` texts and the doc comments of the libraries' options.
+// Generates the site's page of options, and docs/reference/tuning.md, from the flags' `--help` texts and the doc comments of the libraries' options.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
@@ -51,9 +51,7 @@ ${libraryTable('createNode', of('halley CreateNodeOptions'))}
 
 ## tuning
 
-\`createNode({ tuning: { … } })\`. Each is a whole number of at least 1.
-
-${tuningTable(of('halley CreateNodeOptions.tuning'))}
+The options of \`createNode({ tuning: { … } })\` have [a page of their own](tuning.md).
 
 ## put, get and delete
 
@@ -101,6 +99,18 @@ ${libraryTable('createSandbox', of('@halley/sandbox SandboxOptions'))}
 The limits are whole numbers from 1. A node uses the defaults, unless its own [limits](limits.md#calls-and-handlers) are raised.
 
 ${limitsTable(of('@halley/sandbox Limits'))}
+`
+}
+
+/** The package has this page, because neither the types nor `--help` show these defaults. */
+export function tuningPage(options: readonly DeclaredOption[]): string {
+  return `# Tuning
+
+${MADE}
+
+These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1. Some also have a flag of \`halley start\`.
+
+${tuningTable(options.filter(({ of }) => of === 'halley CreateNodeOptions.tuning'))}
 `
 }
 
@@ -176,9 +186,9 @@ function tuningTable(options: readonly DeclaredOption[]): string {
       .map(({ name, text }) => {
         const flag = rows[name]?.flag.split(' ')[0]
         return [
-          `${anchor(`tuning.${name}`)}\`${name}\``,
+          `${anchor(name)}\`${name}\``,
           grouped(NODE_DEFAULTS[name as keyof typeof NODE_DEFAULTS] as number),
-          flag === undefined ? '' : `[\`${flag}\`](#start${flag})`,
+          flag === undefined ? '' : `\`${flag}\``,
           sentence(text)
         ]
       })

@@ -1,4 +1,4 @@
-// Generates all reference pages in docs, from the same survey as the report.
+// Generates the reference pages of the manual and of its site, from the same survey as the report.
 import { join } from 'node:path'
 import { withStartFlags } from '../../../packages/tools/cli/src/commands/start.ts'
 import { Command } from '../../../packages/tools/cli-kit/src/input/command.ts'
@@ -9,8 +9,9 @@ import { errorsPage } from './errors.ts'
 import { httpApiPage } from './http-api.ts'
 import { labPage } from './lab.ts'
 import { libraryPages } from './library.ts'
+import type { SitePage } from './markdown.ts'
 import { metricsPage } from './metrics.ts'
-import { optionsPage } from './options.ts'
+import { optionsPage, tuningPage } from './options.ts'
 
 const DOCS = join(import.meta.dirname, '../../../docs')
 
@@ -21,7 +22,7 @@ export interface ReferencePage {
 
 /** @param report the current result of makeReport */
 export function makePages(report: string, { declared, gateway }: Survey): ReferencePage[] {
-  const { lines, routes, metrics } = gateway
+  const { lines, routes } = gateway
   const errorCodes = [...report.matchAll(/^error (\w+):/gm)].map(([, code = '']) => code)
   return [
     DECLARATIONS,
@@ -32,11 +33,14 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
     { path: join(DOCS, 'reference/http-api.md'), text: httpApiPage(routes, lines) },
     { path: join(DOCS, 'reference/lab.md'), text: labPage(join(DOCS, 'reference/lab.md')) },
-    ...libraryPages(declared.exports).map(({ name, text }) => ({
-      path: join(DOCS, 'reference', name),
-      text
-    })),
-    { path: join(DOCS, 'reference/metrics.md'), text: metricsPage(metrics) },
-    { path: join(DOCS, 'reference/options.md'), text: optionsPage(declared.options) }
+    { path: join(DOCS, 'reference/tuning.md'), text: tuningPage(declared.options) }
+  ]
+}
+
+export function makeSitePages({ declared, gateway }: Survey): SitePage[] {
+  return [
+    ...libraryPages(declared.exports),
+    { path: 'docs/reference/options.md', section: 'commands', text: optionsPage(declared.options) },
+    { path: 'docs/reference/metrics.md', section: 'metrics', text: metricsPage(gateway.metrics) }
   ]
 }

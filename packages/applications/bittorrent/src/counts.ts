@@ -1,4 +1,4 @@
-// The counters and gauges of the BitTorrent gateway, each with its description. docs/reference/metrics.md and `/metrics` show them.
+// The counters and gauges of the BitTorrent gateway, each with its description. The site's page of metrics and `/metrics` show them.
 import { steadyMs } from '@halley/clock'
 import { Counts, getOrInsert } from '@halley/model'
 

@@ -47,7 +47,7 @@ export const LIBRARY_ERRORS = {
   },
   TUNING_INVALID: {
     means: 'an option in `tuning` is unknown or out of bounds',
-    advice: '[options.md](options.md#tuning) lists them.'
+    advice: '[Tuning](tuning.md) lists them.'
   },
   OPERATOR_KEY_INVALID: {
     means: 'a key is not an operator key',

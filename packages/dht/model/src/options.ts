@@ -1,5 +1,5 @@
 // The options of a node, each in one row. The flags of `halley start` and their help, the checks of createNode, its declarations and
-// docs/reference/options.md all come from these tables. To add an option, add a row and run `npm run interfaces`.
+// the site's page of options all come from these tables. To add an option, add a row and run `npm run interfaces`.
 //
 // The tables are in the model because the command line reads them without loading the network or the disk.
 import { MEMBER_WEIGHT, REPLICAS, TTL_MS } from './limits.ts'

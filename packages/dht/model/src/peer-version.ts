@@ -25,7 +25,7 @@ export const LEVELS = {
   fields: 36,
   /** All that release 0.5.0 has added, such as the messages `lock` and `unlock`, a `record` with `early`, and the tags 2 to 4 of a caller. */
   release05: 37,
-  /** All that release 0.6.0 has added (docs/internals/wire.md). */
+  /** All that release 0.6.0 has added (packages/dht/model/wire.md). */
   release06: 38,
   /** All that release 0.7.0 has added. */
   release07: 39,

@@ -1,4 +1,4 @@
-// Numbers, texts and bytes as they are written and read, and the exact bytes of some messages, as docs/internals/wire.md shows them.
+// Numbers, texts and bytes as they are written and read, and the exact bytes of some messages, as packages/dht/model/wire.md shows them.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'

@@ -2,7 +2,7 @@
 // and who may ask it all follow from that (wire/codec.ts). The node, the driver, the simulator and the test network pass every question on
 // unchanged, as `order.ask` and `operator.answered`. To add a question:
 //
-// 1. Declare it in QUESTIONS, with a free tag, its result, and the protocol level that adds it (docs/internals/wire.md). A new kind of
+// 1. Declare it in QUESTIONS, with a free tag, its result, and the protocol level that adds it (packages/dht/model/wire.md). A new kind of
 //    result goes at the end of RESULTS. Set `isExport` if the answer shows what the group stores.
 //      size: { tag: 22, fields: struct({ key: ORDERED_KEY }), result: 'count', since: 37, isExport: true }
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.

@@ -1,5 +1,5 @@
 // Timers as releases up to 0.3.0 store them. Their entries have no room for the retry of a repeating timer, or for the mark of the default
-// timer (docs/internals/wire.md, "Old forms"):
+// timer (packages/dht/model/wire.md, "Old forms"):
 //
 //   the default timer   has an interval and `failures: 1`
 //   a retry             is a second entry: a timer that runs once, thousands of years after the retry is due

@@ -1,4 +1,4 @@
-// Encodes and decodes records, messages, the membership and contexts (docs/internals/wire.md). The other files in this folder do the work for each
+// Encodes and decodes records, messages, the membership and contexts (packages/dht/model/wire.md). The other files in this folder do the work for each
 // part.
 //
 // The bytes to decode may come from a damaged disk or from hostile peers. So a decoder checks the size first, then every part, and throws a

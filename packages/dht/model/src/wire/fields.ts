@@ -1,5 +1,5 @@
 // Tagged fields: optional fields that can be added to a format without changing its reader or its writer. A table declares them, and a flag
-// of the format says whether any follow (docs/internals/wire.md, "Tagged fields").
+// of the format says whether any follow (packages/dht/model/wire.md, "Tagged fields").
 //
 //   fields   for each: header (whole) · value (bytes);  then a 0
 //   header   twice the tag, plus 1 if the field is required

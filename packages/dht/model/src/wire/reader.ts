@@ -1,4 +1,4 @@
-// Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
+// Reads the primitives of the wire format: numbers, texts and bytes (packages/dht/model/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
 import { copyOf } from './bytes.ts'
 import { cachedActor, decoded, TextCache } from './text-cache.ts'

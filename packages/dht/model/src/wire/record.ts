@@ -1,5 +1,5 @@
 // Encoding of records (an object's version vector and concurrent versions, see ../record/record.ts), for the disk and for messages.
-// docs/internals/wire.md has a table of the parts.
+// packages/dht/model/wire.md has a table of the parts.
 //
 // A record that contradicts itself is refused, because writes could be lost if it were merged. Examples are a version (sibling) whose id
 // (dot) is unknown to the vector, and two siblings with the same dot.

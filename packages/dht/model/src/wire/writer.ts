@@ -1,4 +1,4 @@
-// Writes the primitives of the wire format: numbers, strings and bytes (docs/internals/wire.md).
+// Writes the primitives of the wire format: numbers, strings and bytes (packages/dht/model/wire.md).
 //
 // Messages are written back to back into a large buffer (a slab), and each message is a view of it. So most messages need neither a
 // copy nor an allocation. A view keeps its whole slab in memory, so `copied` must be used for bytes that are kept.

@@ -1,4 +1,4 @@
-// Validating parsers for the messages of NAT traversal: dial-back, relay and hole punching (docs/internals/wire.md). Unknown fields are ignored,
+// Validating parsers for the messages of NAT traversal: dial-back, relay and hole punching (packages/dht/model/wire.md). Unknown fields are ignored,
 // because a later version may add some.
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'

@@ -29,7 +29,7 @@ const VERSION = {
   w: 'see `n`',
   owner: 'the node whose client put the object',
   expiresAt: 'in milliseconds since 1970',
-  fields: 'the version’s [tagged fields](../internals/wire.md#tagged-fields), in hex'
+  fields: 'the version’s [tagged fields](../../packages/dht/model/wire.md#tagged-fields), in hex'
 }
 
 const EXPORT: RouteDescription = {

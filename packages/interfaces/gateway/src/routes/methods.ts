@@ -62,7 +62,7 @@ const CALL: RouteDescription = {
   },
   answerHeaders: {
     'Halley-Sessions':
-      'with `Idempotency-Key`: calls of this class may be [numbered](../internals/wire.md#sessions)'
+      'with `Idempotency-Key`: calls of this class may be [numbered](../../packages/dht/model/wire.md#sessions)'
   },
   assumedType: 'application/json',
   statuses: { 200: 'the method has run, and its changes are durable' },

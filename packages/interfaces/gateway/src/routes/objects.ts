@@ -98,7 +98,8 @@ const OWNED_QUERY = {
     '`true`: the request is the [owner’s](../build/objects/guarding.md#an-owner), and has the header `Halley-Owner`'
 }
 const OWNER_PROOF = {
-  'Halley-Owner': 'with `owned`: the owner’s [proof](../internals/wire.md#owners) for this request'
+  'Halley-Owner':
+    'with `owned`: the owner’s [proof](../../packages/dht/model/wire.md#owners) for this request'
 }
 const HAND_TO_QUERY = {
   handTo: 'with `owned`: the public key that alone may deploy from now on, or `nobody`'

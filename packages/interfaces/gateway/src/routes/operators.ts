@@ -21,7 +21,7 @@ const STATUS: RouteDescription = {
     limits: '`instructions`, `memoryBytes`, `stateBytes` and `codeBytes` of objects with code',
     deployedLimits: 'the same for deployed code; absent if strangers can join the cluster',
     programs:
-      '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([wire.md](../internals/wire.md))',
+      '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([wire.md](../../packages/dht/model/wire.md))',
     peers: 'number of connected nodes',
     coordinates:
       'network coordinates of the node ([copies.md](../build/objects/copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
@@ -33,9 +33,9 @@ const STATUS: RouteDescription = {
     disk: '`databaseBytes`, the size of the database, and `freeBytes`, the space that is left; absent if the database is in memory',
     records: 'number of records stored at this node',
     uptimeMs: 'milliseconds since the start',
-    load: 'number of operations in flight, by kind: see [`halley_load`](metrics.md#halley_load)',
+    load: 'number of operations in flight, by kind: see [`halley_load`](library.md#metrics)',
     budgets: 'how much of their budgets the objects use ([operating.md](../operate/resources.md#budgets))',
-    counters: 'counters since the start: see [metrics.md](metrics.md)',
+    counters: 'counters since the start: see [Metrics](library.md#metrics)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
   }
 }
@@ -71,7 +71,7 @@ const LOOKUP: RouteDescription = {
 }
 
 const METRICS: RouteDescription = {
-  does: 'Serves all metrics in the format of Prometheus: see [metrics.md](metrics.md).',
+  does: 'Serves all metrics in the format of Prometheus: see [Metrics](library.md#metrics).',
   right: 'monitor'
 }
 

@@ -495,7 +495,7 @@ export interface Readiness {
   readonly reasons: readonly string[]
 }
 
-/** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see docs/internals/wire.md. */
+/** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see packages/dht/model/wire.md. */
 export interface ProgramsView {
   readonly version: string
   readonly forms: number

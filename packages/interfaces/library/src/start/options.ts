@@ -57,7 +57,7 @@ export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> ext
   readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
   /** Helps an author to find mistakes, as `halley dev` does: tells `onObjectLog` of states above 100 KB, and drops what `comet.cached` holds before every tenth call or so. Default: false. */
   readonly development?: boolean
-  /** Advanced options: docs/reference/options.md lists them. */
+  /** Advanced options: docs/reference/tuning.md lists them. */
   readonly tuning?: Partial<
     Omit<
       NodeOptions,

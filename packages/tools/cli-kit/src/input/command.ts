@@ -1,7 +1,7 @@
 // The class of all commands. It extends the class of commander, the library that parses the command line, with the options that several
 // commands share.
 //
-// docs/reference/options.md is generated from the descriptions of the options. Each ends with the allowed range and the default in brackets,
+// The site's page of options is generated from the descriptions of the options. Each ends with the allowed range and the default in brackets,
 // unless commander adds these itself.
 import { isPlainObject, type OptionTable, QUORUM_OPTIONS } from '@halley/model'
 import { Command as BaseCommand, InvalidArgumentError, Option } from 'commander'

@@ -43,7 +43,7 @@ export function millisArgument(text: string): number {
 
 /** @param unset text that replaces the row's default in the help */
 export function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
-  // The allowed values and the default go in brackets at the end, where docs/reference/options.md looks for them.
+  // The allowed values and the default go in brackets at the end, where the site's page of options looks for them.
   const flag = (text: string, allowed?: string, shown = unset) => {
     const notes = [allowed, shown && `default: ${shown}`].filter(Boolean).join('; ')
     const help = notes === '' ? text : `${text} (${notes})`
