@@ -103,6 +103,9 @@ export interface TestNetworkOptions {
 /** A node, of which only the name matters. */
 type Named = Pick<TestNode, 'id'>
 
+/** A test in JavaScript may pass the id in place of the node. */
+const idOf = (node: Named | string): string => (typeof node === 'string' ? node : node.id)
+
 export interface TestNetwork extends AsyncDisposable {
   /** All nodes so far, also those that are down. */
   readonly nodes: readonly TestNode[]
@@ -304,11 +307,6 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     time.end()
     await Promise.all([defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close()))
   }
-  const idsOf = (group: readonly Named[]) =>
-    group.map((node) => {
-      if (typeof node === 'string') throw new TypeError(`'${node}' is not a node: pass one of network.nodes`)
-      return node.id
-    })
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
     replicas: <State>(key: string) => replicasOf(simulation, inSpace(key)) as TestReplica<State>[],
     logs: (key) =>
@@ -335,10 +333,10 @@ export async function assembleNetwork(options: TestNetworkOptions) {
         await time.wait(() => false, Math.min(end, simulation.now + CHECK_MS))
       }
     },
-    partition: (group) => simulation.partition(idsOf(group)),
-    cut: (one, other) => simulation.cut(one.id, other.id),
+    partition: (group) => simulation.partition(group.map(idOf)),
+    cut: (one, other) => simulation.cut(idOf(one), idOf(other)),
     drop: (share, group) =>
-      simulation.lose(group === undefined ? simulation.nodes : idsOf(group), probability(share)),
+      simulation.lose(group === undefined ? simulation.nodes : group.map(idOf), probability(share)),
     dropConnection,
     heal: () => {
       simulation.heal()

@@ -284,7 +284,16 @@ describe('test network: replicas', () => {
     }))
 })
 
-it('a partition takes nodes, and says so if it is given ids', async () => {
-  await using network = await createTestNetwork({ nodes: 2 })
-  assert.throws(() => network.partition(['n1' as never]), /'n1' is not a node/)
-})
+for (const [name, isolate] of Object.entries<(network: TestNetwork) => void>({
+  partition: (network) => network.partition(['n1' as never]),
+  cut: (network) => network.cut('n0' as never, 'n1' as never),
+  drop: (network) => network.drop(1, ['n1' as never])
+})) {
+  it(`${name} takes the ids of nodes, too`, async () => {
+    await using network = await createTestNetwork({ nodes: 2, n: 2, r: 2, w: 2 })
+    const put = () => network.nodes[0]!.put('colour', { value: 'blue' })
+    await put()
+    isolate(network)
+    await assert.rejects(put, { code: /QUORUM_UNMET|TIMEOUT/ })
+  })
+}
