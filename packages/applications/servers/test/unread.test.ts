@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'
 import { serveAlone } from '../../../../test/support/served.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { inOrder } from '../src/common/http.ts'
 import { Topics } from '../src/topics/topics.ts'
 
 const get = (path: string, headers = '') => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n`
@@ -48,18 +49,46 @@ test('the web cache fetches a pipelined page only when the one before has been s
   )
 })
 
-for (const [name, path] of [
-  ['archive', '/'],
-  ['topics', '/news/json'],
-  ['rendezvous', '/name']
-] as const) {
-  test(`${name} closes a connection on which over 1,024 requests wait`, async (t) => {
-    const { socket } = pipeline(t, await serveAlone(t, name), get(path).repeat(1_100))
-    await until(() => socket.closed)
+for (const name of ['archive', 'topics', 'rendezvous'] as const) {
+  test(`${name} answers thousands of pipelined requests`, async (t) => {
+    const got = pipeline(t, await serveAlone(t, name), get('/').repeat(3_000))
+    await until(() => got.text.match(/HTTP\/1\.1 \d/g)?.length === 3_000)
   })
 }
 
-test('topics serves any number of requests that are pipelined in rounds, and long backlogs in order', async (t) => {
+for (const [kind, request] of [
+  ['gets', get(`/${'x'.repeat(100)}`)],
+  ['posts', `POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n${'x'.repeat(100)}`]
+] as const) {
+  test(`a connection is not read while many ${kind} wait on it, and all are answered`, async (t) => {
+    const total = 10_000
+    let parsed = 0
+    let served = 0
+    let mostWaiting = 0
+    const server = createServer(
+      inOrder((request, response) => {
+        served++
+        request.resume().on('end', () => setImmediate(() => response.end('done')))
+      })
+    )
+    server.on('request', () => {
+      parsed++
+      mostWaiting = Math.max(mostWaiting, parsed - served)
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    t.after(() => server.close().closeAllConnections())
+    const got = pipeline(
+      t,
+      `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      request.repeat(total)
+    )
+    await until(() => got.text.match(/done/g)?.length === total)
+    // Node.js reads 64 KiB at a time.
+    assert.ok(mostWaiting <= 1_024 + (2 * 65_536) / request.length, `${mostWaiting} requests have waited`)
+  })
+}
+
+test('topics survives a pipelined WebSocket, and serves long backlogs in order', async (t) => {
   const url = await serveAlone(t, 'topics')
   // A WebSocket cannot be pipelined, and must not end the server.
   const { socket } = pipeline(
@@ -68,12 +97,6 @@ test('topics serves any number of requests that are pipelined in rounds, and lon
     get('/news/json') + get('/news/ws', 'Connection: Upgrade\r\nUpgrade: websocket\r\n')
   )
   await until(() => socket.closed)
-  const round = get('/v1/health').repeat(600)
-  const got = pipeline(t, url, round)
-  const answered = () => got.text.split('"healthy"').length - 1
-  await until(() => answered() === 600)
-  got.socket.write(round)
-  await until(() => answered() === 1_200)
 
   const publish = async (count: number, headers: (at: number) => Record<string, string>) => {
     const titles = Array.from({ length: count }, (_, at) => `${count}/${at}`)

@@ -6,7 +6,7 @@ import type { HalleyError } from 'halley-dht'
 /** A header for streamed responses. Without it, nginx holds events back until its buffer is full. */
 export const UNBUFFERED = { 'x-accel-buffering': 'no' }
 
-/** Pipelined requests that may wait on one connection, as at the gateway. A connection with more is closed. */
+/** A connection is not read while this many pipelined requests wait on it. Those that have come with the same read are still added. */
 const PIPELINED = 1_024
 
 /**
@@ -14,22 +14,43 @@ const PIPELINED = 1_024
  * at once, and keep what each has fetched until the client has read the earlier responses.
  */
 export function inOrder(serve: RequestListener): RequestListener {
-  const waiting = new WeakMap<Socket, number>()
-  const count = (socket: Socket, change: number): number => {
-    const sum = (waiting.get(socket) ?? 0) + change
-    waiting.set(socket, sum)
-    return sum
-  }
+  const backlogs = new WeakMap<Socket, Backlog>()
   return (request, response) => {
     const { socket } = request
     // A response gets its socket once the earlier responses have been sent.
     if (response.socket !== null) return serve(request, response)
-    if (count(socket, 1) > PIPELINED) return void socket.destroy()
+    const backlog = backlogs.get(socket) ?? new Backlog(socket)
+    backlogs.set(socket, backlog)
+    backlog.add()
     response.once('socket', () => {
-      count(socket, -1)
+      backlog.remove()
       // Node.js is still in the middle of handing the socket over.
       process.nextTick(() => socket.destroyed || serve(request, response))
     })
+  }
+}
+
+/** Counts the requests that wait on a connection, and applies backpressure. */
+class Backlog {
+  readonly #socket: Socket
+  #waiting = 0
+
+  constructor(socket: Socket) {
+    this.#socket = socket
+    // Node.js resumes the socket after each request that it has parsed, and whenever a body is read.
+    socket.on('resume', () => {
+      if (this.#waiting >= PIPELINED) socket.pause()
+    })
+  }
+
+  add(): void {
+    this.#waiting++
+    if (this.#waiting === PIPELINED) this.#socket.pause()
+  }
+
+  remove(): void {
+    this.#waiting--
+    if (this.#waiting === PIPELINED - 1) this.#socket.resume()
   }
 }
 
