@@ -193,7 +193,7 @@ function checkManual(terminal: Terminal, home: string): void {
     if (!existsSync(join(installed, path))) return undefined
     return path.endsWith('.md') ? readFileSync(join(installed, path), 'utf8') : ''
   }
-  const pages = globSync('{*.md,{docs,examples,packages,sandbox}/**/*.md}', { cwd: installed })
+  const pages = globSync('{*.md,{benchmarks,docs,examples,packages,sandbox}/**/*.md}', { cwd: installed })
   assertNone(pages.flatMap((page) => checkLinks(page, read(page)!, read)))
 
   writeFileSync(join(home, 'seats.ts'), pageOf('docs/build/classes.md').blocks[0]!.text)

@@ -1,9 +1,10 @@
-// Regenerates the measured sections of the manual's pages on performance, their chart and the README's table of speed, from
-// benchmarks/results. A section whose heading belongs to no suite is hand-written, and is left unchanged.
+// Regenerates all that shows the results in benchmarks/results: the raw tables in benchmarks/tables, their excerpts and the chart in the
+// manual's page on performance, and the README's table of speed. The prose of that page and of the README is written by hand.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { drawCalls } from './chart.ts'
+import { EXCERPTS, excerptOf } from './excerpts.ts'
 import { percent } from './figures.ts'
 import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
@@ -14,17 +15,22 @@ import type { UnseenResult } from './suites/unseen.ts'
 import { SUITES } from './suites.ts'
 import { summaryOf } from './summary.ts'
 
-const DOCS = fileURLToPath(new URL('../../docs', import.meta.url))
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
-const pathOf = (page: string): string => `reference/performance-${page}.md`
+const pathOf = (page: string): string => `benchmarks/tables/${page}.md`
 
-/** The generated files, by their paths in the manual. */
+/** The generated files, by their paths in the repository. */
 export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(pathOf)
-export const CHART = 'images/calls.svg'
-export const README = '../README.md'
+export const MANUAL = 'docs/reference/performance.md'
+export const CHART = 'docs/images/calls.svg'
+export const README = 'README.md'
 
-/** @param docs the folder that the pages and the chart are written to; tests choose another one */
-export async function renewPage(docs = DOCS): Promise<void> {
+/** A table, and the line below it that says what was measured. */
+const TABLE = '(?:^\\|.*\\n)+\\n_`npm run bench.*'
+
+/** @param root the folder that the files are written to; tests choose another one */
+export async function renewPage(root = ROOT): Promise<void> {
+  let manual = readFileSync(join(ROOT, MANUAL), 'utf8')
   const pages = PAGES.map((path) => ({ path, sections: sectionsOf(path) }))
   for (const [name, { heading, load, page: home = 'objects' }] of Object.entries(SUITES)) {
     const written = heading === undefined ? undefined : readResult(name)
@@ -32,49 +38,58 @@ export async function renewPage(docs = DOCS): Promise<void> {
     const title = `## ${heading}`
     const page =
       pages.find(({ sections }) => sections.has(title)) ?? pages.find(({ path }) => path === pathOf(home))
-    page?.sections.set(
-      title,
-      [title, (await load()).show(written.result), measured(name, written)].join('\n\n')
-    )
+    const shown = (await load()).show(written.result)
+    const caption = measured(name, written)
+    page?.sections.set(title, [title, shown, caption].join('\n\n'))
+    const excerpt = EXCERPTS[name]
+    if (excerpt !== undefined)
+      manual = withTable(manual, `<!-- ${name} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
   }
+  writeFileSync(join(root, MANUAL), manual)
   for (const { path, sections } of pages)
-    writeFileSync(join(docs, path), `${[...sections.values()].join('\n\n')}\n`)
+    writeFileSync(join(root, path), `${[...sections.values()].join('\n\n')}\n`)
   const { costs } = (readResult('counters') as Written).result as CountersResult
-  writeFileSync(join(docs, CHART), drawCalls(costs))
-  writeFileSync(join(docs, README), withSummary(readFileSync(join(DOCS, README), 'utf8')))
+  writeFileSync(join(root, CHART), drawCalls(costs))
+  writeFileSync(join(root, README), withSummary(readFileSync(join(ROOT, README), 'utf8')))
 }
 
-/** Replaces the table of speed, and the line below it that says what was measured. */
+/** Replaces the first table that follows `marker` directly. @throws Error if there is none */
+function withTable(page: string, marker: string, table: string): string {
+  const place = new RegExp(marker + TABLE, 'm')
+  if (!place.test(page)) throw new Error(`no table with "npm run bench" below it follows "${marker}"`)
+  return page.replace(place, () => marker + table)
+}
+
 function withSummary(readme: string): string {
   const known = readResult<PeersResult>('dht')!
   const unseen = readResult<UnseenResult>('unseen')
   const trips = readResult<RoundTripsResult>('round-trips')
   const storm = readResult<StormResult>('storm')
-  const results = [trips, known, unseen, storm].filter((written) => written !== undefined)
+  const counters = readResult<CountersResult>('counters')
+  const results = [trips, known, unseen, counters, storm].filter((written) => written !== undefined)
   const versions = [...new Set(results.map(({ version }) => version))].sort().join(' and ')
   const machines = [...new Set(results.map(machineOf))].join('; ')
-  const caption = `_\`npm run bench -- round-trips dht unseen storm=values5,etcd5\`: Halley ${versions}, ${machines}_`
+  const caption = `_\`npm run bench -- round-trips dht unseen counters storm=values5,etcd5\`: Halley ${versions}, ${machines}_`
   const summary = summaryOf(
     known.result.networks[0]!,
     unseen?.result,
     trips?.result.columns,
-    storm?.result.rows
+    storm?.result.rows,
+    counters?.result.costs
   )
-  const place = /(?:^\|.*\n)+\n_`npm run bench .*/m
-  if (!place.test(readme)) throw new Error('the README has no table with "npm run bench" below it')
-  return readme.replace(place, () => `${summary}\n\n${caption}`)
+  return withTable(readme, '', `${summary}\n\n${caption}`)
 }
 
 /** The text of each section of a page, by its first line. */
 function sectionsOf(path: string): Map<string | undefined, string> {
-  const sections = readFileSync(join(DOCS, path), 'utf8').split(/\n+(?=## )/)
+  const sections = readFileSync(join(ROOT, path), 'utf8').split(/\n+(?=## )/)
   return new Map(sections.map((text) => [text.split('\n', 1)[0], text.trimEnd()]))
 }
 
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
   const suite = written.input === undefined || SUITES[name]?.isMerged ? name : `${name}=${written.input}`
-  return `_\`npm run bench -- ${suite}\`: Halley ${written.version}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
+  return `_\`npm run bench -- ${suite}\`: Halley ${written.version}, ${written.at.slice(0, 10)}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 
 function machineOf({ machine: { cores, model, busyBefore = 0 } }: Written): string {

@@ -20,7 +20,7 @@ export interface Entry {
   isPart?(input: string | undefined): boolean
   /** Whether the suite merges what it measures into its saved result. The input of one run then does not describe that result. */
   readonly isMerged?: boolean
-  /** The heading of the suite's part of the pages on performance. Suites without one are not on the page. */
+  /** The heading of the suite's part of benchmarks/tables. Suites without one are not there. */
   readonly heading?: string
   /** The page that gets the heading if no page has it yet. Default: `objects`. */
   readonly page?: 'objects' | 'classes' | 'clusters' | 'applications'
@@ -271,7 +271,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/policies.ts')
   },
   mainline: {
-    what: 'CPU of calm and busy gateways for queries of BitTorrent’s DHT, beside libtorrent; needs python3-libtorrent',
+    what: 'CPU of lightly loaded and busy gateways for queries of BitTorrent’s DHT, beside libtorrent; needs python3-libtorrent',
     takes: '3 min',
     heading: 'Mainline DHT',
     load: () => import('./suites/mainline.ts')

@@ -1,8 +1,9 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
 //
-// In each row, all systems do the same work. That rules out the puts of the suite `dht`, which only Halley writes to disk.
+// Each row shows one event, in which all systems do the same work. That rules out the puts of the suite `dht`, which only Halley writes to disk.
 import { count, percent, showMedian, showRounds, sum, table } from './figures.ts'
 import { TIMELY_MS } from './storm/plan.ts'
+import type { Cost } from './suites/counters.ts'
 import { IN_FLIGHT, type OneSize, rowOf } from './suites/peers.ts'
 import { type RoundTripsResult, showTrips } from './suites/round-trips.ts'
 import type { StormResult } from './suites/storm.ts'
@@ -16,7 +17,8 @@ export function summaryOf(
   { nodes, rows, failures }: OneSize,
   unseen: UnseenResult = [],
   trips: RoundTripsResult['columns'] = [],
-  storm: StormResult['rows'] = {}
+  storm: StormResult['rows'] = {},
+  costs: readonly Cost[] = []
 ): string {
   const clusters: Partial<StormResult['rows']> = { halley: storm.values5, etcd: storm.etcd5 }
   const roundTrips = (row: string) => (name: string) => {
@@ -31,19 +33,23 @@ export function summaryOf(
     const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
     return row && cell(`${showRounds(row.putCpuMs)} ms`, row.failures)
   }
-  const timelyShare = (name: string) => {
-    const faults =
-      clusters[name]?.events.filter(({ event }) => event === 'pause' || event === 'restart') ?? []
-    const timely = sum(faults.map(({ requests, timelyPercent }) => (requests * timelyPercent) / 100))
-    return percent(timely / sum(faults.map(({ requests }) => requests)))
+  const changeRate = (name: string) => {
+    const cost = costs.find((one) => one.name === 'many3')
+    const figures = { halley: cost?.halley, etcd: cost?.peer }[name]
+    return figures && showMedian(figures, 'perSecond')
+  }
+  const timelyShare = (fault: string) => (name: string) => {
+    const result = clusters[name]?.events.find(({ event }) => event === fault)
+    return result && percent(result.timelyPercent / 100)
   }
   const lines = {
     'Round trips to join a network and read a key': roundTrips('join, and a first get'),
     'Round trips for the first write after joining': roundTrips('put'),
     [`Time of a read, ${nodes} nodes`]: readTime,
     [`CPU time of a write, summed over ${UNSEEN_NODES} nodes`]: writeCpu,
-    'Peak requests a second, 5 nodes on one core': (name: string) => clusters[name]?.peak,
-    [`Served within ${TIMELY_MS} ms while 1 of 5 nodes fails`]: timelyShare
+    'Durable writes a second, 3 nodes, 1,000 keys': changeRate,
+    [`Served within ${TIMELY_MS} ms, 1 of 5 nodes paused`]: timelyShare('pause'),
+    [`Served within ${TIMELY_MS} ms, 1 of 5 nodes restarted`]: timelyShare('restart')
   }
   const heads = Object.entries(SYSTEMS).map(([name, head]) =>
     failures?.[name] === undefined ? head : `${head} (failed)`

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test/support/folder.ts'
-import { CHART, PAGES, README, renewPage } from '../src/page.ts'
+import { CHART, MANUAL, PAGES, README, renewPage } from '../src/page.ts'
 import { EXPERIMENTS, SUITES } from '../src/suites.ts'
 
 function run(...words: readonly string[]) {
@@ -52,19 +52,19 @@ test('suites that the lab has taken over name their experiments, which are there
 })
 
 test('each bar of the chart is a rate in the table that the chart cites', () => {
-  const read = (path: string) => readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8')
-  const table = read('reference/performance-classes.md').split('\n## ')[1]!
+  const read = (path: string) => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
+  const table = read('benchmarks/tables/classes.md').split('\n## ')[1]!
   const rates = [...read(CHART).matchAll(/>(?:Halley|workerd|etcd) ([\d,]*\d)/g)].map(([, rate]) => rate)
   assert.equal(rates.length, 12)
   for (const rate of rates) assert.ok(new RegExp(` ${rate} [|±(]`).test(table), rate)
 })
 
 test('the pages on performance, their chart and the README’s table agree with the results; npm run bench -- page renews them', async (t) => {
-  const folder = join(temporaryFolder(t), 'docs')
-  for (const path of [...PAGES, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
+  const folder = temporaryFolder(t)
+  for (const path of [...PAGES, MANUAL, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
   await renewPage(folder)
-  for (const path of [...PAGES, CHART, README]) {
-    const committed = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8')
+  for (const path of [...PAGES, MANUAL, CHART, README]) {
+    const committed = readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
     assert.equal(readFileSync(join(folder, path), 'utf8'), committed)
   }
 })

@@ -55,7 +55,9 @@ export function readAllManifests(): Manifest[] {
 }
 
 export function documents(): string[] {
-  return find('{*.md,docs/**/*.md,{sandbox,examples/*}/README.md,packages/dht/model/wire.md}')
+  return find(
+    '{*.md,{docs,benchmarks/tables}/**/*.md,{sandbox,examples/*}/README.md,packages/dht/model/wire.md}'
+  )
 }
 
 /** All sources and pages, which comments may name. */

@@ -96,7 +96,7 @@ function showCosts(costs: readonly Cost[]): string[] {
   }
   return [
     ...introduced(
-      'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+      'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the most expensive: its calls share no sync and no message. The CPU time is that of all nodes for one call. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
       ['', ...heads, 'peer', ...heads, 'ratio', 'failed'],
       compared
     ),

@@ -11,7 +11,7 @@ export function bench(_input?: string, isShort = false): Promise<PeersResult> {
 
 export function show({ networks, rounds, seconds }: PeersResult): string {
   return [
-    `This is [the same comparison](#beside-other-systems), in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would for an [unseen key](performance-clusters.md#unseen-keys).`,
+    `This is [the same comparison](#beside-other-systems), in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would for an [unseen key](clusters.md#unseen-keys).`,
     ...networks.flatMap((network) => [tableOf(network, seconds), cpuOf(network)])
   ].join('\n\n')
 }

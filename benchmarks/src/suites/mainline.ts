@@ -33,8 +33,8 @@ sys.stdin.read()
 `
 
 const ROWS = {
-  calmUnknown: 'calm: lookup of an unknown swarm',
-  calmNew: 'calm: new swarm',
+  calmUnknown: 'light load: lookup of an unknown swarm',
+  calmNew: 'light load: new swarm',
   hot: 'busy: lookup of a hot swarm',
   unknown: 'busy: lookup of an unknown swarm',
   busyNew: 'busy: new swarm, with its deferred put',
@@ -228,7 +228,7 @@ export function show({ rounds, costs }: MainlineResult): string {
     return { '': ROWS[row], ...Object.fromEntries(cells) }
   })
   return [
-    `Microseconds of CPU of all nodes: the median of ${rounds} rounds ± half their range, and in brackets the multiple of libtorrent's. A lookup is one \`get_peers\`, and the other rows add an \`announce_peer\`. A calm gateway gets eight requests a second, and a [busy](../more/bittorrent-dht.md#a-busy-gateway) one ${IN_FLIGHT} at once, or a burst of ${FEW} new swarms. For calm gateways and new swarms, the CPU of an idle node is subtracted.`,
+    `Microseconds of CPU of all nodes: the median of ${rounds} rounds ± half their range, and in brackets the multiple of libtorrent's. A lookup is one \`get_peers\`, and the other rows add an \`announce_peer\`. A lightly loaded gateway gets eight requests a second, and a [busy](../../docs/more/bittorrent-dht.md#a-busy-gateway) one ${IN_FLIGHT} at once, or a burst of ${FEW} new swarms. For light loads and new swarms, the CPU of an idle node is subtracted.`,
     tableOfRecords(rows)
   ].join('\n\n')
 }

@@ -86,7 +86,7 @@ export function show({ rounds, rows }: PoliciesResult): string {
     ...Object.fromEntries(Object.entries(cpuUs).map(([name, one]) => [name, showSpread(one, cpuUs[NONE]!)]))
   }))
   return [
-    `Microseconds of a lone gateway's CPU for an announcement by UDP that asks for ${WANTED_PEERS} peers, with the [object that hides seeds](../more/tracker-objects.md). Each figure is the median of ${rounds} rounds ± half their range, and in brackets the multiple of the first column. Without a sample, the object sees up to 1,000 peers.`,
+    `Microseconds of a lone gateway's CPU for an announcement by UDP that asks for ${WANTED_PEERS} peers, with the [object that hides seeds](../../docs/more/tracker-objects.md). Each figure is the median of ${rounds} rounds ± half their range, and in brackets the multiple of the first column. Without a sample, the object sees up to 1,000 peers.`,
     tableOfRecords(records)
   ].join('\n\n')
 }

@@ -46,7 +46,7 @@ export function show({ plan, samples }: NatResult): string {
     ...Object.values(samples).map((ofSystem) => cell(step as keyof Steps, ofSystem))
   ])
   return [
-    `Two laptops behind port-restricted NATs and ${plan.servers} servers are ${plan.roundTripMs} ms apart. One laptop has announced a topic. The other starts a node with the address of one server, finds the first, and sends it a byte. A figure is the median of ${plan.samples} pairs of new nodes, with the least and the most. hyperswarm uses no relay here, so its first connection is direct. [The overlay](../internals/overlay.md#between-two-laptops) says what the round trips are spent on.`,
+    `Two laptops behind port-restricted NATs and ${plan.servers} servers are ${plan.roundTripMs} ms apart. One laptop has announced a topic. The other starts a node with the address of one server, finds the first, and sends it a byte. A figure is the median of ${plan.samples} pairs of new nodes, with the least and the most. hyperswarm uses no relay here, so its first connection is direct. [The overlay](../../docs/internals/overlay.md#between-two-laptops) says what the round trips are spent on.`,
     table(['round trips from the start until', ...Object.keys(samples)], rows)
   ].join('\n\n')
 }

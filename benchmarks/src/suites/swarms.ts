@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { Program } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { count, figure, percent, sum, tableOfRecords } from '../figures.ts'
+import { count, figure, percent, tableOfRecords } from '../figures.ts'
 import { ALONE, ask, temporaryFolder } from '../nodes.ts'
 import { divide, ownAffinity, pin } from '../storm/cores.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
@@ -184,20 +184,19 @@ async function slowestOfFew(join: Join): Promise<number | null> {
 }
 
 export function show(rows: readonly Row[]): string {
-  const ofPeak = (rate: number, { peaks }: Row) => percent(rate / (sum(peaks) / peaks.length))
   const records = rows.map((row) => ({
     gateways: row.name,
     'peak before': count(row.peaks[0]),
     'peak after': count(row.peaks[1]),
-    offered: ofPeak(row.offered, row),
-    'served within 2 s': ofPeak(row.prompt, row),
+    offered: count(row.offered),
+    'served within 2 s': count(row.prompt),
     refused: percent(row.refusedShare),
     lost: percent(row.lostShare),
     'slowest, ms': count(row.slowestMs),
     '3 s later, ms': row.slowestAfterMs === null ? 'failed' : count(row.slowestAfterMs)
   }))
   return [
-    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. The gateways share one core, and the clients have another. The peak is the number of clients a second that warm gateways serve in ${PHASES_MS.full.peak / 1_000} s, with the better of two pools of clients that wait for their answers. Clients then [arrive at twice the peak](bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as their core allows, and the peak is measured again. "Offered" and "served" cover the whole overload, as shares of the mean of both peaks. "Refused" and "lost" are shares of the clients. Each row is a single run.`,
+    `Each client joins a new swarm: by DHT with a lookup and an announcement, and by HTTP on a new connection. The gateways share one core, and the clients have another. The peak is the number of clients a second that warm gateways serve in ${PHASES_MS.full.peak / 1_000} s, with the better of two pools of clients that wait for their answers. Clients then [arrive at twice the peak](../../docs/reference/bittorrent.md#overload) for ${PHASES_MS.full.overload / 1_000} s, or as fast as their core allows, and the peak is measured again. "Offered" and "served" are clients a second over the whole overload. A peak is a short measurement on a noisy machine, so a gateway may serve more than it. "Refused" and "lost" are shares of the clients. Each row is a single run.`,
     tableOfRecords(records)
   ].join('\n\n')
 }

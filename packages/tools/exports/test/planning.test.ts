@@ -12,10 +12,7 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { ScheduledBackups } from '../src/export/scheduled-backups.ts'
 
-const PAGE = readFileSync(
-  new URL('../../../../docs/reference/performance-clusters.md', import.meta.url),
-  'utf8'
-)
+const PAGE = readFileSync(new URL('../../../../docs/reference/performance.md', import.meta.url), 'utf8')
 
 /** The numbers in a row of the table. Each `#` in the pattern stands for one. */
 function figures(pattern: string): [number, ...number[]] {
