@@ -45,7 +45,7 @@ export class Swarm {
   usedAt = 0
   /** Whether a peer was announced through the DHT. Indexers collect samples, so these must not show other swarms. */
   isPublic = false
-  /** The part of `cached` that keeper.ts has added to its total of cached peers. */
+  /** The part of `cached` that cache.ts has added to its total of cached peers. */
   counted = 0
   refreshing: Promise<void> | undefined
   /** Whether the objects have to be asked if they offer a peer that has joined here. */
