@@ -213,10 +213,11 @@ export class Machine {
     const method = handler === undefined ? undefined : program.methods.get(handler)
     if (method === undefined) return withoutHandler(type, object, event)
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
-    // `held`: the bytes that are allocated in the object's kept heap. What it has beyond the program's image counts as memory of the module.
-    const held = request.cache && this.#keeper?.begin(program, request.cache)
-    meter.moduleBytes = program.used.memory + (held === undefined ? 0 : held - program.image.memory)
-    const ready = this.#preparation.prepare(program, request, object, event, meter, held)
+    const ownHeapBytes = request.cache && this.#keeper?.begin(program, request.cache)
+    // What the object's own heap has beyond the program's image counts as memory of the module.
+    meter.moduleBytes =
+      program.used.memory + (ownHeapBytes === undefined ? 0 : ownHeapBytes - program.image.memory)
+    const ready = this.#preparation.prepare(program, request, object, event, meter, ownHeapBytes)
     // `ready` has values in the interpreter: `self` is the handler's `this`, and `first` and `second` are its arguments.
     const running = {
       program,

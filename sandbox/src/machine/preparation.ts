@@ -1,11 +1,12 @@
 // Prepares the interpreter's heap for a handler: the object's code (its program), its state, and the event. An image is a snapshot of the
-// heap (image.ts). If one with this state is cached, decoding the state is skipped:
+// heap (image.ts). There are three ways to a heap with the state:
 //
-//   restore the program's image → read object ─┐
-//                                              ├─ read event → ready
-//   restore the image with its state ──────────┘
+//   restore the image that has the state ──────────────────────┐
+//   restore the program's image ─────────────────► read state ─┼─► read event ─► ready
+//   continue in the object's own heap ───────────► read state ─┘
 //
-// Both ways lead to the same bytes in the heap, so the handler cannot tell them apart.
+// The first two lead to the same bytes in the heap, so the handler cannot tell them apart. The third is for an object that uses `comet.cached`: its
+// heap outlives its events (../cache/keeper.ts), so it is never restored from an image.
 import { HEAPS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
@@ -40,7 +41,7 @@ export class Preparation {
   /**
    * @param object the encoded object
    * @param event the encoded event
-   * @param held the allocator's bytes, if the memory has a kept heap already (../cache/keeper.ts)
+   * @param ownHeapBytes the allocated bytes of the object's own heap, if that is in the memory already
    */
   prepare(
     program: Program,
@@ -48,29 +49,29 @@ export class Preparation {
     object: Uint8Array,
     event: Uint8Array,
     meter: InvocationMeter,
-    held?: number
+    ownHeapBytes?: number
   ): Ready {
     const interpreter = this.#interpreter
     const { bootstrap, context, instance } = interpreter
     const { native } = instance
-    const base = held ?? program.image.memory
-    // `repeated`: the state has been used often enough to get an image. The heap that an object keeps for `comet.cached` is never restored from one.
-    const { state: kept, repeated } = held === undefined ? this.#states.find(program, object) : NOT_FOUND
+    const hasOwnHeap = ownHeapBytes !== undefined
+    const bytesBefore = ownHeapBytes ?? program.image.memory
+    const { cached, deservesImage } = hasOwnHeap ? NOT_FOUND : this.#states.find(program, object)
     let self: Pointer
-    if (kept !== undefined) {
-      this.#images.restore(kept.image)
-      self = kept.self
-      meter.reused(kept.steps)
+    if (cached !== undefined) {
+      this.#images.restore(cached.image)
+      self = cached.self
+      meter.reused(cached.steps)
     } else {
-      if (held === undefined) this.#images.restore(program.image)
-      meter.beginInput(base, object)
+      if (!hasOwnHeap) this.#images.restore(program.image)
+      meter.beginInput(bytesBefore, object)
       const received = deserialise(interpreter, object)
       self = call(interpreter, bootstrap.receive, [received])
       this.#images.clearStack()
-      if (repeated && instance.meters.memory.value - base <= HEAPS.imaged)
-        this.#keep(program, object, self, meter.loading)
+      if (deservesImage && instance.meters.memory.value - bytesBefore <= HEAPS.imaged)
+        this.#cacheImage(program, object, self, meter.loading)
     }
-    meter.beginInput(base, event)
+    meter.beginInput(bytesBefore, event)
     const prepared = deserialise(interpreter, event)
     call(interpreter, bootstrap.prepare, [prepared])
     seedRandom(interpreter, request.seed)
@@ -78,17 +79,17 @@ export class Preparation {
       self,
       first: native.getIndex(context, prepared, 1),
       second: native.getIndex(context, prepared, 2),
-      words: kept?.words
+      words: cached?.words
     }
   }
 
   // Caches the current heap, which holds the state and no event yet. The footprint is trusted only if it reads back as the original value.
-  #keep(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
+  #cacheImage(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
     const image = this.#images.capture(program.image)
     const found = footprint(this.#interpreter, self)
     const given = new ValueReader(object).next('the state')!
     const words = found !== undefined && sameValue(found.value, given) ? found.words : undefined
-    this.#states.keep({ program, message: object.slice(), image, self, steps, words, uses: 0 })
+    this.#states.add({ program, message: object.slice(), image, self, steps, words, uses: 0 })
   }
 }
 
