@@ -47,6 +47,7 @@ import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { classMergeWarnings } from './merges.ts'
 import { withoutNeedlessNames } from './names.ts'
+import { IS_GENERATED } from './object-imports.ts'
 import { checkOutput } from './output.ts'
 import { choosePackageBuilds, NODE_ENV } from './package-builds.ts'
 import { CLOCK_PRELUDE, withPackageClock } from './package-clock.ts'
@@ -55,7 +56,7 @@ import { sloppyWarnings } from './sloppy.ts'
 import { inlineMap } from './source-map.ts'
 import { Sources } from './sources.ts'
 import { nearest, tsconfigOf } from './tsconfig.ts'
-import { configured, IS_GENERATED, TARGET, verbatimImports } from './typescript.ts'
+import { applyTsconfig, TARGET, verbatimImports } from './typescript.ts'
 
 /** The namespaces of the author's files, and of generated modules. */
 const OWN = 'own'
@@ -276,7 +277,7 @@ function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean
     const source = `${OWN}:${name}`
     if (isVerbatim && isTypeScript(path)) await keepImports(sources, path).catch(explained)
     const text = rewritten(path, source) ?? (await sources.text(path))
-    const contents = await configured(sources, path, text, source).catch(explained)
+    const contents = await applyTsconfig(sources, path, text, source).catch(explained)
     return { contents, loader: loaderOf(path), resolveDir: dirname(path) }
   })
   bundler.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {

@@ -1,5 +1,10 @@
-// Applies the options of tsconfig.json that change what a TypeScript file means. A file that they do not change is bundled as it is, so
-// that its bundle has the same hash under any settings.
+// Applies the options of tsconfig.json that change what a TypeScript file means:
+//
+//   useDefineForClassFields   if off, a field is set by an assignment in the constructor, and not defined as in standard JavaScript
+//   experimentalDecorators    decorators follow TypeScript's older proposal
+//   verbatimModuleSyntax      an imported module runs even if only its types are used
+//
+// A file that they do not change is bundled as it is, so that its bundle has the same hash under any settings.
 
 import { readFile } from 'node:fs/promises'
 import type { Node } from '@babel/types'
@@ -8,54 +13,51 @@ import { isTypeScript } from '../files.ts'
 import { descendantsOf, parseOutput } from '../syntax/tree.ts'
 import type { Module } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
+import { IS_GENERATED } from './object-imports.ts'
 import type { Sources } from './sources.ts'
 import { nearest, type Tsconfig, tsconfigOf } from './tsconfig.ts'
 
 export const TARGET = 'es2023'
 
+const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel: 'silent' }
+
 /** Without `useDefineForClassFields`, these targets assign fields instead of defining them. */
 const ASSIGNING_TARGET = /^es(?:[356]|201\d|202[01])$/i
 
+/** How the options make one file differ from standard JavaScript. */
+interface Differences {
+  /** The file's first decorator, if `experimentalDecorators` is on. */
+  readonly legacyDecorator: Node | undefined
+  /** Whether the file has class fields, and `useDefineForClassFields` is off. */
+  readonly hasAssignedFields: boolean
+}
+
 /**
- * The text to bundle for one of the author's files.
+ * The text to bundle for one of the author's files, with its fields and decorators compiled as tsconfig.json says.
  * @param text may end with a source map, which the result continues
  * @throws SourceError, TransformFailure
  */
-export async function configured(
+export async function applyTsconfig(
   sources: Sources,
   path: string,
   text: string,
   sourcefile: string
 ): Promise<string> {
   const config = await tsconfigOf(sources, path)
-  if (config === undefined || !(isTypeScript(path) || (config.options.allowJs && /\.m?js$/i.test(path))))
-    return text
-  const { options } = config
-  const defines = !isTypeScript(path) || (await definesFields(config))
-  if (defines && !options.experimentalDecorators) return text
-  const module = await sources.module(path)
-  const decorator = options.experimentalDecorators
-    ? find(module, ({ type }) => type === 'Decorator')
-    : undefined
-  const assigns = !defines && find(module, ({ type }) => type === 'ClassProperty') !== undefined
-  if (decorator === undefined && !assigns) return text
+  if (config === undefined || !appliesTo(config, path)) return text
+  const usesLegacyDecorators = Boolean(config.options.experimentalDecorators)
+  const usesAssignedFields = isTypeScript(path) && !(await usesDefineForClassFields(config))
+  if (!usesLegacyDecorators && !usesAssignedFields) return text
 
-  if (decorator !== undefined)
-    sources.warnOfChange(
-      'decorators now follow experimentalDecorators in tsconfig.json; check that they do what you expect'
-    )
-  if (assigns && find(module, dependsOnDefinition) !== undefined)
-    sources.warnOfChange(
-      `the fields in ${module.name} are now assigned, as tsconfig.json says; for the former meaning, set useDefineForClassFields`
-    )
-  if (decorator !== undefined && options.emitDecoratorMetadata)
-    sources.lacksMetadata ??= module.mistake(
-      decorator,
-      'emitDecoratorMetadata in tsconfig.json is not supported, because it needs the type checker; give the types to the decorators, and turn it off'
-    )
+  const module = await sources.module(path)
+  const legacyDecorator = usesLegacyDecorators ? findNode(module, isDecorator) : undefined
+  const hasAssignedFields = usesAssignedFields && findNode(module, isField) !== undefined
+  if (legacyDecorator === undefined && !hasAssignedFields) return text
+  report(sources, config, module, { legacyDecorator, hasAssignedFields })
+
   const compilerOptions = {
-    useDefineForClassFields: !assigns,
-    experimentalDecorators: decorator !== undefined
+    useDefineForClassFields: !hasAssignedFields,
+    experimentalDecorators: legacyDecorator !== undefined
   }
   const { code } = await transform(text, {
     ...AS_TYPESCRIPT,
@@ -67,18 +69,48 @@ export async function configured(
   return withoutNeedlessNames(code, parseOutput(code))
 }
 
-/** Whether the project has the semantics of `useDefineForClassFields`. */
-async function definesFields({ path, options }: Tsconfig): Promise<boolean> {
+function appliesTo({ options }: Tsconfig, path: string): boolean {
+  if (isTypeScript(path)) return true
+  return Boolean(options.allowJs) && /\.m?js$/i.test(path)
+}
+
+/** Tells the author where the options change the file's meaning, and what cannot be honoured. */
+function report(sources: Sources, { options }: Tsconfig, module: Module, differences: Differences): void {
+  const { legacyDecorator, hasAssignedFields } = differences
+  if (legacyDecorator !== undefined)
+    sources.warnOfChange(
+      'decorators now follow experimentalDecorators in tsconfig.json; check that they do what you expect'
+    )
+  if (hasAssignedFields && findNode(module, dependsOnDefinition) !== undefined)
+    sources.warnOfChange(
+      `the fields in ${module.name} are now assigned, as tsconfig.json says; for the former meaning, set useDefineForClassFields`
+    )
+  if (legacyDecorator !== undefined && options.emitDecoratorMetadata)
+    sources.lacksMetadata ??= module.mistake(
+      legacyDecorator,
+      'emitDecoratorMetadata in tsconfig.json is not supported, because it needs the type checker; give the types to the decorators, and turn it off'
+    )
+}
+
+/** The value of `useDefineForClassFields`, or its default, which depends on the target. */
+async function usesDefineForClassFields({ path, options }: Tsconfig): Promise<boolean> {
   const { useDefineForClassFields, target, module } = options
   if (typeof useDefineForClassFields === 'boolean') return useDefineForClassFields
   if (typeof target === 'string') return !ASSIGNING_TARGET.test(target)
   // Before version 6 of TypeScript, the default target is ES5, except for the modules of Node.js.
   const compiler = nearest(path, 'node_modules/typescript/package.json')
   if (compiler === undefined || /^node/i.test(String(module))) return true
-  return !/"version"\s*:\s*"[1-5]\./.test(await readFile(compiler, 'utf8'))
+  const isBeforeVersion6 = /"version"\s*:\s*"[1-5]\./.test(await readFile(compiler, 'utf8'))
+  return !isBeforeVersion6
 }
 
-const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel: 'silent' }
+function isDecorator({ type }: Node): boolean {
+  return type === 'Decorator'
+}
+
+function isField({ type }: Node): boolean {
+  return type === 'ClassProperty'
+}
 
 /** Whether it may matter how fields are defined: for a field without a value, a parameter that becomes a field, or a superclass, which may have setters. */
 function dependsOnDefinition(node: Node): boolean {
@@ -99,6 +131,7 @@ export async function verbatimImports(
     (node) => node.importKind !== 'type' && !IS_GENERATED.test(node.source.value)
   )
   if (candidates.length === 0) return []
+  // Without that option, esbuild drops exactly these imports. So they are the ones that its output lacks.
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: Boolean(options.experimentalDecorators) } }
   const { code } = await transform(text, {
     ...AS_TYPESCRIPT,
@@ -111,17 +144,6 @@ export async function verbatimImports(
     .filter(({ from }) => !code.includes(`from ${from}`) && !code.includes(`import ${from}`))
 }
 
-/** The imports that a bundle replaces by Halley's own code. */
-export const IS_GENERATED = /^(halley-dht\/object|@halley\/aso)$/
-
-/** Whether an expression is this export of 'halley-dht/object'. */
-export function isOurs(module: Module, node: Node, name: string): boolean {
-  const binding = module.binding(node)
-  return (
-    binding !== undefined && 'from' in binding && binding.name === name && IS_GENERATED.test(binding.from)
-  )
-}
-
-function find({ statements }: Module, test: (node: Node) => boolean): Node | undefined {
+function findNode({ statements }: Module, test: (node: Node) => boolean): Node | undefined {
   return statements.flatMap(descendantsOf).find(test)
 }

@@ -1,8 +1,8 @@
 // Finds an author's class and its base classes through the files of a bundle. The other files of this folder read that chain.
 import type { Class } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
+import { isOurs } from '../bundle/object-imports.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { isOurs } from '../bundle/typescript.ts'
 
 /** A class, and the file that declares it. A `chain` of these is the author's class, followed by its base classes. */
 export interface Declared {

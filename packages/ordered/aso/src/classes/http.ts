@@ -3,7 +3,7 @@
 //
 // Only the `http` of 'halley-dht/object' has this meaning. Without it, `onRequest` is an ordinary method, as in earlier releases of Halley.
 
-import { isOurs } from '../bundle/typescript.ts'
+import { isOurs } from '../bundle/object-imports.ts'
 import { keyOf } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 

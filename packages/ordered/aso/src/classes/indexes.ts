@@ -15,7 +15,7 @@ import {
 } from '@halley/class-model'
 import { ModelError } from '@halley/model'
 import type { Module } from '../bundle/module.ts'
-import { isOurs } from '../bundle/typescript.ts'
+import { isOurs } from '../bundle/object-imports.ts'
 import { descendantsOf, keyOf, walk, withoutTypes } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 import { fieldShapes, type Shape } from './field-shapes.ts'

@@ -6,7 +6,7 @@
 import type { CallExpression, Node } from '@babel/types'
 import { CLASS_LIMITS, type ClassLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import type { Module } from '../bundle/module.ts'
-import { isOurs } from '../bundle/typescript.ts'
+import { isOurs } from '../bundle/object-imports.ts'
 import { keyOf } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 
