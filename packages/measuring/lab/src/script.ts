@@ -8,8 +8,8 @@ import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experim
 import { type Churn, createChurn, createDraw, type Draw } from './overlay/churn.ts'
 import type { DataLog } from './overlay/data-log.ts'
 import { createLatency, type Latency } from './overlay/latency.ts'
-import type { Session } from './overlay/trace.ts'
 import { sessionsFor } from './overlay/trace-fit.ts'
+import type { Session } from './overlay/trace-sessions.ts'
 
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (
