@@ -1,8 +1,8 @@
-// Checks the dependencies of all packages. Each has a line in CONTRIBUTING.md that says why it is needed. A package declares what it
+// Checks the dependencies of all packages. Each has a line in DEPENDENCIES.md that says why it is needed. A package declares what it
 // imports, and imports what it declares.
 import { type Complaint, PACKAGES, type Source } from './packages.ts'
 
-export const LIST = 'CONTRIBUTING.md'
+export const LIST = 'DEPENDENCIES.md'
 
 export interface Manifest {
   /** The path of the package.json, from the root of the repository. */

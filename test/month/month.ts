@@ -1,4 +1,4 @@
-// Runs a cluster of the test network for a simulated month, and reports what ages badly. CONTRIBUTING.md says what is checked.
+// Runs a cluster of the test network for a simulated month, and reports what ages badly. test/README.md says what is checked.
 //
 // An hour of five nodes takes seconds to simulate, mostly for heartbeats and health checks. So the cluster works in shifts, with all its background
 // work at the default intervals. Between two shifts all wall clocks are set forward, to the next shift or to the next timer of an object.

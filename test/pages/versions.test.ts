@@ -7,9 +7,7 @@ import { LATEST_FORMAT } from '../../packages/dht/storage/src/format.ts'
 import { pageOf } from './blocks.ts'
 
 test('the table of versions ends with this release, which has a number of its own', () => {
-  const text = ['docs/reference/earlier-releases.md', 'docs/operate/upgrading.md']
-    .map((path) => pageOf(path).text)
-    .join('\n')
+  const { text } = pageOf('docs/operate/upgrading.md')
   const rows = [...text.matchAll(/^\| (\d[\d.]+)[^|]*\| (\d+) \| (\d+) \|/gm)].map((row) => row.slice(1))
   const { version, forms } = ownPeerVersion(manifest.version)
   assert.deepEqual(rows.pop(), [version, String(forms), String(LATEST_FORMAT)])

@@ -22,7 +22,7 @@ const FURTHER_INTEROP = /transmissions/
 const CODE = /\.([jt]sx?|json|css|html)$/
 
 /** The files in `dist` stand for all that the package exports. */
-const PACKED = /^(dist|docs|examples|deploy)\/|^[A-Z]+\.md$|^tsconfig/
+const PACKED = /^(dist|docs|examples|deploy|benchmarks\/tables)\/|^[A-Z]+\.md$|^tsconfig/
 
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [

@@ -84,7 +84,7 @@ export const FAILURES = {
   },
   READ_UNSUPPORTED: {
     means:
-      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node that is [too old](../operate/upgrading.md#releases)',
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node that is [too old](../../CHANGELOG.md)',
     advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
   },
   INSTANCE_UNREACHABLE: {
@@ -114,7 +114,7 @@ export const FAILURES = {
     advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
-    means: 'the node runs a [version](../operate/upgrading.md#releases) without rooms',
+    means: 'the node runs a [version](../../CHANGELOG.md) without rooms',
     advice: 'Update that node. `halley peers` shows the versions.'
   },
   // ordered objects

@@ -1,4 +1,4 @@
-// The command line of the simulator (`npm run sim`), which CONTRIBUTING.md describes. Only this file and those in cli/ use the real clock,
+// The command line of the simulator (`npm run sim`), which test/README.md describes. Only this file and those in cli/ use the real clock,
 // files and threads.
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
