@@ -1,4 +1,4 @@
-// A class behaves as in plain Node.js, apart from what docs/build/differences.md lists. many.test.ts runs more seeds.
+// A class behaves as in plain Node.js, apart from what docs/build/packages.md lists. many.test.ts runs more seeds.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { DIFFERENCES } from './differences.ts'
 import { compare } from './run.ts'
 
 test('the manual lists each difference that the reference excuses', () => {
-  const page = readFileSync(new URL('../../docs/build/differences.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/build/packages.md', import.meta.url), 'utf8')
   for (const name of DIFFERENCES) assert.ok(page.includes(`<a id="${name}">`), name)
 })
 

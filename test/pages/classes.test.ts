@@ -20,7 +20,7 @@ test('the class of the page on classes gives a seat to one of five callers', asy
 })
 
 test('the notebook of the page on caches keeps the edits that it accepts and no others, however many there are', async () => {
-  const { text } = pageOf('docs/build/caching.md').blocks.find(({ language }) => language === 'ts')!
+  const { text } = pageOf('docs/build/rows.md').blocks.find(({ text }) => text.includes('class Notebook '))!
   const codeOf = (source: string) =>
     classCode(source.replace("'yjs'", JSON.stringify(fileURLToPath(import.meta.resolve('yjs')))))
   const code = await codeOf(text)

@@ -201,7 +201,7 @@ const TARGETS: Record<string, Target> = {
     check: async (maker) => assert.equal((await maker.get()).text, 'mine')
   },
   'manual: deleted with a word': {
-    source: ['docs/build/objects/on-delete.md', 'sesame'],
+    source: ['docs/build/objects/handlers.md', 'comet.hash(payload)'],
     puts: [{ text: 'a fake', hash: '' }],
     check: shows('Hello world!')
   },

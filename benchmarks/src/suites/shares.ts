@@ -92,7 +92,7 @@ export function show(runs: Runs<SharesResult>): string {
     ...(['taken', 'refused'] as const).map((name) => across(row, (run) => run[name]))
   ])
   return [
-    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../../docs/reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out. ${meaningOfSpread(runs.length)}`,
+    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../../docs/operate/resources.md#fair-shares). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The first four columns are about the ordinary visitors, and the last two count the requests of the flood. "Slowest at first" is the slowest call in the flood’s first ${PHASE_MS.burst / 1_000} s, which the percentiles leave out. ${meaningOfSpread(runs.length)}`,
     table(heads, [quiet, ...floods])
   ].join('\n\n')
 }

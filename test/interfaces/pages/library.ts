@@ -16,8 +16,10 @@ const MODULES: Readonly<Record<string, string>> = {
   'halley-dht/vite': 'the [plugin](../build/react.md) that starts nodes with Vite',
   'halley-dht/yjs': 'the provider of a [Yjs document](../build/yjs.md)',
   'halley-dht/yjs/object': 'the class that stores a Yjs document',
-  'halley-dht/steps': "a workflow's side of [steps in your own process](../build/steps.md)",
-  'halley-dht/steps/server': 'the server of [steps in your own process](../build/steps.md)',
+  'halley-dht/steps':
+    "a workflow's side of [steps in your own process](../build/workflows.md#steps-in-your-own-process)",
+  'halley-dht/steps/server':
+    'the server of [steps in your own process](../build/workflows.md#steps-in-your-own-process)',
   'halley-dht/lab': 'the API for your own [protocols and experiments](../more/lab-protocols.md)',
   'halley-dht/sandbox': 'the [sandbox alone](../../sandbox/README.md)'
 }

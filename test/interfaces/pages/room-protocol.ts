@@ -52,7 +52,7 @@ ${table(
     ['`missed`', 'Events may have been lost, so read the state again.'],
     [
       '`left`',
-      'Comes last, with a `reason`, and perhaps an `error`. After `lost`, join again, at another node if you can. After `expired`, join with a new JWT. After `refused`, [the error says](../build/recovery.md) whether to try again. The others are final.'
+      'Comes last, with a `reason`, and perhaps an `error`. After `lost`, join again, at another node if you can. After `expired`, join with a new JWT. After `refused`, [the error says](../build/client.md#recovering-from-errors) whether to try again. The others are final.'
     ]
   ]
 )}

@@ -1,5 +1,5 @@
 // A node's one measure of its own load: how long work waits for its CPU. Admission, background work, hedging and the failure detector all use it
-// (docs/internals/load.md).
+// (docs/internals/replication.md).
 //
 // The meter sets a timer, and sees how late it fires. A message that had arrived at that moment would have stayed unread for as long, whether the cause
 // is the node's own work, the program that hosts it, or another process. Queues that the timer overtakes report their waits themselves (`include`).

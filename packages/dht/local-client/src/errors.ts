@@ -39,7 +39,7 @@ export const LIBRARY_ERRORS = {
   PROVIDER_INVALID: {
     means:
       'the keys, the issuer or the audience of the identity provider is missing, or the file is not a set of public keys',
-    advice: '[sign-in.md](../build/sign-in.md) has examples.'
+    advice: '[sign-in.md](../build/client.md#signing-in) has examples.'
   },
   WEBHOOKS_INVALID: {
     means: 'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
@@ -59,7 +59,7 @@ export const LIBRARY_ERRORS = {
   },
   NOT_OWNER: {
     means:
-      'a class, a [single object](../build/objects/guarding.md#an-owner) or the list of releases has an [owner](../build/owners.md#owners), and the command lacks that key or a valid proof of it; details: owner',
+      'a class, a [single object](../build/objects/guarding.md#an-owner) or the list of releases has an [owner](../build/deploying.md#owners), and the command lacks that key or a valid proof of it; details: owner',
     advice:
       'Name the key with `--owner-key`, and for a single object add `--owned`. Or deploy under another name.'
   },

@@ -20,7 +20,7 @@ interface Asked {
   readonly user?: { readonly id: string; readonly secret: string }
   /** Proves who the user of the client is, for the handlers' `caller.user`: see docs/build/client.md. Default: there is none. */
   readonly proof?: string
-  /** A JWT of the node's [identity provider](../build/sign-in.md), for the handlers' `caller.user` and `caller.claims`. Default: none. */
+  /** A JWT of the node's [identity provider](../build/client.md#signing-in), for the handlers' `caller.user` and `caller.claims`. Default: none. */
   readonly jwt?: string
   /** The handlers' `caller.user` and `caller.claims`, for a program that has checked them itself. Default: none. */
   readonly actAs?: { readonly user: string; readonly claims?: object }

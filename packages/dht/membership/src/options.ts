@@ -27,6 +27,6 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real networks, most other nodes stay much longer.
   probationMs: TRANSITION_MS,
   // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
-  // (docs/operate/ring.md).
+  // (docs/operate/layout.md).
   partitions: 4_096
 }

@@ -41,7 +41,7 @@ export const NO_ROOM_COUNTS = {
   ownersFull:
     'writes refused because the objects of their owner would exceed an owner’s storage limit: clients get 507. `halley inspect KEY` names the owner of an object. Delete objects, or raise `--owner-storage`',
   visitorsFull:
-    'writes refused because the storage is nearly full, and their visitor has used up its [share](../reference/fair-shares.md): clients get 507',
+    'writes refused because the storage is nearly full, and their visitor has used up its [share](../operate/resources.md#fair-shares): clients get 507',
   storageFull:
     'writes refused because the objects at this node would exceed its storage limit: clients get 507. Delete objects, or raise `--storage`'
 } as const

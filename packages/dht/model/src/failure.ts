@@ -127,7 +127,7 @@ export const FAILURES = {
   FOUNDER_UNREACHABLE: {
     means: 'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
     advice:
-      'Start the other nodes, and retry. If half of the nodes, or the creating node, are gone for good, `halley recover` [creates the groups](../internals/raft.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
+      'Start the other nodes, and retry. If half of the nodes, or the creating node, are gone for good, `halley recover` [creates the groups](../internals/ordered.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
   },
   ORDERED_UNSUPPORTED: {
     means:
@@ -166,7 +166,7 @@ export const FAILURES = {
   },
   UNIQUE_TAKEN: {
     means:
-      'the call would give the instance a key of a [unique index](../build/unique-keys.md) that another instance has; nothing was changed; details: index',
+      'the call would give the instance a key of a [unique index](../build/indexes.md#unique-keys) that another instance has; nothing was changed; details: index',
     advice:
       'Use another value. If the key is a field’s initial value, such as empty text, make that `null` instead.'
   },
@@ -260,7 +260,7 @@ export const FAILURES = {
   },
   RECORD_FULL: {
     means:
-      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned-sharing.md#defending-a-guest-book) has no room for the entry',
+      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
       'Get the object, and put a smaller value with the context of that answer. If it has code, deploy it with an `onMerge`, or code that keeps less. If that does not help, use a new key.'
   },
@@ -313,11 +313,11 @@ export const FAILURES = {
   JWT_INVALID: {
     means: 'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
     advice:
-      'The message says which. Compare the JWT with the [options of the node](../build/sign-in.md). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
+      'The message says which. Compare the JWT with the [options of the node](../build/client.md#signing-in). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
   },
   JWT_EXPIRED: {
     means: 'the JWT has expired; details: seconds',
-    advice: 'Get a fresh one. The [client](../build/sign-in.md) does that if `jwt` is a function.'
+    advice: 'Get a fresh one. The [client](../build/client.md#signing-in) does that if `jwt` is a function.'
   },
   JWT_KEYS_UNAVAILABLE: {
     means:
@@ -327,7 +327,7 @@ export const FAILURES = {
   },
   SIGN_IN_UNSUPPORTED: {
     means: 'the node has no identity provider; nothing was done',
-    advice: 'Start the node with [`--jwt-keys`](../build/sign-in.md).'
+    advice: 'Start the node with [`--jwt-keys`](../build/client.md#signing-in).'
   },
   CALLER_UNPROVEN: {
     means: 'a node passed on a request in the name of another node, or of an object that it does not run',
@@ -356,7 +356,7 @@ export const FAILURES = {
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',
     advice:
-      'Ask the owner to [share](../build/owned-sharing.md) the key. Guests can write only named entries.'
+      'Ask the owner to [share](../build/owned.md#sharing-an-owned-key) the key. Guests can write only named entries.'
   },
   SUPERSEDED: {
     means: 'an owned key already has an entry with the same author and name, and a higher `seq`',

@@ -1,4 +1,4 @@
-// The HTTP requests of a workflow's `fetch` (docs/build/fetch.md). A request is a send like a webhook (mail.ts), but it names a URL, has
+// The HTTP requests of a workflow's `fetch` (docs/build/workflows.md). A request is a send like a webhook (mail.ts), but it names a URL, has
 // headers both ways, and every response goes to its sender, a streamed one in several parts.
 //
 // Code in the sandbox has two functions for them, which sandbox/src/guest/workflows/calls.js calls:

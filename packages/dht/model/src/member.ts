@@ -1,4 +1,4 @@
-// The member records of the ring (docs/operate/ring.md), which nodes exchange by gossip.
+// The member records of the ring (docs/operate/layout.md), which nodes exchange by gossip.
 //
 // Each change to a member creates a new record. Of two records for the same member, every node keeps the later one: the one with the higher
 // stamp; if the stamps are equal, the one with the status `left`; otherwise the greater text. So all nodes converge on the same records,

@@ -1,4 +1,4 @@
-// The table that says how a client's room, watch or hook recovers from an error (docs/build/recovery.md). It builds on retries.ts, which is about single
+// The table that says how a client's room, watch or hook recovers from an error (docs/build/client.md). It builds on retries.ts, which is about single
 // requests. Web pages load this file.
 //
 // Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so a new code cannot stop a page for good.

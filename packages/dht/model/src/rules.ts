@@ -1,6 +1,6 @@
 // Compatibility levels of the sandbox's behaviour, called revisions of its rules. A new release of Halley must not change what deployed code does, or how a
 // workflow's journal replays. So a change that code could notice becomes a new revision, which applies only to bundles that declare it
-// (docs/internals/workflows.md#rules).
+// (docs/internals/ordered.md#rules).
 import { LEVELS } from './peer-version.ts'
 
 export const RULES = {

@@ -33,7 +33,7 @@ export interface ClientOptions {
   readonly token?: string
   /** Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody. */
   readonly user?: User
-  /** Instead of `user`: the JWT of an [identity provider](../build/sign-in.md), or a function that returns a fresh one. Default: none. */
+  /** Instead of `user`: the JWT of an [identity provider](../build/client.md#signing-in), or a function that returns a fresh one. Default: none. */
   readonly jwt?: JwtSource
   /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node reports. */
   readonly cluster?: string
@@ -64,7 +64,7 @@ export function createClient(options: ClientOptions = {}): Client {
 
 export interface Identity {
   readonly user?: string
-  /** The claims of a user who has [signed in](../build/sign-in.md). */
+  /** The claims of a user who has [signed in](../build/client.md#signing-in). */
   readonly claims?: Readonly<Record<string, Value>>
 }
 

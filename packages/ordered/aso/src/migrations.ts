@@ -1,4 +1,4 @@
-// The types of a class's migrations, which change more rows than fit into one event (docs/build/migrations.md#migrating-many-rows). In a bundle,
+// The types of a class's migrations, which change more rows than fit into one event (docs/build/deploying.md#migrating-many-rows). In a bundle,
 // guest/migrations.js runs them.
 import type { Row, RowRange } from './rows.ts'
 

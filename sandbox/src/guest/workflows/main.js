@@ -1,4 +1,4 @@
-// The workflow engine (docs/internals/workflows.md). It makes an ordered object of a workflow's function, and each run is one such object.
+// The workflow engine (docs/internals/ordered.md). It makes an ordered object of a workflow's function, and each run is one such object.
 // A workflow's bundle calls `define`, and exports the handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
 //
 //   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts

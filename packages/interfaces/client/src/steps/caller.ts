@@ -1,4 +1,4 @@
-// `halley-dht/steps`: lets a workflow call functions in the author's own process (docs/build/steps.md). This file becomes part of the
+// `halley-dht/steps`: lets a workflow call functions in the author's own process (docs/build/workflows.md). This file becomes part of the
 // workflow's bundle. Each attempt is a `fetch`, so the node records it, signs it, and repeats it while no response comes.
 import { Refusal } from '@halley/aso'
 import { StepError } from './errors.ts'

@@ -4,7 +4,7 @@
 export const STEP_ERRORS = {
   STEP_FAILED: {
     means:
-      'the function of a [step](../build/steps.md) has thrown an error without a code in its last attempt, or the response came from something other than `serveSteps`',
+      'the function of a [step](../build/workflows.md#steps-in-your-own-process) has thrown an error without a code in its last attempt, or the response came from something other than `serveSteps`',
     advice:
       'The message says which. The step may have taken effect. The response of a proxy is retried only after 408, 429 and 5xx. An unknown function or destination, an invalid value and a bad signature are never retried. A signature is also bad if the clocks of node and server differ by over five minutes.',
     retry: true

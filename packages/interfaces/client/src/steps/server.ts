@@ -1,4 +1,4 @@
-// `halley-dht/steps/server`: runs the steps of workflows in the author's own process (docs/build/steps.md). It checks each request as
+// `halley-dht/steps/server`: runs the steps of workflows in the author's own process (docs/build/workflows.md). It checks each request as
 // Standard Webhooks prescribes, calls the function, and keeps nothing: the workflow (caller.ts) does the retrying.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { createHmac, timingSafeEqual } from 'node:crypto'

@@ -3,7 +3,7 @@
 // The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones and ends with random digits. So a client
 // can name its position, and the document can tell whether that position is part of its history, even after a restore from a backup.
 
-/** A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors' calls of that size (docs/reference/fair-shares.md). */
+/** A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors' calls of that size (docs/operate/resources.md). */
 export const PART_BYTES = 32_000
 
 /** The largest update has 25 MB. */

@@ -51,11 +51,11 @@ type Meter = (ms: number) => void
 
 export const VISIT_METRICS: MetricTable<Visits['counts']> = {
   halley_visitors_delayed_total: {
-    help: 'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
+    help: 'requests of visitors that waited for their [share](../operate/resources.md#fair-shares) of the CPU',
     read: ({ delayed }) => delayed
   },
   halley_visitors_refused_total: {
-    help: 'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../reference/fair-shares.md) of the CPU',
+    help: 'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../operate/resources.md#fair-shares) of the CPU',
     read: ({ refused }) => refused
   }
 }

@@ -17,7 +17,7 @@ const SILENT = {
 const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
-  owner: 'the public key of its [owner](../build/owners.md#owners), if it has one',
+  owner: 'the public key of its [owner](../build/deploying.md#owners), if it has one',
   firstVersion: 'the number of its first version, if an earlier class of this name was removed',
   versions:
     'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
@@ -28,7 +28,7 @@ const VIEW = {
   queries: 'for a class with indexes: the same of each query function',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished',
   migrating:
-    'present until the [migrations](../build/migrations.md#migrating-many-rows) have ended: the number of `instances` that are not finished, and of those that are `failing`',
+    'present until the [migrations](../build/deploying.md#migrating-many-rows) have ended: the number of `instances` that are not finished, and of those that are `failing`',
   stalled: 'present while the sweep cannot finish: the reason'
 }
 const DEPLOYED = {

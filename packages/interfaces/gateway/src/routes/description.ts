@@ -54,17 +54,17 @@ export interface RouteDescription extends Omit<Need, 'className'> {
 /** How a request names a user who has no key pair. */
 export const JWT_HEADER = {
   'Halley-JWT':
-    'a JWT of the [identity provider](../build/sign-in.md), for the handlers’ `caller.user` and `caller.claims`'
+    'a JWT of the [identity provider](../build/client.md#signing-in), for the handlers’ `caller.user` and `caller.claims`'
 }
 export const OWNER_HEADER = {
-  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/owners.md#owners)'
+  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
 }
 export const OWNED_BY_QUERY = {
   ownedBy:
     'the public key that the object must [belong to](../build/objects/guarding.md#an-owner); otherwise the error is `OWNER_MISMATCH`'
 }
 export const ACTING_QUERY = {
-  user: '[act as](../build/sign-in.md#acting-as-a-user) this `caller.user`, which needs the scope `operate`',
+  user: '[act as](../build/client.md#acting-as-a-user) this `caller.user`, which needs the scope `operate`',
   claims: 'with `user`: JSON for `caller.claims`'
 }
 

@@ -60,7 +60,7 @@ const EXPORT: RouteDescription = {
 const BATCH_OBJECTS = 128
 
 const IMPORT: RouteDescription = {
-  does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../build/loading.md#importing-values).',
+  does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../build/modelling.md#importing-values).',
   right: 'operate',
   // With concurrent versions, an object can be four times the maximum size.
   bodyLimit: { bytes: 4 * BODY_LIMITS.object.bytes, values: 4 * BODY_LIMITS.object.values },

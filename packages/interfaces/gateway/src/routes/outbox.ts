@@ -10,7 +10,7 @@ import { ORDERED_PATH } from './objects.ts'
 const JSON_POST = "-X POST -H 'content-type: application/json'"
 
 const CANCEL: RouteDescription = {
-  does: 'Gives up the [messages and webhooks](../operate/sends.md#stuck-sends) of an ordered object that wait.',
+  does: 'Gives up the [messages and webhooks](../build/outbox.md#stuck-sends) of an ordered object that wait.',
   right: 'operate',
   body: {
     id: 'only the one with this id',
@@ -30,7 +30,7 @@ const FILTER = {
 const ALL = '`true` is needed if there is no `key`, `id` or `to`'
 
 const FAILED: RouteDescription = {
-  does: 'Lists the [messages and webhooks that have failed for good](../operate/sends.md#failed-sends), a page at a time.',
+  does: 'Lists the [messages and webhooks that have failed for good](../build/outbox.md#failed-sends), a page at a time.',
   right: 'operate',
   query: { ...FILTER, next: 'the `next` of the page before' },
   answer: {

@@ -93,7 +93,7 @@ const COUNT: RouteDescription = {
     where:
       'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. `{"in":[…]}` is a list of values. A date may be ISO text. Default: all entries',
     filter:
-      'JSON with [conditions](../build/queries.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text. Default: none'
+      'JSON with [conditions](../build/indexes.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text. Default: none'
   },
   statuses: { 200: 'all groups have answered' },
   answer: { count: 'the number of entries', ...REMARKS },

@@ -17,7 +17,7 @@ const RELEASE = {
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',
-  owner: 'the public key of the [owner](../build/owners.md#owners) of all releases, if they have one'
+  owner: 'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
 }
 const FILES = `of each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
 const JSON_BODY = "-H 'content-type: application/json' -d"

@@ -1,4 +1,4 @@
-// The routes for a cluster with ring placement (docs/operate/ring.md): one shows the members as this node knows them, and one removes a member
+// The routes for a cluster with ring placement (docs/operate/layout.md): one shows the members as this node knows them, and one removes a member
 // permanently.
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -7,7 +7,7 @@ import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
 const RING: RouteDescription = {
-  does: 'Shows the ring as this node knows it ([ring.md](../operate/ring.md)).',
+  does: 'Shows the ring as this node knows it ([ring.md](../operate/layout.md#the-ring)).',
   right: 'monitor',
   statuses: { 200: 'the node is in a ring' },
   answer: {

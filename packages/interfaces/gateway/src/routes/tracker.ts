@@ -196,7 +196,7 @@ const REVOKE_KEY: RouteDescription = {
 }
 
 const FEED: RouteDescription = {
-  does: 'Reads the trackers’ [feed](../more/private-trackers.md#the-feed) of bytes, seeding time and completed downloads, a page at a time.',
+  does: 'Reads the trackers’ [feed](../more/bittorrent.md#the-feed) of bytes, seeding time and completed downloads, a page at a time.',
   right: 'operate',
   query: {
     ...PAGE,

@@ -75,7 +75,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** The deploys of the whole application, and its [page](../build/pages.md). */
   readonly releases: Releases
   /**
-   * Verifies a JWT of the [identity provider](../build/sign-in.md), and returns what methods get as `comet.caller.user` and `claims`.
+   * Verifies a JWT of the [identity provider](../build/client.md#signing-in), and returns what methods get as `comet.caller.user` and `claims`.
    * @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE
    */
   identify(jwt: string): Promise<{ readonly user: string; readonly claims?: Value }>
@@ -185,7 +185,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   compact(): Promise<Compacted>
   /**
    * Stores an object from an export in place of the existing one. No handler runs. A value without an `owner` under the key of an
-   * instance [becomes that instance](../build/loading.md#importing-values).
+   * instance [becomes that instance](../build/modelling.md#importing-values).
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */

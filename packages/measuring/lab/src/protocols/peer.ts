@@ -1,4 +1,4 @@
-// The interface between the overlay simulation (../overlay) and a protocol; docs/reference/lab-api.md is its manual. A protocol is a subclass
+// The interface between the overlay simulation (../overlay) and a protocol; docs/more/lab-protocols.md is its manual. A protocol is a subclass
 // of Peer, and each simulated node is an instance. The built-in protocols beside this file are such subclasses, like those of users.
 //
 // The protocol decides whom a node knows and asks. The simulation delivers the messages, counts them, and judges the lookups.

@@ -1,6 +1,6 @@
 // Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
 // (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
-// `rules` is the revision of the engine's behaviour that a workflow asks for (docs/internals/workflows.md#rules).
+// `rules` is the revision of the engine's behaviour that a workflow asks for (docs/internals/ordered.md#rules).
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { rulesNamed, WORKFLOW_LINE } from '@halley/model'
 import { type Module, nameOf } from '../bundle/module.ts'

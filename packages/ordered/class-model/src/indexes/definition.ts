@@ -1,5 +1,5 @@
 // The indexes of an ordered class, their queries and their pages, as plain data. No code runs to keep an index: each Raft group derives the
-// entries of its own instances from their states (docs/internals/indexes.md).
+// entries of its own instances from their states (docs/internals/ordered.md).
 //
 // A version's definitions are `versions[n].indexes` in the class's record (ordered/classes/src/classes/record.ts), as `IndexDefinitions`. The groups
 // keep those of the latest version, and during a canary those of the stable version too. A deploy only has to write the record.

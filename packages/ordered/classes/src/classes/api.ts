@@ -113,7 +113,7 @@ export interface Classes extends IndexReader, RoomCommands {
   ): AsyncGenerator<Watched<Value>, void, void>
 }
 
-/** The key of an [owner](../build/owners.md#owners). On an open network, a new class belongs to it. */
+/** The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to it. */
 export type Ownership = {
   /** The private key, as `createOperatorKey` or `halley keygen` made it. It does not leave this process. Default: none. */
   readonly ownerKey?: string
@@ -234,7 +234,7 @@ export interface ClassView {
   readonly ordered: boolean
   /** The class is a [workflow](../build/workflows.md), and its instances are runs. */
   readonly isWorkflow?: true
-  /** The public key of its [owner](../build/owners.md#owners), if it has one. */
+  /** The public key of its [owner](../build/deploying.md#owners), if it has one. */
   readonly owner?: string
   /** The number of its first version, if an earlier class of this name was removed. */
   readonly firstVersion?: number
@@ -252,7 +252,7 @@ export interface ClassView {
   readonly queries?: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
-  /** Present while the sweep waits for [migrations](../build/migrations.md#migrating-many-rows). A status counts afresh. */
+  /** Present while the sweep waits for [migrations](../build/deploying.md#migrating-many-rows). A status counts afresh. */
   readonly migrating?: Migrating
   /** Why the sweep cannot finish at present. It keeps trying. */
   readonly stalled?: string

@@ -1,5 +1,5 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
-// (docs/internals/indexes.md).
+// (docs/internals/ordered.md).
 //
 // The groups' answer is used only if all of them have built the index, and if the instances have the fields that the querying code expects
 // (shapes.ts). Otherwise the node takes the entries from upgraded copies (index-copies.ts).

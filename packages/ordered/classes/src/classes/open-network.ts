@@ -1,4 +1,4 @@
-// What differs for classes on an open network (docs/build/owners.md). Code that works in `halley dev` may fail there, so a deploy says
+// What differs for classes on an open network (docs/build/deploying.md). Code that works in `halley dev` may fail there, so a deploy says
 // how. It only warns, because the same code works on a small network, or with the right settings at the other nodes.
 import { classLimitsOf, HIGHEST_OBJECT_LIMITS, hasReads } from '@halley/model'
 import { mentionsCache } from './mentions-cache.ts'

@@ -1,4 +1,4 @@
-// Owners of classes and releases on an open network (docs/build/owners.md). An owner is an Ed25519 key, so that its holder can deploy
+// Owners of classes and releases on an open network (docs/build/deploying.md). An owner is an Ed25519 key, so that its holder can deploy
 // through any node. The node that takes a command checks it, and so do the leaders of the groups with the catalog and the releases (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:

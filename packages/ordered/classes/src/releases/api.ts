@@ -58,7 +58,7 @@ export interface Release {
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
   /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
   readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]
-  /** The public key of the [owner](../build/owners.md#owners) of all releases, if they have one. */
+  /** The public key of the [owner](../build/deploying.md#owners) of all releases, if they have one. */
   readonly owner?: string
   readonly isRolledBack?: true
 }

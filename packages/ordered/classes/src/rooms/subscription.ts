@@ -1,4 +1,4 @@
-// A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While the gateway has connections in these rooms, it keeps one long poll at
+// A gateway's side of the rooms of one Raft group (docs/internals/ordered.md). While the gateway has connections in these rooms, it keeps one long poll at
 // the leader, and hands each page of the leader's stream to the connections.
 // In the other direction, it batches their presence values and leaves into announcements.
 //

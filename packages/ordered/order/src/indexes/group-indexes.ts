@@ -1,4 +1,4 @@
-// Maintains the indexes of one group's instances, for one term of its leader (docs/internals/indexes.md). The log entry that changes an instance also
+// Maintains the indexes of one group's instances, for one term of its leader (docs/internals/ordered.md). The log entry that changes an instance also
 // changes its index entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
 //
 //   the catalog asks for it ──► building ──all instances are read──► ready

@@ -1,5 +1,5 @@
 // The parts of the questions that a gateway (any node at which clients have joined rooms) asks the leader of a group, and of their answers
-// (../questions.ts). One stream carries all rooms of the group to the gateway, in pages. docs/internals/rooms.md has an overview.
+// (../questions.ts). One stream carries all rooms of the group to the gateway, in pages. docs/internals/ordered.md has an overview.
 import {
   CONNECTION_ID_CHARACTERS,
   isConnectionId,

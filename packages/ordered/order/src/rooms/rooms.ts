@@ -1,4 +1,4 @@
-// The rooms of a Raft group, for one term of its leader (docs/internals/rooms.md). It knows the committed connections, passes presence and
+// The rooms of a Raft group, for one term of its leader (docs/internals/ordered.md). It knows the committed connections, passes presence and
 // broadcasts on to their gateways, and runs `onLeave` for each connection that has ended.
 //
 //   a committed event ──► joins, broadcasts, leaves ──┐

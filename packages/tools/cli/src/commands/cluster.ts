@@ -85,7 +85,7 @@ export function addCluster(program: Command, terminal: Terminal): void {
   parent.examples(...examples, 'halley cluster add d.example.org')
 }
 
-/** Only leaders run code, and five groups for each node spread them evenly (docs/operate/groups.md). */
+/** Only leaders run code, and five groups for each node spread them evenly (docs/operate/layout.md). */
 function groupsFor(nodes: number): number {
   const { default: fewest, range } = TUNING_OPTIONS.orderedGroups
   return Math.min(Math.max(5 * nodes, fewest), range[1])

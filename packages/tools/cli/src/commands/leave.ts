@@ -1,4 +1,4 @@
-// halley leave: permanently removes a node from the ring, the explicit membership list of a cluster with ring placement (docs/operate/ring.md).
+// halley leave: permanently removes a node from the ring, the explicit membership list of a cluster with ring placement (docs/operate/layout.md).
 //
 //   halley leave --self   the addressed node hands its copies to the nodes that take over its keys, and then stops
 //   halley leave ID       removes another member, which will never come back

@@ -1,4 +1,4 @@
-// The start of a node with ring placement, in which the cluster has an explicit member list (docs/operate/ring.md). Checks that the
+// The start of a node with ring placement, in which the cluster has an explicit member list (docs/operate/layout.md). Checks that the
 // operator's options fit the stored membership.
 import { steadyMs } from '@halley/clock'
 import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/cores'
