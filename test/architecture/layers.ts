@@ -71,6 +71,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
+  // A node loads it when it first joins a topic.
+  ['@halley/network/channels', 'packages/dht/network/src/libp2p/channels.ts'],
   ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],
   // The library exports these, and loads libp2p only for a node.
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
@@ -88,7 +90,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // Not in the index, because that is the public interface, which every new question to a leader would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/simulated', 'packages/interfaces/library/src/api/simulated.ts'],
-  ['halley/topics', 'packages/interfaces/library/src/topics/topics.ts']
+  ['halley/topics', 'packages/interfaces/library/src/topics/simulated.ts']
 ])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {

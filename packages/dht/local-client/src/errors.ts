@@ -7,6 +7,10 @@ export const LIBRARY_ERRORS = {
     means: 'the data folder cannot be created',
     advice: 'The message says why. Name another folder with `--data`.'
   },
+  ECONNRESET: {
+    means: 'a socket of `topics.join` was cut, or its peer has left or closed it before the end',
+    advice: 'Begin again on the next socket, which the swarm opens by itself.'
+  },
   HANDOVER_INCOMPLETE: {
     means:
       'a node that was to leave for good has stopped, but no other node has taken some of its copies or places in groups; details: left',

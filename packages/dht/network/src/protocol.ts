@@ -68,6 +68,9 @@ export const MOVED_PROTOCOL = '/halley/moved/1.0.0'
 /** The protocol by which a node asks others to dial it back (reach/dial-back.ts). */
 export const DIAL_BACK_PROTOCOL = '/halley/dial-back/1.0.0'
 
+/** The protocol of the sockets of swarms (libp2p/channels.ts). They belong to the embedding program, so it is not one of Halley's own. */
+export const SWARM_PROTOCOL = '/halley/swarm/1.0.0'
+
 /** The protocols that a peer needs to be admitted (cluster/gate.ts): libp2p's identify, and the handshake. */
 export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
   '/ipfs/id/1.0.0',

@@ -159,6 +159,14 @@ export { COUNTERS, type CounterName, TROUBLE } from './health/counters.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'
+export type {
+  Swarm,
+  SwarmChunk,
+  SwarmEvents,
+  SwarmOptions,
+  SwarmPeer,
+  SwarmSocket
+} from './topics/swarm/api.ts'
 export type { FindOptions, TopicPeer, Topics } from './topics/topics.ts'
 
 // ── internal ──

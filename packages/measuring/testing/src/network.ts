@@ -36,6 +36,7 @@ import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
 import { isSigned, Validators } from 'halley/simulated'
+import { TestChannels } from './channels.ts'
 import { JOIN_MS, type JoinOptions, newcomerOf } from './join.ts'
 import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
@@ -261,6 +262,12 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     story
   })
   time.begin(simulation)
+  const channels = new TestChannels(
+    simulation,
+    time,
+    typeof latencyMs === 'number' ? () => latencyMs : latencyMs
+  )
+  const lots = createPrng(`${seed} swarms`)
   const logs = new Map<string, Logs>()
   // The simulation runs only the cores, and calls the hooks above for the rest. That is in these parts, which `make` adds: each node's API and its classes.
   const nodeParts = new Map<string, ReturnType<typeof testNode>>()
@@ -276,6 +283,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     const [{ sandbox, limits }, kept] = [handlersOf(id), new Logs(() => simulation.clock(id))]
     const parts = testNode({
       ...{ id, simulation, time, quorum: own, limits, logs: kept, reconnected, trust, eventRules },
+      channels: channels.of(id),
+      random: () => lots.next(),
       processOf: (node) => nodeParts.get(node)!.running,
       announce: (revision) => announceFrom(id, revision),
       evaluate: (invocation) => evaluate(sandbox, invocation, { id, address: addressOf(id) })

@@ -29,7 +29,7 @@ import { linted } from './lint.ts'
 import { NOT_SIMULATED, type ProcessInit, TestProcess } from './process.ts'
 import { testRooms } from './rooms.ts'
 import { type Report, storedMethods } from './stored.ts'
-import { testTopics } from './topics.ts'
+import { type SwarmInit, testTopics } from './topics.ts'
 
 /** The requests that both kinds of object take. */
 export type TestObjects = Pick<
@@ -72,7 +72,10 @@ export interface TestNode extends HalleyNode {
   pause(ms: number): void
 }
 
-export interface TestNodeInit extends ProcessInit, Pick<ClassParts, 'eventRules' | 'evaluate' | 'announce'> {
+export interface TestNodeInit
+  extends ProcessInit,
+    SwarmInit,
+    Pick<ClassParts, 'eventRules' | 'evaluate' | 'announce'> {
   /** Is called after a restart. */
   readonly reconnected?: () => void
 }

@@ -78,6 +78,19 @@ export class Time {
     return new Promise((resolve) => this.#waiting.push({ isOver, until, resolve, isBackground: true }))
   }
 
+  /** A timer in the background. Returns a function that cancels it. */
+  after(ms: number, then: () => void): () => void {
+    const until = (this.#simulation as Simulation).now + ms
+    let isCancelled = false
+    const resolve = (): void => queueMicrotask(() => isCancelled || then())
+    const timer: Waiting = { isOver: () => false, until, resolve, isBackground: true }
+    this.#waiting.push(timer)
+    return () => {
+      isCancelled = true
+      this.#waiting = this.#waiting.filter((waiting) => waiting !== timer)
+    }
+  }
+
   /** Lets time pass until the promise has settled. */
   during<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false

@@ -2,36 +2,59 @@
 import { sha256 } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { Client, Topics } from 'halley'
-import { NodeTopics } from 'halley/topics'
+import { type Channels, JoiningTopics, type SwarmParts, Swarms } from 'halley/topics'
 import type { SimulatedNode } from './classes.ts'
 import { addressesOf } from './process.ts'
 
 /** The names of nodes, by their public keys. A name has the same key in every network. */
 const names = new Map<string, string>()
 
+export interface SwarmInit {
+  readonly channels: Channels
+  readonly random: () => number
+}
+
 /** @param client makes its requests in the background, as renewals must */
-export function testTopics({ id, simulation, time }: SimulatedNode, client: Client) {
-  let started: Promise<NodeTopics> | undefined
-  const start = async (): Promise<NodeTopics> => {
+export function testTopics(
+  { id, simulation, time, channels, random }: SimulatedNode & SwarmInit,
+  client: Client
+) {
+  let started: Promise<JoiningTopics> | undefined
+  const start = async (): Promise<JoiningTopics> => {
     const key = await generateKeyPairFromSeed('Ed25519', Buffer.from(sha256(id), 'hex'))
     names.set(Buffer.from(key.publicKey.raw).toString('hex'), id)
-    return new NodeTopics({
-      client,
-      key,
-      idOf: (peer) => names.get(peer) ?? peer,
-      addresses: () => addressesOf(simulation, id),
-      coordinates: () => simulation.coordinates(id),
-      now: () => simulation.topicTime(id),
-      sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms),
-      // `network.story()` shows the requests that failed.
-      warn: () => {}
-    })
+    return new JoiningTopics(
+      {
+        client,
+        key,
+        idOf: (peer) => names.get(peer) ?? peer,
+        addresses: () => addressesOf(simulation, id),
+        coordinates: () => simulation.coordinates(id),
+        now: () => simulation.topicTime(id),
+        sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms),
+        // `network.story()` shows the requests that failed.
+        warn: () => {}
+      },
+      swarmsOf
+    )
   }
-  const during = <T>(act: (topics: NodeTopics) => T | Promise<T>): Promise<T> => {
+  const swarmsOf = async (topics: SwarmParts['topics']): Promise<Swarms> =>
+    new Swarms({
+      self: id,
+      topics,
+      channels,
+      random,
+      now: () => simulation.now,
+      after: (ms, then) => time.after(ms, then),
+      warn: () => {},
+      awaited: (work) => void Promise.allSettled([time.during(work)])
+    })
+  const during = <T>(act: (topics: JoiningTopics) => T | Promise<T>): Promise<T> => {
     started ??= start()
     return time.during(started.then(act))
   }
   const api: Topics = {
+    join: (topic, options) => during((topics) => topics.join(topic, options)),
     announce: (topic) => during((topics) => topics.announce(topic)),
     withdraw: (topic) => during((topics) => topics.withdraw(topic)),
     find: (topic, options) => during((topics) => topics.find(topic, options))

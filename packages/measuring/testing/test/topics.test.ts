@@ -19,7 +19,7 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
   return { network, ann, ben, eve }
 }
 
-async function found({ topics }: Pick<TestNode, 'topics'>): Promise<string[]> {
+async function found({ topics }: { topics: Pick<NodeTopics, 'find'> }): Promise<string[]> {
   return (await topics.find('chat', { limit: Infinity })).map(({ id }) => id).sort()
 }
 

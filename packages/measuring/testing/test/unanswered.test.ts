@@ -4,6 +4,7 @@ import { it } from 'node:test'
 import { DEFAULT_QUORUM, OBJECT_LIMITS } from '@halley/model'
 import { createSimulation, type Simulation } from '@halley/simulator'
 import { Logs } from 'halley'
+import { TestChannels } from '../src/channels.ts'
 import { testNode } from '../src/node.ts'
 import { Time } from '../src/time.ts'
 
@@ -33,7 +34,9 @@ function nodeOf(simulation: Simulation) {
     logs: new Logs(() => 0),
     evaluate: () => assert.fail('nothing runs here'),
     processOf: () => assert.fail('there is no other node'),
-    announce: () => {}
+    announce: () => {},
+    channels: new TestChannels(simulation, time, () => 1).of('n0'),
+    random: () => 0
   }).node
 }
 

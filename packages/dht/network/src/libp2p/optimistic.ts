@@ -15,7 +15,7 @@ import {
   UnsupportedProtocolError,
   type UpgraderOptions
 } from '@libp2p/interface'
-import { HALLEY_PROTOCOLS } from '../protocol.ts'
+import { HALLEY_PROTOCOLS, SWARM_PROTOCOL } from '../protocol.ts'
 import { Layer } from './layer.ts'
 
 const echoes = new WeakMap<MessageStream, Promise<void>>()
@@ -38,7 +38,8 @@ function optimistic(muxer: StreamMuxer): StreamMuxer {
   muxer.createStream = async (options: CreateStreamOptions & NewStreamOptions = {}) => {
     const stream = await create(options)
     const { protocol = '', negotiateFully } = options
-    if (negotiateFully !== false || !HALLEY_PROTOCOLS.has(protocol)) return stream
+    if (negotiateFully !== false || !(HALLEY_PROTOCOLS.has(protocol) || protocol === SWARM_PROTOCOL))
+      return stream
     stream.protocol = protocol
     expectEcho(stream, protocol)
     stream.send(proposalOf(protocol))

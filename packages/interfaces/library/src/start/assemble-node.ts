@@ -66,8 +66,8 @@ import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
 import { handlerLog } from '../health/peer-faults.ts'
 import { OWN_VERSION } from '../health/versions.ts'
+import { JoiningTopics } from '../topics/joining.ts'
 import { contentRouter, refuseLostPuts, signingAs } from '../topics/libp2p.ts'
-import { NodeTopics } from '../topics/topics.ts'
 import { classPartsOf } from './class-parts.ts'
 import { type Closers, type Opened, openNode } from './open-node.ts'
 import { type CreateNodeOptions, isConfined, trustOf, withAddressLists } from './options.ts'
@@ -110,18 +110,31 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     closers
   )
   refuseLostPuts(network.libp2p)
-  const topics: NodeTopics = new NodeTopics({
-    ...signingAs(identity),
-    client: clients.client,
-    addresses: () => network.addresses(),
-    awaitsAddress: () => network.awaitsAddress === true,
-    isLocalOnly: () => network.isLocalOnly === true,
-    coordinates: () => node.peers.coordinates.own,
-    now: () => wallMs() + node.topicClockAhead(steadyNow(), wallMs()),
-    sleep: clients.classParts.sleep,
-    warn: (message, error) =>
-      health.log({ level: 'warn', event: 'announce-failed', message, cause: error.message })
-  })
+  const topics: JoiningTopics = new JoiningTopics(
+    {
+      ...signingAs(identity),
+      client: clients.client,
+      addresses: () => network.addresses(),
+      awaitsAddress: () => network.awaitsAddress === true,
+      isLocalOnly: () => network.isLocalOnly === true,
+      coordinates: () => node.peers.coordinates.own,
+      now: () => wallMs() + node.topicClockAhead(steadyNow(), wallMs()),
+      sleep: clients.classParts.sleep,
+      warn: (message, error) =>
+        health.log({ level: 'warn', event: 'announce-failed', message, cause: error.message })
+    },
+    async (topics) => {
+      const { realSwarms } = await import('../topics/swarm/real.ts')
+      return realSwarms(topics, network, ({ message: cause }) =>
+        health.log({
+          level: 'warn',
+          event: 'swarm-failed',
+          message: 'a step of topics.join has failed',
+          cause
+        })
+      )
+    }
+  )
   const copies = new Copies(requests, health.refusals)
   const { quorum, strict: isStrict } = settings
   const stores = (key: string) => hasVersion(opened.storage, key as Key)

@@ -9,10 +9,17 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { Announcement } from './announcement.ts'
 import { type Contact, decodeContact, OVERDUE_MS, peerOf } from './entries.ts'
 import { Queue } from './queue.ts'
+import type { Swarm, SwarmOptions } from './swarm/api.ts'
 import { pathOf, rootOf, Tree, type TreeParts } from './tree.ts'
 
 /** [Peer discovery](../start/dht.md#announce-and-find-peers). A topic is any text, or bytes. */
 export interface Topics {
+  /**
+   * Keeps this node connected to the peers that have [joined the same topic](../build/swarms.md), with one socket for each. It resolves at once,
+   * and the work continues in the background. Only peers that know the name get a socket, and `find` does not list them.
+   * @throws HalleyError REQUEST_INVALID for a wrong option, or if the node has joined this topic already
+   */
+  join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm>
   /**
    * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
    * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes. A node that needs a relay and finds none
@@ -94,7 +101,7 @@ const SAME_AGE_MS = 30_000
 
 type Abortable = Pick<FindOptions, 'signal'>
 
-export class NodeTopics implements Topics {
+export class NodeTopics implements Omit<Topics, 'join'> {
   readonly #parts: TopicParts
   readonly #tree: Tree
   readonly #queue: Queue

@@ -1,0 +1,110 @@
+// The streams of swarms (`topics.join`), behind an interface that the test network also implements. To the rest of this package they are streams
+// of the embedding program: they outlast a silence, need the cluster's secret, and are delivered at a stop.
+import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { hangUp } from '../faults.ts'
+import { SWARM_PROTOCOL, streamLimit } from '../protocol.ts'
+import { isOpenAndDirect, parsedPeerId } from './dial.ts'
+import { acceptance } from './optimistic.ts'
+import { carriesProgram } from './stalls.ts'
+import { storedPeer } from './transient-peers.ts'
+
+/** An ordered stream of bytes to an authenticated peer. No method throws: a failure shows as the end of the stream. */
+export interface Channel {
+  readonly peer: string
+  /** False if it leads through a relay. */
+  readonly isDirect: boolean
+  /** To be called once. `onEnd` follows when the peer has closed the channel, or when it is cut. */
+  read(onBytes: (bytes: Uint8Array) => void, onEnd: () => void): void
+  send(bytes: Uint8Array): void
+  /** Resolves when there is room for more bytes, or the channel is cut. */
+  drained(): Promise<void>
+  /** Ends this direction, after what was sent. */
+  close(): void
+  abort(): void
+}
+
+export interface ChannelListener {
+  onChannel(channel: Channel): void
+  /** A direct connection to some peer has opened. */
+  onDirect(): void
+}
+
+export interface Channels {
+  listen(listener: ChannelListener): Promise<void>
+  /** Uses a direct connection if there is one. @throws Error if the peer cannot be reached */
+  open(peer: string, addresses: readonly Multiaddr[], signal: AbortSignal): Promise<Channel>
+  hasDirect(peer: string): boolean
+}
+
+/** A pair of peers needs one stream for each topic that they share. */
+const STREAMS = 512
+/** How long a connection stays after its last channel, in case another follows. */
+const LINGER_MS = 5_000
+
+/** @param isHome whether the node itself has use for a connection to the peer */
+export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean): Channels {
+  /** The peers that were dialled only for a channel, each with the timer that ends its connections. */
+  const dialled = new Map<string, NodeJS.Timeout>()
+  const direct = (peer: PeerId): Connection | undefined => host.getConnections(peer).find(isOpenAndDirect)
+
+  // Nothing else closes the connections between visiting nodes, so each peer that was ever tried would keep one, and a place at a relay.
+  async function closeIfUnused(peer: PeerId): Promise<void> {
+    const isTagged = ((await storedPeer(host.peerStore, peer))?.tags.size ?? 0) > 0
+    const connections = host.getConnections(peer)
+    if (connections.some(carriesProgram)) return void dialled.get(`${peer}`)?.refresh()
+    dialled.delete(`${peer}`)
+    if (isTagged || isHome(`${peer}`)) return
+    for (const one of connections) one.close().catch((error: Error) => hangUp(one, error.message))
+  }
+
+  async function connect(peer: PeerId, addresses: readonly Multiaddr[], signal: AbortSignal) {
+    const isNew = host.getConnections(peer).length === 0
+    const connection = await host.dial(addresses.length > 0 ? [...addresses] : peer, { signal })
+    if (isNew && !dialled.has(`${peer}`))
+      dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer), LINGER_MS).unref())
+    return connection
+  }
+
+  return {
+    async listen({ onChannel, onDirect }) {
+      host.addEventListener('connection:open', ({ detail }) => detail.direct && onDirect())
+      await host.handle(SWARM_PROTOCOL, (...from) => onChannel(channelOf(...from)), streamLimit(STREAMS))
+    },
+    async open(id, addresses, signal) {
+      const peer = parsedPeerId(id)
+      const connection = direct(peer) ?? (await connect(peer, addresses, signal))
+      return channelOf(
+        await connection.newStream(SWARM_PROTOCOL, { signal, negotiateFully: false }),
+        connection
+      )
+    },
+    hasDirect: (id) => direct(parsedPeerId(id)) !== undefined
+  }
+}
+
+function channelOf(stream: Stream, { remotePeer, direct }: Connection): Channel {
+  const abort = (): void => stream.abort(new Error('the channel is given up'))
+  const readAll = async (onBytes: (bytes: Uint8Array) => void): Promise<void> => {
+    await acceptance(stream)
+    for await (const chunk of stream) onBytes(chunk.subarray())
+  }
+  return {
+    peer: remotePeer.toString(),
+    isDirect: direct,
+    read: (onBytes, onEnd) => void readAll(onBytes).catch(abort).finally(onEnd),
+    send(bytes) {
+      try {
+        stream.send(bytes)
+      } catch {
+        // The stream has ended, which its reader reports after the bytes that have arrived.
+      }
+    },
+    async drained() {
+      while (stream.writableNeedsDrain && stream.writeStatus === 'writable')
+        await stream.onDrain().catch(abort)
+    },
+    close: () => void stream.close().catch(abort),
+    abort
+  }
+}

@@ -1,0 +1,36 @@
+// Adds `join` to a node's topics. The code of swarms is loaded by the first call.
+import { HalleyError } from '@halley/local-client'
+import type { Swarm, SwarmOptions } from './swarm/api.ts'
+import type { Swarms } from './swarm/swarms.ts'
+import { NodeTopics, type TopicParts, type Topics } from './topics.ts'
+
+export class JoiningTopics extends NodeTopics implements Topics {
+  readonly #load: (topics: NodeTopics) => Promise<Swarms>
+  #swarms: Promise<Swarms> | undefined
+  #hasEnded = false
+
+  constructor(parts: TopicParts, load: (topics: NodeTopics) => Promise<Swarms>) {
+    super(parts)
+    this.#load = load
+  }
+
+  async join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm> {
+    if (this.#hasEnded) throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
+    this.#swarms ??= this.#load(this)
+    return (await this.#swarms).join(topic, options)
+  }
+
+  override async stop(): Promise<void> {
+    await Promise.all([this.#endSwarms('stop'), super.stop()])
+  }
+
+  override abandon(): void {
+    void this.#endSwarms('crash')
+    super.abandon()
+  }
+
+  async #endSwarms(how: 'stop' | 'crash'): Promise<void> {
+    this.#hasEnded = true
+    await (await this.#swarms)?.end(how)
+  }
+}

@@ -1,0 +1,58 @@
+// The public types of `topics.join`. They are apart from its code, which a node loads only when it first joins a topic.
+import type { EventEmitter } from 'node:events'
+import type { Duplex } from 'node:stream'
+
+export interface SwarmOptions {
+  /** The most sockets at a time, or `Infinity`. The node dials until it has half as many, and keeps the rest for peers that dial it. Default: 32. */
+  readonly maxPeers?: number | undefined
+  /** Whether the node searches for peers and dials them. Default: true. */
+  readonly dial?: boolean | undefined
+  /** Whether the node announces itself and accepts peers that dial it. Without that, it dials up to `maxPeers`. Default: true. */
+  readonly accept?: boolean | undefined
+  /** Is asked before each socket, whichever side dials. A peer for whose id it returns true gets none. */
+  readonly refuse?: ((id: string) => boolean) | undefined
+}
+
+export interface SwarmPeer {
+  /** The id of the peer's node, which the connection has authenticated. */
+  readonly id: string
+  /** Whether this node has dialled. It is true at exactly one end of a socket. */
+  readonly isInitiator: boolean
+}
+
+export interface SwarmEvents {
+  /** A new socket. One that opens while there is no listener is kept for the next listener. */
+  peer: [socket: SwarmSocket, peer: SwarmPeer]
+  /** An announcement or a search has failed and will be repeated, or `refuse` has thrown. Without a listener, the node logs `swarm-failed`. */
+  warning: [error: Error]
+}
+
+/** This node's part in a [topic that it has joined](../build/swarms.md). */
+export interface Swarm extends EventEmitter<SwarmEvents>, AsyncDisposable {
+  /** The sockets of the connected peers, by their ids. */
+  readonly peers: ReadonlyMap<string, SwarmSocket>
+  /**
+   * Resolves when the node is announced, has searched, and has tried the peers that it chose from the result. Also resolves when it leaves.
+   * @throws HalleyError if the first announcement or search fails. The swarm keeps trying nevertheless
+   */
+  ready(): Promise<void>
+  /**
+   * Withdraws the announcement, delivers what was written, and closes the sockets. A peer reads a clean end only from a socket whose `end` was
+   * called. `node.stop()` and `await using` leave too.
+   */
+  leave(): Promise<void>
+}
+
+/** An encrypted stream of bytes to one peer. Each direction ends separately. A cut destroys it with an error whose `code` is `ECONNRESET`. */
+export interface SwarmSocket extends Duplex {
+  /** False while the bytes travel through a relay. The socket moves to a direct connection as soon as there is one. */
+  readonly isDirect: boolean
+  /** The incoming bytes, for `it-pipe`. */
+  readonly source: AsyncGenerator<Buffer, undefined>
+  /** Writes all chunks and ends the socket, for `it-pipe`. It also takes a `Uint8ArrayList`. */
+  readonly sink: (source: AsyncIterable<SwarmChunk> | Iterable<SwarmChunk>) => Promise<void>
+  /** A loop that reads to the end leaves the socket open for an answer. One that is left early destroys it. */
+  [Symbol.asyncIterator](): AsyncGenerator<Buffer, undefined>
+}
+
+export type SwarmChunk = string | { subarray(): Uint8Array }

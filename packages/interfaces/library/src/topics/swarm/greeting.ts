@@ -1,0 +1,72 @@
+// The two greetings with which a socket begins, and the proof in each that its sender knows the topic's name.
+//
+//     dialler ── { topic, proof, … } ──► acceptor        without a valid proof, the channel is aborted and nothing is answered
+//     dialler ◄── { topic, proof, … } ── acceptor        a refusal is an abort too
+//
+// The name yields two unrelated hashes: the topic that is announced, and the key of the proofs. A proof is an HMAC of the sender's role and of both
+// ids, which the connection has authenticated. So it is of no use to its receiver, or to anybody else, and needs no nonce.
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import { type After, FRAME, type Wire } from './wire.ts'
+
+export type Role = 'dialler' | 'acceptor'
+
+/** Orders the greetings of one node. */
+export interface Stamp {
+  /** Differs each time that the node joins. */
+  readonly session: number
+  readonly count: number
+}
+
+export interface Greeting extends Stamp {
+  readonly topic: string
+  readonly proof: string
+  /** See peers.ts. */
+  readonly isOnRing: boolean
+  /** Set if the channel is to carry an existing socket: the count of the greeting with which the dialler has opened that. */
+  readonly moves?: number
+}
+
+/** As long as a stream outlasts a silence. */
+const GREETING_MS = 20_000
+
+export class Secret {
+  /** What the node announces and searches. */
+  readonly topic: string
+  readonly #key: Buffer
+
+  constructor(name: string | Uint8Array) {
+    this.topic = hmac('halley swarm topic', name).toString('hex')
+    this.#key = hmac('halley swarm key', name)
+  }
+
+  prove(role: Role, from: string, to: string): string {
+    return hmac(this.#key, JSON.stringify([role, from, to])).toString('hex')
+  }
+
+  isProved({ proof }: Greeting, role: Role, from: string, to: string): boolean {
+    const [given, expected] = [Buffer.from(proof), Buffer.from(this.prove(role, from, to))]
+    return given.length === expected.length && timingSafeEqual(given, expected)
+  }
+}
+
+function hmac(key: string | Buffer, text: string | Uint8Array): Buffer {
+  return createHmac('sha256', key).update(text).digest()
+}
+
+export function sendGreeting(wire: Wire, greeting: Greeting): void {
+  wire.send(FRAME.greeting, Buffer.from(JSON.stringify(greeting)))
+}
+
+/** Undefined if the peer sends anything else, or nothing in time. */
+export async function readGreeting(wire: Wire, after: After): Promise<Greeting | undefined> {
+  const cancel = after(GREETING_MS, () => wire.abort())
+  const frame = await wire.next()
+  cancel()
+  if (frame?.type !== FRAME.greeting) return undefined
+  try {
+    const greeting = JSON.parse(frame.payload.toString())
+    return typeof greeting.proof === 'string' ? greeting : undefined
+  } catch {
+    return undefined
+  }
+}

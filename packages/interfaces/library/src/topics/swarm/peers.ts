@@ -1,0 +1,175 @@
+// Decides whom a swarm dials and when, whom it admits, and whom it drops. It has no clock and does no I/O.
+//
+//   1. A node dials random peers until it has half of `maxPeers`. The other half is room for latecomers.
+//   2. The ids form a ring, and a node also dials the next peer on it. So groups that have enough sockets among themselves, as after a partition,
+//      still merge.
+//   3. A full node refuses a peer, unless that becomes one of its two neighbours on the ring. It then drops another.
+//
+// A node that only dials, only accepts or has a single socket cannot link two neighbours, so it is not on the ring.
+import { getOrInsert } from '@halley/model'
+import { backoffMs } from '@halley/model/retries'
+import { OVERDUE_MS } from '../entries.ts'
+import type { TopicPeer } from '../topics.ts'
+
+export interface Policy {
+  readonly self: string
+  readonly maxPeers: number
+  readonly dial: boolean
+  readonly accept: boolean
+}
+
+const PARALLEL_DIALS = 32
+/** A dead peer takes many seconds to fail. After this time a dial no longer keeps others from starting. */
+const SLOW_DIAL_MS = 1_000
+/** A socket that has lasted this long resets the backoff. */
+const STABLE_MS = 30_000
+
+/** Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended its socket on purpose. */
+const FIRST_PAUSE_MS = 1_000
+const LONGEST_PAUSE_MS = { alone: 5_000, usually: 30_000 }
+
+interface Peer {
+  readonly id: string
+  /** `connecting` has no connection yet, and `greeting` waits for the peer's answer. */
+  state: 'idle' | 'connecting' | 'greeting' | 'open'
+  since: number
+  /** Undefined if the last search has not found the peer. */
+  found: TopicPeer | undefined
+  announcedAt: number
+  isOnRing: boolean
+  failures: number
+  retryAt: number
+  /** Orders the peers at random. */
+  readonly lot: number
+}
+
+export class Peers {
+  readonly isOnRing: boolean
+  readonly #policy: Policy
+  readonly #random: () => number
+  readonly #peers = new Map<string, Peer>()
+  /** The number of sockets of rule 1. */
+  readonly #target: number
+
+  constructor(policy: Policy, random: () => number) {
+    this.#policy = policy
+    this.#random = random
+    this.isOnRing = policy.dial && policy.accept && policy.maxPeers > 1
+    this.#target = policy.accept ? Math.ceil(policy.maxPeers / 2) : policy.maxPeers
+  }
+
+  /** Takes the result of a search. */
+  found(results: readonly TopicPeer[], now: number): void {
+    for (const peer of this.#peers.values()) peer.found = undefined
+    for (const found of results) {
+      const peer = this.#peer(found.id)
+      const announcedAt = now - found.ageMs
+      // The peer may have restarted or moved. The margin is for the clocks.
+      if (announcedAt > peer.announcedAt + FIRST_PAUSE_MS) Object.assign(peer, { failures: 0, retryAt: now })
+      Object.assign(peer, { found, announcedAt })
+    }
+    for (const { id, found, state, retryAt } of this.#peers.values())
+      if (found === undefined && state === 'idle' && retryAt <= now) this.#peers.delete(id)
+  }
+
+  /** The peers to dial now. They count as connecting from here on. */
+  startDials(now: number): TopicPeer[] {
+    const isDue = ({ found, retryAt }: Peer): boolean => found !== undefined && retryAt <= now
+    const isOverdue = ({ announcedAt }: Peer): number => Number(now - announcedAt > OVERDUE_MS)
+    const due = this.#in('idle')
+      .filter(isDue)
+      .sort((a, b) => isOverdue(a) - isOverdue(b) || a.failures - b.failures || a.lot - b.lot)
+    const prompt = this.#in('connecting').filter(({ since }) => now < since + SLOW_DIAL_MS)
+    const expected = [...this.#in('open', 'greeting'), ...prompt]
+    const [next] = this.#ring([...expected, ...due])
+    const chosen = new Set(next?.state === 'idle' ? [next] : [])
+    for (const peer of due) if (expected.length + chosen.size < this.#target) chosen.add(peer)
+    const started = [...chosen].slice(0, PARALLEL_DIALS - this.#in('connecting', 'greeting').length)
+    for (const peer of started) Object.assign(peer, { state: 'connecting', since: now })
+    return started.map(({ found }) => found as TopicPeer)
+  }
+
+  /** When `startDials` may have more, if nothing else happens. */
+  nextDialAt(now: number): number {
+    const retries = this.#in('idle').map(({ retryAt }) => retryAt)
+    const slow = this.#in('connecting').map(({ since }) => since + SLOW_DIAL_MS)
+    return Math.min(...[...retries, ...slow].filter((at) => at > now))
+  }
+
+  /** A dial has connected. Returns false, and ends the dial, if others have taken its place meanwhile. */
+  startGreeting(id: string): boolean {
+    const [peer, held] = [this.#peer(id), this.#in('open', 'greeting')]
+    const isWanted = held.length < this.#target || this.#ring([...held, peer])[0] === peer
+    peer.state = isWanted ? 'greeting' : 'idle'
+    return isWanted
+  }
+
+  /** Whether a peer that has dialled gets a socket. */
+  admits(id: string, isOnRing: boolean): boolean {
+    const { self, accept, maxPeers } = this.#policy
+    // Both have dialled. The dial of the smaller id wins.
+    if (!accept || (this.#peers.get(id)?.state === 'greeting' && self < id)) return false
+    const others = this.#in('open', 'greeting').filter((peer) => peer.id !== id)
+    return others.length < maxPeers || this.#neighbours([...others, { id, isOnRing }]).includes(id)
+  }
+
+  /** A socket is open. If that is one too many, returns the peers of which one has to go. */
+  opened(id: string, isOnRing: boolean, now: number): string[] {
+    Object.assign(this.#peer(id), { state: 'open', since: now, isOnRing })
+    const open = this.#in('open')
+    if (open.length <= this.#policy.maxPeers) return []
+    const neighbours = this.#neighbours(open)
+    return open.map((peer) => peer.id).filter((one) => !neighbours.includes(one))
+  }
+
+  /** A dial has failed, or a socket has ended. */
+  ended(id: string, now: number, isOnPurpose: boolean): void {
+    const peer = this.#peer(id)
+    if (peer.state === 'open' && now - peer.since >= STABLE_MS) peer.failures = 0
+    peer.state = 'idle'
+    peer.retryAt = now + this.pauseMs(peer.failures++, isOnPurpose)
+  }
+
+  /** A backoff. Its jitter keeps the peers of a relay that has failed from coming back all at once. */
+  pauseMs(retries: number, isPatient = false): number {
+    const longestMs = LONGEST_PAUSE_MS[isPatient || this.#in('open').length > 0 ? 'usually' : 'alone']
+    return Math.round((backoffMs(retries, FIRST_PAUSE_MS, longestMs) * (1 + this.#random())) / 2)
+  }
+
+  /** Whether a peer is being dialled for the first time. */
+  get isTrying(): boolean {
+    return this.#in('connecting', 'greeting').some(({ failures }) => failures === 0)
+  }
+
+  #peer(id: string): Peer {
+    return getOrInsert(this.#peers, id, () => ({
+      id,
+      state: 'idle',
+      since: 0,
+      found: undefined,
+      announcedAt: Number.POSITIVE_INFINITY,
+      isOnRing: true,
+      failures: 0,
+      retryAt: Number.NEGATIVE_INFINITY,
+      lot: this.#random()
+    }))
+  }
+
+  #in(...states: Peer['state'][]): Peer[] {
+    return [...this.#peers.values()].filter(({ state }) => states.includes(state))
+  }
+
+  /** Those that are on the ring, in its order, from the one after this node. */
+  #ring<T extends Pick<Peer, 'id' | 'isOnRing'>>(peers: readonly T[]): T[] {
+    const { self } = this.#policy
+    const sorted = peers
+      .filter(({ isOnRing }) => isOnRing && this.isOnRing)
+      .sort((a, b) => (a.id < b.id ? -1 : 1))
+    return [...sorted.filter(({ id }) => id > self), ...sorted.filter(({ id }) => id < self)]
+  }
+
+  #neighbours(peers: readonly Pick<Peer, 'id' | 'isOnRing'>[]): (string | undefined)[] {
+    const ring = this.#ring(peers)
+    return [ring[0]?.id, ring.at(-1)?.id]
+  }
+}

@@ -1,0 +1,25 @@
+// The swarms of a real node: on libp2p, and with the machine's clock.
+import { steadyMs } from '@halley/clock'
+import type { Network, NodeLibp2p } from '@halley/network'
+import { libp2pChannels } from '@halley/network/channels'
+import { type SwarmParts, Swarms } from './swarms.ts'
+
+export function realSwarms(
+  topics: SwarmParts['topics'],
+  network: Network & { readonly libp2p: NodeLibp2p },
+  warn: SwarmParts['warn']
+): Swarms {
+  const isHome = (peer: string): boolean => network.peers().some(({ id, visitor }) => id === peer && !visitor)
+  return new Swarms({
+    self: network.self,
+    topics,
+    channels: libp2pChannels(network.libp2p, isHome),
+    now: steadyMs,
+    after(ms, then) {
+      const timer = setTimeout(then, Math.ceil(ms))
+      return () => clearTimeout(timer)
+    },
+    random: Math.random,
+    warn
+  })
+}

@@ -1,0 +1,333 @@
+// A swarm's socket: a Duplex whose bytes travel in frames (wire.ts).
+//
+//   data     bytes of the program
+//   credit   how much the reader has taken. A writer is at most a window ahead, so the other frames never wait for a slow program
+//   end      the program has ended its direction. Only this frame makes a clean end
+//   ended    the answer to `end`, which lets the writer emit `finish`
+//   moved    the sender's further frames follow on the new channel. The dialler sends it first, once both ends have that channel
+//   bye      the sender has closed the socket, and why. The receiver closes the channel, which proves that all before has arrived
+//
+// `end`, `ended` and `bye` also say how much has arrived. A socket closes without an error only if the peer has ended, and has all that was written.
+import { Duplex } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import type { SwarmChunk, SwarmSocket } from './api.ts'
+import { type After, FRAME, type Frame, PAYLOAD_BYTES, type Wire } from './wire.ts'
+
+/** As large as that of a stream of libp2p. */
+const WINDOW_BYTES = 2 ** 21
+const CREDIT_BYTES = 2 ** 16
+/** What a frame counts besides its payload, so that a window of tiny frames needs no more memory than one of large frames. */
+const FRAME_COST = 128
+const COUNT_BYTES = 6
+
+/** What may wait on a new channel while the old one is still being read. */
+export const UNREAD_BYTES = 2 * WINDOW_BYTES
+
+/** A closing socket gives up when the peer has taken nothing for this long, and after DELIVERY_MS in any case. */
+const PATIENCE_MS = 20_000
+const DELIVERY_MS = 120_000
+
+/** The index is the code in a `bye`. */
+const REASONS = [
+  'has closed the socket',
+  'has left the topic',
+  'has dropped this socket for another peer'
+] as const
+const [CLOSED, LEFT, DROPPED] = [0, 1, 2]
+
+export interface SocketParts {
+  readonly after: After
+  readonly now: () => number
+  /** Called once, when the socket no longer links the two peers. The program may still be reading what has arrived. */
+  readonly onOver: (isOnPurpose: boolean) => void
+}
+
+export class Socket extends Duplex implements SwarmSocket {
+  /** Resolves when the channels are closed, and no timer is left. */
+  readonly released: Promise<void>
+  /** When bytes of the program last passed, in either direction. */
+  usedAt: number
+  readonly #parts: SocketParts
+  #in: Wire
+  #out: Wire
+  /** The channel of a move, until both directions use it. */
+  #next: Wire | undefined
+
+  /** Counts of the outgoing direction: what was sent, what has arrived, and what the peer's program has taken. */
+  #sent = 0
+  #confirmed = 0
+  #credit = 0
+  #isEndConfirmed = false
+  /** Continues the one write that waits. */
+  #wake = (): void => {}
+
+  /** The same for the incoming direction. */
+  #received = 0
+  #taken = 0
+  #credited = 0
+  readonly #unread: Buffer[] = []
+  #wantsMore = false
+  #hasPeerEnded = false
+
+  /** Why the link is over. Undefined while it lasts. */
+  #over: Error | undefined
+  /** Cancel the timers of a socket that is closing. */
+  #cancelPatience: (() => void) | undefined
+  #cancelDelivery: (() => void) | undefined
+  #isReleased = false
+
+  constructor(wire: Wire, parts: SocketParts) {
+    super({ allowHalfOpen: true })
+    this.#parts = parts
+    this.#in = wire
+    this.#out = wire
+    this.usedAt = parts.now()
+    // Peers come and go, and must not be able to end a program that only pipes its sockets.
+    this.on('error', () => {})
+    this.released = this.#readFrames()
+  }
+
+  get isDirect(): boolean {
+    return this.#out.channel.isDirect
+  }
+
+  // ── for the swarm ──
+
+  /** Takes the channel to which the socket moves. */
+  move(wire: Wire, isDialler: boolean): void {
+    if (this.#over !== undefined || this.#out !== this.#in) return wire.abort()
+    this.#next?.abort()
+    this.#next = wire
+    if (isDialler) this.#moveWriting(wire)
+  }
+
+  /** Closes the socket after what has been written so far. */
+  leave(): void {
+    const close = (): void => {
+      this.#sayBye(LEFT, 'this node has left the topic')
+      if (this.#hasPeerEnded) this.#closeWhenRead()
+      else this.destroy()
+    }
+    this.#limitClosing()
+    while (this.writableCorked > 0) this.uncork()
+    if (this.writableFinished) close()
+    else if (this.writableEnded) this.once('finish', close)
+    else this.write(Buffer.alloc(0), close)
+  }
+
+  evict(): void {
+    this.#sayBye(DROPPED, 'this node has dropped the socket for another peer')
+    this.#fail()
+  }
+
+  cut(why: string): void {
+    this.#setOver(why, false)
+    for (const wire of [this.#in, this.#next]) wire?.abort()
+    this.#fail()
+  }
+
+  // ── writing ──
+
+  override _write(chunk: Buffer, _encoding: string, done: (error?: Error) => void): void {
+    this.#send(chunk).then(() => done(), done)
+  }
+
+  async #send(chunk: Buffer): Promise<void> {
+    for (let at = 0; at < chunk.length; at += PAYLOAD_BYTES) {
+      await this.#until(() => this.#sent - this.#credit < WINDOW_BYTES)
+      const payload = chunk.subarray(at, at + PAYLOAD_BYTES)
+      this.#sent += payload.length + FRAME_COST
+      this.usedAt = this.#parts.now()
+      if (this.#over === undefined) {
+        this.#out.send(FRAME.data, payload)
+        await this.#out.channel.drained()
+      }
+      // A program that answers what it reads gets to read the rest, and the error follows then.
+      else if (!this.readableDidRead) throw this.#over
+    }
+  }
+
+  override _final(done: (error?: Error) => void): void {
+    this.#signal(FRAME.end, this.#received)
+    const isDelivered = (): boolean => (this.#over ? this.#confirmed === this.#sent : this.#isEndConfirmed)
+    this.#until(isDelivered).then(() => done(), done)
+  }
+
+  async #until(isMet: () => boolean): Promise<void> {
+    while (!isMet()) {
+      if (this.#over !== undefined) throw this.#over
+      await new Promise<void>((resolve) => (this.#wake = resolve))
+    }
+  }
+
+  #signal(type: number, count: number, ...rest: number[]): void {
+    const payload = Buffer.from([...Buffer.alloc(COUNT_BYTES), ...rest])
+    payload.writeUIntBE(count, 0, COUNT_BYTES)
+    if (this.#over === undefined) this.#out.send(type, payload)
+  }
+
+  #moveWriting(wire: Wire): void {
+    if (this.#out === wire || this.#over !== undefined) return
+    this.#out.send(FRAME.moved)
+    this.#out = wire
+  }
+
+  readonly sink = (source: AsyncIterable<SwarmChunk> | Iterable<SwarmChunk>): Promise<void> =>
+    pipeline(async function* () {
+      for await (const chunk of source) yield typeof chunk === 'string' ? chunk : chunk.subarray()
+    }, this)
+
+  // ── reading ──
+
+  async #readFrames(): Promise<void> {
+    for (let frame = await this.#in.next(); frame !== undefined; frame = await this.#in.next()) {
+      if (!this.#onFrame(frame)) this.cut('the peer has broken the protocol')
+      this.#wake()
+    }
+    if (this.#over === undefined) this.cut('the connection to the peer is lost')
+    this.#in.channel.close()
+    this.#next?.abort()
+    this.#isReleased = true
+    this.#cancelPatience?.()
+    this.#cancelDelivery?.()
+  }
+
+  /** Returns false if the peer may not send this frame. */
+  #onFrame({ type, payload }: Frame): boolean {
+    if (type === FRAME.data) return this.#onData(payload)
+    if (type === FRAME.moved) return this.#onMoved()
+    if (payload.length < COUNT_BYTES) return false
+    const count = payload.readUIntBE(0, COUNT_BYTES)
+    if (count > this.#sent) return false
+    this.#confirmed = Math.max(this.#confirmed, count)
+    if (type === FRAME.credit) {
+      this.#credit = count
+      if (this.#cancelPatience !== undefined) this.#limitClosing()
+    } else if (type === FRAME.ended) this.#isEndConfirmed = true
+    else if (type === FRAME.end && !this.#hasPeerEnded) {
+      this.#hasPeerEnded = true
+      this.#signal(FRAME.ended, this.#received)
+      this.#deliver()
+    } else if (type === FRAME.bye) {
+      this.#setOver(`the peer ${REASONS[payload[COUNT_BYTES] ?? CLOSED] ?? REASONS[0]}`, true)
+      this.#closeChannel()
+      this.#closeWhenRead()
+    } else return false
+    return true
+  }
+
+  #onData(payload: Buffer): boolean {
+    if (this.#hasPeerEnded || payload.length > PAYLOAD_BYTES) return false
+    if (this.#received - this.#credited >= WINDOW_BYTES) return false
+    this.#received += payload.length + FRAME_COST
+    this.usedAt = this.#parts.now()
+    this.#unread.push(payload)
+    this.#deliver()
+    return true
+  }
+
+  #onMoved(): boolean {
+    const next = this.#next
+    if (next === undefined) return false
+    this.#moveWriting(next)
+    // A socket that has said `bye` on the old channel has closed that, and only waits for the peer to do the same.
+    if (this.#out !== next) return true
+    this.#in.channel.close()
+    this.#in = next
+    this.#next = undefined
+    return true
+  }
+
+  override _read(): void {
+    this.#wantsMore = true
+    this.#deliver()
+  }
+
+  #deliver(): void {
+    while (this.#wantsMore && this.#unread.length > 0) {
+      const payload = this.#unread.shift() as Buffer
+      this.#taken += payload.length + FRAME_COST
+      this.#wantsMore = false
+      if (this.push(payload)) this.#wantsMore = true
+    }
+    if (this.#taken - this.#credited >= CREDIT_BYTES) {
+      this.#credited = this.#taken
+      this.#signal(FRAME.credit, this.#taken)
+    }
+    if (!this.#hasPeerEnded || this.#unread.length > 0) return
+    this.push(null)
+    // As in net.Socket, this emits `end` also to a program that does not read, if there is nothing to read.
+    this.read(0)
+  }
+
+  /** Only a read shows that the program has had all bytes of a peer that has gone. */
+  override read(size?: number): ReturnType<Duplex['read']> {
+    const chunk = super.read(size)
+    if (this.#over !== undefined && size !== 0) process.nextTick(() => this.#closeWhenRead(chunk === null))
+    return chunk
+  }
+
+  override async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, undefined> {
+    try {
+      yield* this.iterator({ destroyOnReturn: false })
+    } finally {
+      if (!this.readableEnded) this.destroy()
+    }
+  }
+
+  get source(): AsyncGenerator<Buffer, undefined> {
+    return this[Symbol.asyncIterator]()
+  }
+
+  // ── closing ──
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#sayBye(CLOSED, 'the socket is destroyed')
+    done(error)
+  }
+
+  #sayBye(reason: number, why: string): void {
+    if (this.#over !== undefined) return
+    this.#signal(FRAME.bye, this.#received, reason)
+    this.#setOver(why, true)
+    this.#closeChannel()
+  }
+
+  #setOver(why: string, isOnPurpose: boolean): void {
+    if (this.#over !== undefined) return
+    this.#over = Object.assign(new Error(why), { code: 'ECONNRESET' })
+    this.once('end', () => process.nextTick(() => this.#closeWhenRead()))
+    this.#wake()
+    this.#parts.onOver(isOnPurpose)
+  }
+
+  #closeChannel(): void {
+    this.#out.channel.close()
+    this.#limitClosing()
+  }
+
+  #limitClosing(): void {
+    if (this.#isReleased) return
+    const giveUp = (): void => this.cut('the peer has not taken what was written')
+    this.#cancelPatience?.()
+    this.#cancelPatience = this.#parts.after(PATIENCE_MS, giveUp)
+    this.#cancelDelivery ??= this.#parts.after(DELIVERY_MS, giveUp)
+  }
+
+  /** A direction that is complete can still be read. */
+  #fail(): void {
+    if (this.#hasPeerEnded) this.#closeWhenRead()
+    else this.destroy(this.#over)
+  }
+
+  /** @param isStarved whether the program waits for more than is left */
+  #closeWhenRead(isStarved = false): void {
+    if (!this.#hasPeerEnded) {
+      if (this.#unread.length === 0 && (this.readableLength === 0 || isStarved)) this.destroy(this.#over)
+    } else if (this.readableEnded) {
+      const isLost = this.#confirmed < this.#sent || this.writableLength > 0
+      // A socket that was ended closes by itself, after `finish`.
+      if (isLost || !this.writableEnded) this.destroy(isLost ? this.#over : undefined)
+    }
+  }
+}
