@@ -3,7 +3,7 @@
 
 import type { Key, Millis, NodeId } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
-import type { Checker, Operation } from './story.ts'
+import { type Checker, endOf, type Operation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { nameOf } from './versions.ts'
 
@@ -33,7 +33,7 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
       (attempt.node === node || forwarded.has(`${attempt.node} ${node} ${key} ${tag}`)) &&
       attempt.request.key === key &&
       tagOf(attempt.request) === tag &&
-      (attempt.answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
+      endOf(attempt) > askedAt
     return !byCall.values().some(isAwaited)
   }
   for (const event of only('paused', 'crashed', 'phase', 'received', 'stored')) {
