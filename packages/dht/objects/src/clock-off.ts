@@ -15,11 +15,18 @@ export function clockFailure(
   { siblings }: Pick<ObjectRecord, 'siblings'>
 ): Failure | undefined {
   if (aheadMs === 0) return undefined
-  const isTimed =
-    request.op === 'tick' ||
-    (request.op === 'put' && request.expiresAt !== undefined) ||
-    siblings.some(dependsOnTime)
-  return isTimed ? clockOff(aheadMs) : undefined
+  return isTimedEvent(request, siblings) ? clockOff(aheadMs) : undefined
+}
+
+/** Whether the event depends on the time, or may run a handler, which can set a timer or a lifetime. */
+export function mayUseClock(request: TurnRequest, { siblings }: ObjectRecord): boolean {
+  const bringsCode = request.op === 'put' && request.code !== undefined
+  return isTimedEvent(request, siblings) || bringsCode || siblings.some(({ code }) => code !== undefined)
+}
+
+function isTimedEvent(request: TurnRequest, siblings: ObjectRecord['siblings']): boolean {
+  if (request.op === 'tick') return true
+  return (request.op === 'put' && request.expiresAt !== undefined) || siblings.some(dependsOnTime)
 }
 
 /** Fails a tick at a node that has just started. Overdue timers would otherwise run before the node has compared its clock with any peer's. */

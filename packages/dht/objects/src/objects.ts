@@ -45,7 +45,7 @@ import { Spending } from './budgets/spending.ts'
 import { CacheStamps } from './cache-stamps.ts'
 import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
-import { CLOCK_UNCHECKED, clockFailure, clockOff } from './clock-off.ts'
+import { CLOCK_UNCHECKED, clockFailure, clockOff, mayUseClock } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
 import { awaitingUpgrade } from './events/catch-up.ts'
@@ -91,6 +91,8 @@ interface ObjectsInit extends InspectionSources {
   readonly isClockWrong?: () => boolean
   /** Whether the node still waits for the time of its first peers. Default: false. */
   readonly isClockUnchecked?: () => boolean
+  /** Whether it has asked one of them already. Default: false. */
+  readonly isClockBeingChecked?: () => boolean
   readonly emit: (effect: ObjectsEffect) => void
   /** Stores changed debts (overdrawn budgets, budgets/debts.ts), which are handed back at the next start. If absent, they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
@@ -196,6 +198,7 @@ export class Objects {
     const mayLackVersions =
       isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
     if (mayLackVersions && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
+    if (this.#shouldAwaitClock(turn, object.record)) return this.#readMoreReplicas(turn)
     const failure = this.#checkClock(turn, object.record)
     if (failure !== undefined) return this.#fail(turn, failure)
 
@@ -226,6 +229,15 @@ export class Objects {
     }
     turn.askedEveryone = true
     this.#read(turn, 'all replicas')
+  }
+
+  /**
+   * Whether a node that has just started reads again before it relies on its clock. A small quorum can be complete before the first peer has told
+   * its time. The other replicas answer that question first, so a read of all of them waits just long enough.
+   */
+  #shouldAwaitClock({ request, askedEveryone }: Turn, record: ObjectRecord): boolean {
+    if (askedEveryone || this.#init.isClockBeingChecked?.() !== true) return false
+    return !isOrdered(request.key) && !isSingleReplica(request) && mayUseClock(request, record)
   }
 
   /** A failure if the event depends on the time, and this node's clock may be wrong. */

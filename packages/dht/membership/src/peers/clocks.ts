@@ -72,6 +72,11 @@ export class PeerClocks {
     return this.#holdover === undefined && now < (this.#startedAt ?? now) + UNCHECKED_MS
   }
 
+  /** Whether the node is unchecked, but has asked a peer already. The answer is then at most one round trip away. */
+  isBeingChecked(now: Millis): boolean {
+    return this.isUnchecked(now) && this.#askedAt.size > 0
+  }
+
   /** When `measure` sent the ping that a pong answers. Undefined if it answers another ping, or is too late to tell much. */
   askedAt(peer: NodeId, id: number, now: Millis): Millis | undefined {
     const at = id - CLOCK_PING

@@ -8,7 +8,7 @@
 //   coordinator could not find the retry's receipt (once.ts).
 //
 // A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes. A node that has just
-// started may do so with any clock, in the requests that it coordinates before a peer has told it the time.
+// started may do so with any clock, in the requests that it coordinates before it has reached another home.
 //
 // On an open network, an outranked rival ends with the object that has outranked it (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
 //
@@ -19,6 +19,7 @@ import {
   type Dot,
   type Key,
   type Millis,
+  type NodeId,
   outrankedIn,
   sameDot,
   type VersionVector
@@ -26,6 +27,7 @@ import {
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { everHeld, lostHolders } from './holders.ts'
+import { homesOf } from './homes.ts'
 import { missesReceipt, overtaken } from './once.ts'
 import { Absences } from './sleepers.ts'
 import {
@@ -61,12 +63,37 @@ export const acknowledged: Checker = (story, plan) => {
   })
 }
 
-/** Whether the coordinator's clock had reached `time`, and no pong had shown it another clock since its start. */
-function ranOnUncheckedClock(story: Story, operation: Operation, time: Millis): boolean {
+/** Whether the coordinator's clock had reached `time`, and it had no way to compare that clock with another since its start. */
+function ranOnUncheckedClock(story: Story, plan: Plan, operation: Operation, time: Millis): boolean {
   const coordinator = successOf(operation)?.coordinator
   const endedAt = endOf(operation)
   if (coordinator === undefined || story.clocks.earliest(coordinator, endedAt, endedAt) < time) return false
-  return !hasComparedClock(story, coordinator, operation.askedAt, endedAt)
+  if (hasComparedClock(story, coordinator, operation.askedAt, endedAt)) return false
+  return !wasPongInFlight(story, plan, operation, coordinator)
+}
+
+/** Whether another home answered a ping that the coordinator had sent before the request. A read of that home would have waited for the pong. */
+function wasPongInFlight(story: Story, plan: Plan, operation: Operation, coordinator: NodeId): boolean {
+  const { links, node: options } = plan.world
+  if (!links.ordered || options.quorum.n === 1) return false
+  const homes = homesOf(story, plan, operation.request.key)
+  const startedAt =
+    story.starts.findLast(({ node, at }) => node === coordinator && at <= endOf(operation))?.at ?? 0
+  const pings = new Set<string>()
+  for (const event of story.only('sent', 'received')) {
+    const { node, at, message } = event
+    if (node !== coordinator || at < startedAt) continue
+    if (
+      event.type === 'sent' &&
+      message.type === 'ping' &&
+      at < operation.askedAt &&
+      homes.includes(event.to)
+    )
+      pings.add(`${event.to} ${message.id}`)
+    if (event.type === 'received' && message.type === 'pong' && pings.has(`${event.from} ${message.id}`))
+      return at < operation.askedAt + options.replicaTimeoutMs
+  }
+  return false
 }
 
 /** Whether a disk has held the version as the outranked rival of an object that was deleted or had expired. */
@@ -115,7 +142,7 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     if (expiresAt <= story.clocks.latestTrusted(Math.min(heldUntil, story.endedAt))) return true
     return (byKey.get(key) ?? [])
       .filter((other) => endOf(other) >= write.askedAt && other.askedAt <= heldUntil)
-      .some((other) => ranOnUncheckedClock(story, other, expiresAt))
+      .some((other) => ranOnUncheckedClock(story, plan, other, expiresAt))
   }
 
   function supersedes(by: Operation, write: Operation, dot: Dot): boolean {
