@@ -20,6 +20,13 @@ const CREDIT_BYTES = 2 ** 16
 const FRAME_COST = 128
 const COUNT_BYTES = 6
 
+/**
+ * A new socket sends only this much through a relay, and then waits up to PUNCH_MS for a direct connection. Hole punching is coordinated on the same
+ * relayed connection, so more data would delay it and spoil its timing.
+ */
+const EARLY_BYTES = 2 ** 16
+const PUNCH_MS = 5_000
+
 /** What may wait on a new channel while the old one is still being read. */
 export const UNREAD_BYTES = 2 * WINDOW_BYTES
 
@@ -58,6 +65,7 @@ export class Socket extends Duplex implements SwarmSocket {
   #confirmed = 0
   #credit = 0
   #isEndConfirmed = false
+  #awaitsPunch = true
   /** Continues the one write that waits. */
   #wake = (): void => {}
 
@@ -134,7 +142,7 @@ export class Socket extends Duplex implements SwarmSocket {
 
   async #send(chunk: Buffer): Promise<void> {
     for (let at = 0; at < chunk.length; at += PAYLOAD_BYTES) {
-      await this.#until(() => this.#sent - this.#credit < WINDOW_BYTES)
+      await this.#until(() => this.#hasRoom)
       const payload = chunk.subarray(at, at + PAYLOAD_BYTES)
       this.#sent += payload.length + FRAME_COST
       this.usedAt = this.#parts.now()
@@ -145,6 +153,11 @@ export class Socket extends Duplex implements SwarmSocket {
       // A program that answers what it reads gets to read the rest, and the error follows then.
       else if (!this.readableDidRead) throw this.#over
     }
+  }
+
+  get #hasRoom(): boolean {
+    if (this.#awaitsPunch && !this.isDirect && this.#sent >= EARLY_BYTES) return false
+    return this.#sent - this.#credit < WINDOW_BYTES
   }
 
   override _final(done: (error?: Error) => void): void {
@@ -170,6 +183,7 @@ export class Socket extends Duplex implements SwarmSocket {
     if (this.#out === wire || this.#over !== undefined) return
     this.#out.send(FRAME.moved)
     this.#out = wire
+    this.#wake()
   }
 
   readonly sink = (source: AsyncIterable<SwarmChunk> | Iterable<SwarmChunk>): Promise<void> =>
@@ -180,6 +194,10 @@ export class Socket extends Duplex implements SwarmSocket {
   // ── reading ──
 
   async #readFrames(): Promise<void> {
+    const cancelPunch = this.#parts.after(PUNCH_MS, () => {
+      this.#awaitsPunch = false
+      this.#wake()
+    })
     for (let frame = await this.#in.next(); frame !== undefined; frame = await this.#in.next()) {
       if (!this.#onFrame(frame)) this.cut('the peer has broken the protocol')
       this.#wake()
@@ -188,6 +206,7 @@ export class Socket extends Duplex implements SwarmSocket {
     this.#in.channel.close()
     this.#next?.abort()
     this.#isReleased = true
+    cancelPunch()
     this.#cancelPatience?.()
     this.#cancelDelivery?.()
   }
