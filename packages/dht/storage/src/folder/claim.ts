@@ -20,8 +20,9 @@
 import { readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, hostname } from 'node:os'
 import { join } from 'node:path'
-import * as lmdb from 'lmdb'
+import type { RootDatabase } from 'lmdb'
 import { messageOf, StorageError } from '../errors.ts'
+import { type Lmdb, loadLmdb } from '../lmdb/library.ts'
 import { checkFreeSpace } from '../lmdb/room.ts'
 import { PRIVATE_DATABASE, PRIVATE_FILE } from './files.ts'
 
@@ -32,7 +33,7 @@ const HOLDER_FILE = 'in-use.json'
 const PAGES = 5
 
 interface HeldLock {
-  readonly table: lmdb.RootDatabase
+  readonly table: RootDatabase
   /** The entry of this process in the table: a read transaction that never ends. */
   entry?: object
 }
@@ -45,13 +46,14 @@ const claims = new Map<string, HeldLock>()
  * @returns a function that releases the folder, and may be called again
  */
 export async function claimFolder(folder: string): Promise<() => Promise<void>> {
+  const lmdb = await loadLmdb()
   // The table is a mapped file, and on a full disk its first use would kill the process with a bus error.
   const isNew = !statSync(join(folder, FILE), { throwIfNoEntry: false })?.size
   if (isNew) await checkFreeSpace(join(folder, `in-use.${process.pid}`), PAGES)
   const { dev, ino } = statSync(folder, { bigint: true })
   const id = `${dev}:${ino}`
   if (claims.has(id)) throw inUse(folder, process.pid)
-  const held: HeldLock = { table: openTable(folder) }
+  const held: HeldLock = { table: openTable(lmdb, folder) }
   claims.set(id, held)
   const release = async () => {
     if (claims.get(id) !== held) return
@@ -59,7 +61,7 @@ export async function claimFolder(folder: string): Promise<() => Promise<void>> 
     await held.table.close()
   }
   try {
-    held.entry = enter(folder, held.table)
+    held.entry = enter(lmdb, folder, held.table)
     const other = findOther(held.table)
     if (other !== undefined) throw inUse(folder, other, elsewhere(folder, other))
   } catch (error) {
@@ -73,7 +75,7 @@ export async function claimFolder(folder: string): Promise<() => Promise<void>> 
   }
 }
 
-function openTable(folder: string): lmdb.RootDatabase {
+function openTable(lmdb: Lmdb, folder: string): RootDatabase {
   const path = join(folder, FILE)
   try {
     return lmdb.open({
@@ -94,8 +96,9 @@ function cannotOpen(path: string, error: unknown): StorageError {
 }
 
 /** LMDB's transactions, which lmdb-js exports without a type. Its own `useReadTransaction` would try for ten seconds to get a lock. */
-const { Txn } = (lmdb as unknown as { nativeAddon: { Txn: new (env: unknown, flags: number) => object } })
-  .nativeAddon
+interface WithAddon {
+  readonly nativeAddon: { readonly Txn: new (env: unknown, flags: number) => object }
+}
 
 const READ_ONLY = 0x20000
 
@@ -103,7 +106,8 @@ const READ_ONLY = 0x20000
 const LOCKED = new Set([constants.errno.EAGAIN, constants.errno.EACCES])
 
 /** Enters the table, for as long as it is open. */
-function enter(folder: string, table: lmdb.RootDatabase): object {
+function enter(lmdb: Lmdb, folder: string, table: RootDatabase): object {
+  const { Txn } = (lmdb as unknown as WithAddon).nativeAddon
   try {
     return new Txn((table as unknown as { env: unknown }).env, READ_ONLY)
   } catch (error) {
@@ -113,7 +117,7 @@ function enter(folder: string, table: lmdb.RootDatabase): object {
 }
 
 /** The id of another process in the table, if there is one. */
-function findOther(table: lmdb.RootDatabase): number | undefined {
+function findOther(table: RootDatabase): number | undefined {
   table.readerCheck()
   // One line for each reader: process id, thread, transaction. lmdb-js declares the wrong type for it.
   const lines = String((table as unknown as { readerList(): string }).readerList()).split('\n')

@@ -2,12 +2,11 @@
 //
 // Its findings depend only on the code. That code may be a stranger's, so the work is limited by its size, which the linter's cost is
 // proportional to. Checks run after a successful write, and one at a time, so that the node serves other requests in between.
-import { once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
-import { Worker } from 'node:worker_threads'
 import type { Warning } from '@halley/aso/lint'
 import type { PutOptions } from '@halley/local-client'
 import { isBundle, LruMap, sourceOf } from '@halley/model'
+import type { LintWorker } from './lint-worker.ts'
 import {
   type Findings,
   findingsOf,
@@ -19,7 +18,6 @@ import {
 
 /** A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to start, and ends when it is idle. */
 const INLINE_CHARACTERS = 4 * 1024
-const IDLE_MS = 30_000
 const CACHED_SOURCES = 16
 
 export class Linter {
@@ -27,7 +25,7 @@ export class Linter {
   /** The last check that each client is waiting for, by its address. Only a client's first one is in the queue, so the clients take turns. */
   readonly #lastOfClient = new Map<string, Promise<unknown>>()
   #queue: Promise<unknown> = Promise.resolve()
-  readonly #thread = new LintThread()
+  #worker: LintWorker | undefined
 
   around(store: LintedStore, kind?: { readonly isOrdered: boolean }): Writes {
     return withWarnings(store, (code, options) => this.#cache.get(code) ?? this.#inTurn(code, options), kind)
@@ -68,31 +66,13 @@ export class Linter {
     const found =
       program.length <= INLINE_CHARACTERS
         ? warningsOf(program, [], { withSiblings: true })
-        : await this.#thread.warningsOf(program)
+        : await this.#inThread(program)
     return findingsOf(program, sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf))
   }
-}
 
-class LintThread {
-  #worker: Worker | undefined
-  #idle: NodeJS.Timeout | undefined
-
-  /** The caller waits for one result before it asks for the next. @throws if the thread fails */
-  async warningsOf(code: string): Promise<Warning[]> {
-    clearTimeout(this.#idle)
-    // The options of the process, such as an inline script, make no sense for a thread.
-    const worker = this.#worker ?? new Worker(new URL('./lint-thread.ts', import.meta.url), { execArgv: [] })
-    // A thread that fails has ended, and is not used again.
-    this.#worker = undefined
-    worker.ref()
-    worker.postMessage(code)
-    const [warnings] = await once(worker, 'message')
-    worker.unref()
-    this.#worker = worker
-    this.#idle = setTimeout(() => {
-      this.#worker = undefined
-      void worker.terminate()
-    }, IDLE_MS).unref()
-    return warnings
+  async #inThread(program: string): Promise<Warning[]> {
+    const { LintWorker } = await import('./lint-worker.ts')
+    this.#worker ??= new LintWorker()
+    return this.#worker.warningsOf(program)
   }
 }

@@ -1,7 +1,6 @@
 // The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error repeats a URL, a header or a secret, because any of
 // them may hold a credential.
 import { readFileSync } from 'node:fs'
-import { validateHeaderName, validateHeaderValue } from 'node:http'
 import type { NodeOptions } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import {
@@ -187,6 +186,8 @@ function signingKeyOf(secret: string): Buffer {
 function headerOf(name: string, given: unknown): Header {
   if (OWN_HEADERS.test(name)) throw invalid(`the node sets the header ${name} itself`)
   const value = readCredential(given, 'each header')
+  // An import of this module would load Node's `fetch` too, in every node.
+  const { validateHeaderName, validateHeaderValue } = process.getBuiltinModule('node:http')
   try {
     validateHeaderName(name)
     validateHeaderValue(name, value)
