@@ -8,7 +8,8 @@
 //   yjs.js, yjs-object.js
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
-//   packages, sandbox         their modules, in the folders of their sources
+//   packages, sandbox         their modules and types, in the folders of their sources
+//   chunks                    the code of a node, with the libraries that it uses
 //   program                   all that the command runs, its dependencies included, in few files (packages/tools/cli/bin/cached-bundle.js says why)
 //
 // In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
@@ -28,7 +29,7 @@ import {
   rmSync,
   writeFileSync
 } from 'node:fs'
-import { dirname, isAbsolute, join, posix, relative, resolve, sep } from 'node:path'
+import { dirname, join, posix, relative, sep } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
 
@@ -51,22 +52,8 @@ const ENTRIES = {
   'yjs-object': 'packages/interfaces/client/src/yjs/document'
 }
 
-/** The packages whose modules are joined into few files, because Node takes longer to find and link 500 modules than to compile them. */
-const JOINED = [
-  ...[
-    'clock',
-    'local-client',
-    'membership',
-    'model',
-    'network',
-    'objects',
-    'replication',
-    'request-path',
-    'storage'
-  ].map((name) => `packages/dht/${name}`),
-  ...['classes', 'order'].map((name) => `packages/ordered/${name}`),
-  'packages/interfaces/cores'
-]
+/** The sources of the library and of all below it, which are bundled (packages/tools/cli/bin/library.js). */
+const BUNDLED = /^(?:packages\/(?:dht|ordered|interfaces\/(?:cores|library))|sandbox)\//
 
 /** What the program reads or starts besides its modules. */
 const FILES = [
@@ -105,12 +92,18 @@ rmSync(DIST, { recursive: true, force: true })
 mkdirSync(DIST)
 if (isPacked()) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
-  // Of the lab, only the types are needed here.
-  for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' }))
-    if (/^packages.measuring.lab.+\.js$/.test(name)) rmSync(join(DIST, name))
-    else if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
-  for (const folder of JOINED) await joinModules(folder)
+  const imported = Object.values(ENTRIES).map((source) => `${source}.ts`)
+  for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' })) {
+    const file = name.split(sep).join('/')
+    const hasOnlyTypes = BUNDLED.test(file) || file.startsWith('packages/measuring/lab/')
+    if (file.endsWith('.d.ts')) importByPath(file)
+    else if (file.endsWith('.js') && hasOnlyTypes) rmSync(join(DIST, file))
+    else if (file.endsWith('.js')) imported.push(...importByPath(file))
+  }
   run('packages/tools/cli/bin/bundle.js', join(DIST, 'program'), DIST)
+  const { bundleLibrary } = await import('./packages/tools/cli/bin/library.js')
+  const entries = [...new Set(imported)].filter((source) => BUNDLED.test(source))
+  await bundleLibrary(entries, DIST, readFileSync(join(DIST, 'program/interpreter.wasm')))
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
   writeFileSync(join(DIST, 'lab.js'), "export * from './program/lab.mjs'\n")
@@ -118,43 +111,6 @@ if (isPacked()) {
 } else {
   writeEntries('..', 'ts')
   if (isInstalled()) await ensureNode()
-}
-
-/**
- * Replaces the modules of a package by those that it exports, and the parts that they share. Libraries stay outside, so that a program's libp2p
- * services use the same copy as the node. Only yamux goes in. Its streams get their backpressure from `@libp2p/utils`, and as a package of its own it
- * would use the version that a project has installed first, however old.
- * @param {string} folder
- */
-async function joinModules(folder) {
-  const { build } = await import('esbuild')
-  const outdir = join(DIST, folder, 'src')
-  const { exports } = JSON.parse(readFileSync(join(ROOT, folder, 'package.json'), 'utf8'))
-  const sources = typeof exports === 'string' ? [exports] : Object.values(exports)
-  /** @param {import('esbuild').OnResolveArgs} imported */
-  const place = ({ path, resolveDir }) => {
-    if (!path.startsWith('.') && !isAbsolute(path))
-      return path === '@libp2p/yamux' ? undefined : { path, external: true }
-    const file = resolve(resolveDir, path)
-    if (!file.startsWith(DIST + sep) || file.startsWith(outdir + sep)) return undefined
-    return { path: relative(outdir, file).split(sep).join('/'), external: true }
-  }
-  const { outputFiles } = await build({
-    entryPoints: sources
-      .map((source) => join(DIST, folder, source.replace(/\.ts$/, '.js')))
-      .filter(existsSync),
-    outdir,
-    outbase: outdir,
-    write: false,
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    plugins: [{ name: 'own-modules', setup: (bundler) => bundler.onResolve({ filter: /./ }, place) }]
-  })
-  for (const name of readdirSync(outdir, { recursive: true, encoding: 'utf8' }))
-    if (name.endsWith('.js')) rmSync(join(outdir, name))
-  for (const { path, contents } of outputFiles) writeFileSync(path, contents)
 }
 
 /** @param {string} path */
@@ -223,8 +179,13 @@ function writeEntries(folder, ending) {
     }
 }
 
-/** Nobody can install the packages of this repository, so their names become paths. @param {string} file below `dist` */
+/**
+ * Nobody can install the packages of this repository, so their names become paths. Returns the sources that the file imports from them.
+ * @param {string} file below `dist`
+ */
 function importByPath(file) {
+  /** @type {string[]} */
+  const sources = []
   const text = readFileSync(join(DIST, file), 'utf8')
   const paths = text
     .replace(
@@ -237,7 +198,8 @@ function importByPath(file) {
         const home = relative(realpathSync(ROOT), realpathSync(linked)).split(sep).join('/')
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)
-        if (file.endsWith('.js') && !existsSync(join(DIST, source.replace(/\.ts$/, '.js'))))
+        sources.push(source)
+        if (file.endsWith('.js') && !existsSync(join(DIST, source.replace(/\.ts$/, '.d.ts'))))
           throw new Error(
             `${file} imports ${name}, which is not compiled: add it to the paths of tsconfig.build.json`
           )
@@ -246,6 +208,6 @@ function importByPath(file) {
     )
     // TypeScript does this in modules, not in declarations.
     .replace(/(?<=\b(?:from |import\()['"]\.[^'"\n]*)\.ts(?=['"])/g, '.js')
-    .replace(/(?<=new URL\('\.\/(?:worker|lint-thread))\.ts(?=', import\.meta\.url\))/, '.js')
   if (paths !== text) writeFileSync(join(DIST, file), paths)
+  return sources
 }

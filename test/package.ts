@@ -17,6 +17,7 @@ import {
   rmSync,
   writeFileSync
 } from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -25,7 +26,7 @@ import manifest from '../package.json' with { type: 'json' }
 import template from '../packages/tools/cli/template/app/package.json' with { type: 'json' }
 import { checkLinks } from './architecture/documents.ts'
 import { assertNone } from './architecture/packages.ts'
-import { pageOf, ROOT } from './pages/blocks.ts'
+import { commandsOf, pageOf, ROOT, sectionWith } from './pages/blocks.ts'
 
 /** The major version in `engines`. */
 const OLDEST = /\d+/.exec(manifest.engines.node)![0]
@@ -89,11 +90,10 @@ try {
   if (!isOnlyTarball) checkFromGit(oldest, home, checkout)
   const tarball = pack(recent, checkout)
   checkFromTarball(oldest, home, tarball)
-  const network = readFileSync(join(home, INSTALLED, 'dist/packages/dht/network/src/index.js'), 'utf8')
-  assert.doesNotMatch(network, /from ['"]@libp2p\/yamux/, "yamux would use the project's @libp2p/utils")
   checkWeight(home)
   checkManual(oldest, home)
   checkLintThread(oldest, home)
+  checkBundles(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)
   checkExamples(oldest, home)
@@ -181,8 +181,10 @@ function checkFromTarball(terminal: Terminal, home: string, tarball: string): vo
 function checkWeight(home: string): void {
   const needless = [`${INSTALLED}/dist/**/*.map`, 'node_modules/{fastify,prom-client}']
   assert.deepEqual(globSync(needless, { cwd: home }), [])
-  const modules = globSync(`${INSTALLED}/dist/packages/dht/**/*.js`, { cwd: home })
-  assert.ok(modules.length < 40, `the cores come in ${modules.length} modules, which makes an import slow`)
+  assert.match(
+    readFileSync(join(home, INSTALLED, 'dist/chunks/LICENSES.txt'), 'utf8'),
+    /^── @noble\/curves$/m
+  )
   assert.match(readFileSync(join(home, INSTALLED, 'dist/program/LICENSES.txt'), 'utf8'), /^── fastify$/m)
 }
 
@@ -202,7 +204,7 @@ function checkManual(terminal: Terminal, home: string): void {
   terminal.test(home, 'node', '--test', '--test-concurrency=1', 'manual-*.test.mjs')
 }
 
-/** A node lints a larger program in a thread, whose file the library and the command each have to find. */
+/** A node lints a larger program in a thread, whose code the library and the command each have to find. */
 function checkLintThread(terminal: Terminal, home: string): void {
   const code = `let n = 0; export default { onPut() { n++ } }${' '.repeat(5_000)}`
   const program = `import { createNode } from '${manifest.name}'
@@ -211,6 +213,39 @@ function checkLintThread(terminal: Terminal, home: string): void {
     await node.stop()`
   assert.match(terminal.run(home, 'node', '--input-type=module', '--eval', program, code), /changes n\b/)
   assert.ok(existsSync(join(home, INSTALLED, 'dist/program/lint-thread.mjs')))
+}
+
+/** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */
+function checkBundles(terminal: Terminal, home: string): void {
+  const page = pageOf('docs/build/shipping.md')
+  for (const name of ['esbuild', 'lmdb', 'udx-native'] as const)
+    assert.ok(page.text.includes(`\`${name}@${manifest.dependencies[name]}\``), `the version of ${name}`)
+  const [, ...command] = commandsOf(sectionWith(page, 'esbuild app.js'))[0]!.split(' ')
+  const source = readFileSync(join(ROOT, 'test/shipping/program.ts'), 'utf8')
+  writeFileSync(join(home, 'app.js'), stripTypeScriptTypes(source))
+  const compile = `import { readObject } from '${manifest.name}/object'; console.log(await readObject('seats.ts'))`
+  const compiled = terminal.run(home, 'node', '--input-type=module', '--eval', compile)
+
+  const run = (parent: string, file: string, ...options: string[]) => {
+    terminal.run(home, 'npx', ...command, ...options)
+    const shipped = mkdtempSync(join(parent, 'shipped-'))
+    cpSync(join(home, 'out/app.mjs'), join(shipped, file))
+    cpSync(join(home, 'seats.ts'), join(shipped, 'seats.ts'))
+    writeFileSync(join(shipped, 'seats.js'), compiled)
+    const { folder: data, compiler, ...seen } = JSON.parse(terminal.run(shipped, 'node', file, shipped))
+    assert.deepEqual(seen, { isFound: true, awaited: 1, isLinted: true, booked: [12] })
+    return { data, compiler }
+  }
+  for (const { data, compiler } of [
+    run(folder, 'app.mjs'),
+    run(folder, 'app.cjs', '--format=cjs', '--minify')
+  ]) {
+    assert.match(data, /^OPEN_FAILED: a data folder needs the package lmdb/)
+    assert.match(compiler, /Cannot find (?:package|module) 'esbuild'/)
+  }
+  const banner =
+    "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"
+  assert.deepEqual(run(home, 'app.mjs', `--banner:js=${banner}`), { data: 'works', compiler: 'works' })
 }
 
 function checkEntries(terminal: Terminal, home: string): void {

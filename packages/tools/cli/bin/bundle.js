@@ -4,12 +4,13 @@
 // Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this checkout by default.
 //
 // This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { buildConsole } from '../../console/bin/build.js'
+import { saveLicences } from './licences.js'
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const [folder = '', sources = CHECKOUT] = process.argv.slice(2)
@@ -90,20 +91,7 @@ await build({
 
 await buildConsole(join(folder, 'console'))
 await saveInterpreter()
-if (metafile !== undefined) await saveLicences(Object.keys(metafile.inputs))
-
-/** A library that only the bundle uses is not installed, so its licence has to come with the bundle. @param {string[]} modules their paths */
-async function saveLicences(modules) {
-  const libraries = new Set(modules.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
-  const texts = []
-  for (const library of [...libraries].sort())
-    for (const name of await readdir(library))
-      if (/^(?:licen[cs]e|notice)/i.test(name))
-        texts.push(
-          `── ${library.split('node_modules/').at(-1)}\n\n${await readFile(join(library, name), 'utf8')}`
-        )
-  await writeFile(join(folder, 'LICENSES.txt'), texts.join('\n\n'))
-}
+if (metafile !== undefined) await saveLicences(folder, Object.keys(metafile.inputs))
 
 /** Adds the metering to the interpreter now, so that a node serves calls sooner after its start. */
 async function saveInterpreter() {

@@ -179,6 +179,12 @@ async function withStreamsLibrary({ path }) {
   return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
 }
 
+/** Puts the code that runs inside the sandbox into a bundle. The package's library is built with this too. @param {import('esbuild').PluginBuild} bundler */
+export function embedGuestCode(bundler) {
+  bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
+  bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
+}
+
 /** @param {import('esbuild').PluginBuild} bundler */
 function inBrowser(bundler) {
   bundler.onResolve({ filter: /^(node:|\.\/)/ }, ({ path, importer }) => {
@@ -186,8 +192,7 @@ function inBrowser(bundler) {
     const file = isOurs ? IN_BROWSER[path] : undefined
     return file === undefined ? undefined : { path: join(SOURCES, 'worker/node', file) }
   })
-  bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
-  bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
+  embedGuestCode(bundler)
   // The console announces nothing, and topics would bring libp2p's cryptography.
   bundler.onLoad({ filter: /[\\/]testing[\\/]src[\\/]topics\.ts$/ }, () => ({
     contents: 'export const testTopics = () => ({ end() {} })'

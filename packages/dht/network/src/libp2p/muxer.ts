@@ -3,8 +3,6 @@
 // After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
 // updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it still has the rest of the
 // window. That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
-//
-// The package has its own copy of yamux in this module (build.js), so that its streams are those of the `@libp2p/utils` that Halley names.
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'

@@ -27,7 +27,7 @@ import {
   withRules,
   workflowUnder
 } from '@halley/model'
-import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
+import type { BuildFailure, Loader, Message, PluginBuild } from 'esbuild'
 import MagicString from 'magic-string'
 import { compileClass } from '../classes/compile.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
@@ -44,6 +44,7 @@ import {
   workflowGroups
 } from '../workflows/compile.ts'
 import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
+import { build, transform } from './esbuild.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { classMergeWarnings } from './merges.ts'
 import { withoutNeedlessNames } from './names.ts'

@@ -2,7 +2,7 @@
 // does not follow `references`.
 
 import { existsSync } from 'node:fs'
-import { createRequire } from 'node:module'
+import Module from 'node:module'
 import { dirname, join, resolve, sep } from 'node:path'
 import { parseExpression } from '@babel/parser'
 import type { Node } from '@babel/types'
@@ -94,7 +94,8 @@ export function nearest(file: string, name: string): string | undefined {
 function resolveBase(specifier: string, heir: string): string | undefined {
   for (const name of [specifier, `${specifier}.json`, `${specifier}/${NAME}`]) {
     try {
-      const path = createRequire(heir).resolve(name)
+      // In a program's bundle, an import of this name would clash with the banner that many add for `require`.
+      const path = Module.createRequire(heir).resolve(name)
       if (!/\.[cm]?js$/.test(path)) return path
     } catch {
       // The next name may exist.

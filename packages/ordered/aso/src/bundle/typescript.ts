@@ -8,9 +8,10 @@
 
 import { readFile } from 'node:fs/promises'
 import type { Node } from '@babel/types'
-import { type TransformOptions, transform } from 'esbuild'
+import type { TransformOptions } from 'esbuild'
 import { isTypeScript } from '../files.ts'
 import { descendantsOf, parseOutput } from '../syntax/tree.ts'
+import { transform } from './esbuild.ts'
 import type { Module } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import { IS_GENERATED } from './object-imports.ts'

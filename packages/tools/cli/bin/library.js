@@ -1,0 +1,136 @@
+// Bundles the library for the package: the modules of a node, and the libraries that they use.
+//
+// Node takes longer to find and link 900 modules than to run them, so they are joined into a few chunks. What is imported on demand stays in chunks
+// of its own. A chunk reads no file beside it, so a program can bundle it again (docs/build/shipping.md): texts, the interpreter and the code of
+// threads are embedded. The build fails if a module still refers to its own URL.
+//
+// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
+import { readFile } from 'node:fs/promises'
+import { isBuiltin } from 'node:module'
+import { dirname, join, relative, sep } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
+import { embedGuestCode } from '../../console/bin/build.js'
+import { saveLicences } from './licences.js'
+
+const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
+
+/** These load a native library or a program from their own packages. */
+const NATIVE = ['esbuild', 'lmdb', 'udx-native']
+
+/**
+ * A program's libp2p services need the node's own copy of these, for `instanceof` and for the registry of address formats. All other libraries
+ * of libp2p recognise the objects of a second copy.
+ */
+const SHARED = /^(?:@libp2p\/interface|@multiformats\/multiaddr|uint8arraylist)$/
+
+const TEXT_BESIDE = /readFileSync\(new URL\('([^']+)', import\.meta\.url\), 'utf8'\)/
+const THREAD_BESIDE = /new Worker\(new URL\('([^']+)', import\.meta\.url\), \{/
+
+/** @satisfies {import('esbuild').BuildOptions} */
+const COMMON = {
+  bundle: true,
+  platform: 'node',
+  target: 'node22.18',
+  // V8 keeps the text of a module, at two bytes a character if only one comment has a character beyond Latin-1.
+  minifyWhitespace: true,
+  // Node prints the whole line in which an uncaught error was thrown.
+  lineLimit: 160,
+  legalComments: 'none',
+  logLevel: 'error',
+  // Otherwise `ws` looks for two optional native libraries with `require`, which an ES module lacks.
+  define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' }
+}
+
+/**
+ * @param {string[]} entries sources, from the checkout's root. Each becomes a module at the same path below `dist`
+ * @param {string} dist
+ * @param {Uint8Array} interpreter the metered binary of the sandbox
+ */
+export async function bundleLibrary(entries, dist, interpreter) {
+  const { metafile } = await build({
+    ...COMMON,
+    entryPoints: entries.map((entry) => join(CHECKOUT, entry)),
+    outdir: dist,
+    outbase: CHECKOUT,
+    chunkNames: 'chunks/[name]-[hash]',
+    splitting: true,
+    metafile: true,
+    format: 'esm',
+    external: NATIVE,
+    // Any use of it that is left is an error.
+    supported: { 'import-meta': false },
+    logOverride: { 'empty-import-meta': 'error' },
+    plugins: [
+      { name: 'shared', setup: leaveShared },
+      { name: 'built-ins', setup: requireBuiltIns },
+      { name: 'guest-code', setup: embedGuestCode },
+      { name: 'interpreter', setup: (bundler) => embedInterpreter(bundler, interpreter) },
+      { name: 'files', setup: (bundler) => bundler.onLoad({ filter: /\.ts$/ }, withFilesBeside) }
+    ]
+  })
+  await saveLicences(join(dist, 'chunks'), Object.keys(metafile.inputs))
+}
+
+/** Leaves the SHARED libraries outside. A module that needs another version of one, which is then installed beside it, gets that bundled. @param {import('esbuild').PluginBuild} bundler */
+function leaveShared(bundler) {
+  bundler.onResolve({ filter: SHARED }, async ({ path, resolveDir, kind, pluginData }) => {
+    if (pluginData === SHARED) return undefined
+    const found = await bundler.resolve(path, { resolveDir, kind, pluginData: SHARED })
+    const [, ...nested] = found.path.split(`${sep}node_modules${sep}`)
+    return nested.length === 1 ? { path, external: true } : undefined
+  })
+}
+
+/** CommonJS libraries call `require` for the modules of Node, and an ES module has no such function. @param {import('esbuild').PluginBuild} bundler */
+function requireBuiltIns(bundler) {
+  bundler.onResolve({ filter: /^[\w:/]+$/ }, ({ path, kind }) =>
+    kind === 'require-call' && isBuiltin(path) ? { path, namespace: 'built-in' } : undefined
+  )
+  bundler.onLoad({ filter: /./, namespace: 'built-in' }, ({ path }) => ({
+    contents: `module.exports = process.getBuiltinModule(${JSON.stringify(path)})`
+  }))
+}
+
+/** @param {import('esbuild').PluginBuild} bundler @param {Uint8Array} interpreter */
+function embedInterpreter(bundler, interpreter) {
+  bundler.onLoad({ filter: /[\\/]wasm[\\/]metered\.ts$/ }, () => ({
+    contents: `export async function loadMetered() {
+      return { module: new WebAssembly.Module(Buffer.from('${Buffer.from(interpreter).toString('base64')}', 'base64')) }
+    }`
+  }))
+}
+
+/**
+ * Embeds the text that a module reads beside itself, or the code of the thread that it starts.
+ * @param {{ path: string }} module
+ * @returns {Promise<import('esbuild').OnLoadResult>}
+ */
+async function withFilesBeside({ path }) {
+  let contents = await readFile(path, 'utf8')
+  const [, text] = TEXT_BESIDE.exec(contents) ?? []
+  if (text !== undefined) {
+    const literal = JSON.stringify(await readFile(join(dirname(path), text), 'utf8'))
+    contents = contents.replace(TEXT_BESIDE, () => literal)
+  }
+  const [, thread] = THREAD_BESIDE.exec(contents) ?? []
+  if (thread !== undefined) {
+    const literal = JSON.stringify(await scriptOfThread(join(dirname(path), thread)))
+    contents = contents.replace(THREAD_BESIDE, () => `new Worker(${literal}, { eval: true,`)
+  }
+  return { contents, loader: 'ts' }
+}
+
+/** A script without imports. Its variables are local to a function, because a script's own would be global. @param {string} entry */
+async function scriptOfThread(entry) {
+  const { outputFiles } = await build({
+    ...COMMON,
+    entryPoints: [entry],
+    write: false,
+    format: 'cjs',
+    logOverride: { 'empty-import-meta': 'error' },
+    plugins: [{ name: 'guest-code', setup: embedGuestCode }]
+  })
+  const name = relative(CHECKOUT, entry).split(sep).join('/')
+  return `((require) => { 'use strict'\n${outputFiles[0]?.text}})(process.getBuiltinModule)\n//# sourceURL=halley-dht/${name}`
+}
