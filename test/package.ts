@@ -17,7 +17,6 @@ import {
   rmSync,
   writeFileSync
 } from 'node:fs'
-import { stripTypeScriptTypes } from 'node:module'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -93,6 +92,7 @@ try {
   checkWeight(home)
   checkManual(oldest, home)
   checkLintThread(oldest, home)
+  checkStart(oldest, home)
   checkBundles(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)
@@ -215,14 +215,33 @@ function checkLintThread(terminal: Terminal, home: string): void {
   assert.ok(existsSync(join(home, INSTALLED, 'dist/program/lint-thread.mjs')))
 }
 
+/** The package's chunks keep apart what the sources do (test/libp2p/light-start.test.ts), and a visiting node loads few modules. */
+function checkStart(terminal: Terminal, home: string): void {
+  const program = `process.getBuiltinModule('node:module').registerHooks({
+      load: (url, context, next) => (url.startsWith('file:') && console.log(url), next(url, context))
+    })
+    const { createNode } = await import('${manifest.name}')
+    await (await createNode({ visitor: true })).stop()`
+  const urls = terminal.run(home, 'node', '--input-type=module', '--eval', program).trim().split('\n')
+  assert.ok(urls.length < 200, `a visiting node loads ${urls.length} modules, which makes its start slow`)
+  const loaded = urls.map((url) => readFileSync(new URL(url), 'utf8')).join()
+  const chunks = globSync(join(home, INSTALLED, 'dist/{chunks,packages,sandbox}/**/*.js'))
+  const all = chunks.map((path) => readFileSync(path, 'utf8')).join()
+  // Of Raft, the sandbox, and the compiler's parser.
+  for (const name of [/\bvar Raft=/, /\bvar Machine=/, /BABEL_PARSER_SYNTAX_ERROR/]) {
+    assert.ok(name.test(all), `no chunk has ${name}`)
+    assert.ok(!name.test(loaded), `a visiting node loads ${name}`)
+  }
+}
+
 /** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */
 function checkBundles(terminal: Terminal, home: string): void {
   const page = pageOf('docs/build/shipping.md')
   for (const name of ['esbuild', 'lmdb', 'udx-native'] as const)
     assert.ok(page.text.includes(`\`${name}@${manifest.dependencies[name]}\``), `the version of ${name}`)
   const [, ...command] = commandsOf(sectionWith(page, 'esbuild app.js'))[0]!.split(' ')
-  const source = readFileSync(join(ROOT, 'test/shipping/program.ts'), 'utf8')
-  writeFileSync(join(home, 'app.js'), stripTypeScriptTypes(source))
+  cpSync(join(ROOT, 'test/shipping/program.ts'), join(home, 'program.ts'))
+  writeFileSync(join(home, 'app.js'), "import './program.ts'")
   const compile = `import { readObject } from '${manifest.name}/object'; console.log(await readObject('seats.ts'))`
   const compiled = terminal.run(home, 'node', '--input-type=module', '--eval', compile)
 

@@ -80,6 +80,9 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],
   ['@halley/sandbox/source-map', 'sandbox/src/source-map.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
+  // A visiting node starts without Raft.
+  ['@halley/order/core', 'packages/ordered/order/src/core.ts'],
+  ['@halley/cores/raft', 'packages/interfaces/cores/src/raft.ts'],
   // The lab's model of the overlay needs no node, and starts faster without one.
   ['@halley/simulator/queue', 'packages/measuring/simulator/src/queue.ts'],
   ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],

@@ -23,6 +23,7 @@ export {
   type Placement,
   Proofs,
   proofOf,
+  refusedWatch,
   type StoredSources,
   type Symptom,
   type Verifier,

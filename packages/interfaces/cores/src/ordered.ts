@@ -25,10 +25,11 @@ import {
 } from '@halley/model'
 import type { ObjectsEffect } from '@halley/objects'
 import {
+  type CreationFacts,
   type Electorate,
   failuresSurvived,
   type IndexCatalog,
-  Order,
+  type Order,
   type OrderDisk,
   type OrderedEvent
 } from '@halley/order'
@@ -81,7 +82,11 @@ const { ticksBegun, ticksPutOff } = REPLICATION_COUNTS
 export class Ordered {
   /** What replication counts for always-writable objects. The node reports the sums. */
   readonly counts = new Counts({ ticksBegun, ticksPutOff })
-  readonly order: Order
+  /** Undefined until `add`. A node without it is a member of no group, and knows of none. */
+  order: Order | undefined
+  /** What the core has to be told when it is added. */
+  #creationFacts: CreationFacts | undefined
+  #isAbandoned = false
   readonly #init: OrderedInit
   readonly #events = new TransitMap<number, OrderedEvent>()
   /** The turns of ticks that have committed nothing so far. */
@@ -89,12 +94,23 @@ export class Ordered {
   readonly #requests = new TransitMap<number, ReturnType<Order['request']>>()
 
   constructor(init: OrderedInit) {
-    const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init
     this.#init = init
+  }
+
+  /** The core, for the inputs that the driver holds back until the node has it. */
+  get needed(): Order {
+    if (this.order === undefined) throw new Error('this node was not given the core of ordered objects')
+    return this.order
+  }
+
+  /** Creates the core. */
+  add(Core: typeof Order): void {
+    const init = this.#init
+    const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init
     const hasLeft = (node: NodeId): boolean =>
       standings.isVisitor(node) ||
       membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
-    this.order = new Order({
+    this.order = new Core({
       ...init,
       placement: {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
@@ -129,6 +145,8 @@ export class Ordered {
         objects.arrive(turn, event.request, event.caller, now())
       }
     })
+    if (this.#creationFacts !== undefined) this.order.creationFacts = this.#creationFacts
+    if (this.#isAbandoned) this.order.abandon()
   }
 
   /** The number of requests in flight. */
@@ -145,7 +163,7 @@ export class Ordered {
     const members = this.#ringMembers
     const survived = (nodes: number): number => failuresSurvived(Math.min(nodes, this.#init.options.quorum.n))
     const isHarmless = survived(members.length - 1) === survived(members.length)
-    if (this.order.groups === undefined || !members.includes(member) || isHarmless) return undefined
+    if (this.order?.groups === undefined || !members.includes(member) || isHarmless) return undefined
     return {
       code: 'LAST_MEMBER',
       message: `no node could replace ${member} in the groups of ordered objects, which would have only ${members.length - 1} members and survive fewer failures. Let another node join first. To shrink the ring anyway, stop this member and remove it at another with "halley leave ${member}"`
@@ -154,7 +172,7 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    const cancel = this.order.request(request, caller, (response) => this.#answer(response, id))
+    const cancel = this.needed.request(request, caller, (response) => this.#answer(response, id))
     this.#requests.set(id, cancel)
   }
 
@@ -171,35 +189,37 @@ export class Ordered {
   }
 
   take(input: Extract<Input, { readonly type: `order.${string}` }>): void {
-    const { order } = this
     const { emit } = this.#init
     switch (input.type) {
       case 'order.written':
-        return order.written()
+        return this.needed.written()
       case 'order.unwritten':
-        return order.unwritten()
+        return this.needed.unwritten()
       case 'order.abandon':
-        return order.abandon()
+        this.#isAbandoned = true
+        return this.order?.abandon()
       case 'order.reopen':
-        return order.reopen()
+        this.#isAbandoned = false
+        return this.order?.reopen()
       case 'order.posted':
       case 'order.response':
       case 'order.class':
-        return order.transport.take(input)
+        return this.needed.transport.take(input)
       case 'order.creationFacts':
-        order.creationFacts = input
+        this.#creationFacts = input
+        if (this.order !== undefined) this.order.creationFacts = input
         return
       case 'order.survey':
-        return order.statusPoll((groups) => emit({ type: 'operator.surveyed', id: input.id, groups }))
+        return this.needed.statusPoll((groups) => emit({ type: 'operator.surveyed', id: input.id, groups }))
       case 'order.recover':
-        return order.recover(
+        return this.needed.recover(
           (groups) => emit({ type: 'operator.surveyed', id: input.id, groups }),
           input.only
         )
       case 'order.stop':
         return this.#stop((left) => emit({ type: 'operator.excused', id: input.id, left }))
       case 'order.ask':
-        return order.ask(input.question, (answer) =>
+        return this.needed.ask(input.question, (answer) =>
           emit({ type: 'operator.answered', id: input.id, answer })
         )
     }
@@ -209,6 +229,7 @@ export class Ordered {
     const { isOpenNetwork, quorum } = this.#init.options
     // An operator who chooses an N that survives no failure accepts the outage of a restart. Otherwise each restart would move all the node's groups.
     if (!isOpenNetwork && failuresSurvived(quorum.n) === 0) done(0)
+    else if (this.order === undefined) done(0)
     else this.order.stop(done)
   }
 
@@ -268,11 +289,15 @@ export class Ordered {
     const { self, objects, now } = this.#init
     const done = (response: ClientResponse): void => objects.instanceRead(turn, read.id, response, now())
     const ask = (target: ReadTarget): void =>
-      void this.order.request(requestOfRead(read, target), { id: self, object: bareKey(key) }, (response) => {
-        const latest = versionToRetry(target, response)
-        return latest === undefined ? done(response) : ask(latest)
-      })
-    this.order.transport.findClass(orderedKey(read.key), (found) => {
+      void this.needed.request(
+        requestOfRead(read, target),
+        { id: self, object: bareKey(key) },
+        (response) => {
+          const latest = versionToRetry(target, response)
+          return latest === undefined ? done(response) : ask(latest)
+        }
+      )
+    this.needed.transport.findClass(orderedKey(read.key), (found) => {
       if ('hash' in found) ask(found)
       else done({ ok: false, failure: found as Failure })
     })

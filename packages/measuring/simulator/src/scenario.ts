@@ -13,11 +13,10 @@ import {
   Node,
   type NodeInit,
   type NodeOptions,
-  nextWorkOnDisk,
-  recordOnDisk,
   type Verifier,
   type WatchCursor
 } from '@halley/cores'
+import { nextWorkOnDisk, recordOnDisk } from '@halley/cores/raft'
 import {
   type Caller,
   type ClientRequest,

@@ -3,7 +3,7 @@
 
 import { type NewerClass, newerClasses } from '@halley/classes'
 import { wallMs } from '@halley/clock'
-import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/cores'
+import { FEW_GROUPS } from '@halley/cores'
 import {
   checkedAsync,
   type ExportedObject,
@@ -67,6 +67,7 @@ export async function* readCopies(
   keys: readonly string[] = [],
   cut?: string
 ): AsyncGenerator<ExportedObject> {
+  const { recordsOnDisks } = await logReaders()
   yield* withStorages(folders, function* (storages) {
     const damaged = new Set<Key>()
     const found = keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
@@ -100,6 +101,7 @@ export function readSends(
   cut?: string
 ): AsyncGenerator<Pick<ExportPage, 'sends' | 'flaw'>> {
   return withStorages(folders, async function* (storages) {
+    const { outboxesOnDisks } = await logReaders()
     const outboxes = outboxesOnDisks(storages.map(orderDisk), cut)
     let cursor = FIRST_SENDS
     while (cursor.group < outboxes.groups) {
@@ -130,7 +132,8 @@ export function surveyCopies(
   readonly at: number
   readonly flaws: readonly string[]
 }> {
-  return withStorages(folders, function* (storages) {
+  return withStorages(folders, async function* (storages) {
+    const { groupsOnDisk } = await logReaders()
     const survey = groupsOnDisk(storages.map(orderDisk), cut)
     if (survey === undefined) return
     const { cluster, revision, isRaised, at, missing, lagging } = survey
@@ -144,6 +147,11 @@ export function surveyCopies(
     const hasManyGroups = survey.groups > FEW_GROUPS
     yield { hasManyGroups, cluster, revision, isRaised, at: at || wallMs(), flaws }
   })
+}
+
+/** The library's entry exports this module, and must not load Raft. */
+export function logReaders(): Promise<typeof import('@halley/cores/raft')> {
+  return import('@halley/cores/raft')
 }
 
 export function withStorage<T>(folder: string, use: (storage: Storage) => T | Promise<T>): Promise<T> {
@@ -271,6 +279,7 @@ function classesIn(storage: Storage, isWanted: (source: string) => boolean): str
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export async function findValueTypes(folder: string): Promise<string[]> {
+  const { recordsOnDisks } = await logReaders()
   const keys = new Set<string>()
   await withStorage(folder, (storage) => {
     for (const [key, record] of mergedRecords([storage], new Set())) if (recordHasTypes(record)) keys.add(key)

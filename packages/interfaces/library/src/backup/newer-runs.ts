@@ -1,12 +1,11 @@
 // Finds the runs of workflows that an earlier release cannot be trusted to continue, for `halley downgrade`. The rules by which the sandbox runs code
 // have numbered revisions (dht/model/src/rules.ts). 0.3.0 knows only the first, and would replay any run's journal under it.
 import { changesIgnoredBefore06, classesChangedBefore06, type NewerClass } from '@halley/classes'
-import { recordsOnDisks } from '@halley/cores'
 import { decodeBoxed, getOrInsert, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES } from '@halley/model'
 import type { Storage } from '@halley/storage'
 import { readNote } from '../driver/disk/notes.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
-import { withStorage } from './folder.ts'
+import { logReaders, withStorage } from './folder.ts'
 
 /**
  * Matches code that behaves differently under the first and the second rules: it uses streams, child runs or locales, or may catch a
@@ -45,11 +44,11 @@ export function findNewerRuns(folder: string, to: '0.3.0' | '0.4.0' = '0.3.0'): 
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export function findNewerMeanings(folder: string): Promise<{ classes: NewerClass[]; runs: string[] }> {
-  return withStorage(folder, (storage) => {
+  return withStorage(folder, async (storage) => {
     const isChanged = testOfCode(storage, (code) => changesIgnoredBefore06(code).length > 0)
     return {
       classes: classesChangedBefore06((name) => readNote(storage, `class ${name}`)),
-      runs: runsIn(
+      runs: await runsIn(
         storage,
         ({ endedAt, retry }, hash) => endedAt === undefined && (Array.isArray(retry) || isChanged(hash))
       )
@@ -68,7 +67,11 @@ interface StoredRun {
 }
 
 /** The keys of the wanted runs. @param isWanted gets the hash of the run's code */
-function runsIn(storage: Storage, isWanted: (run: StoredRun, hash: string) => boolean): string[] {
+async function runsIn(
+  storage: Storage,
+  isWanted: (run: StoredRun, hash: string) => boolean
+): Promise<string[]> {
+  const { recordsOnDisks } = await logReaders()
   const keys: string[] = []
   for (const [key, record] of recordsOnDisks([orderDisk(storage)])) {
     const { code, state } = record?.siblings[0] ?? {}

@@ -13,6 +13,7 @@ import type {
 } from '@halley/cores'
 import { errorOf, HalleyError } from '@halley/local-client'
 import { defined, type Failure } from '@halley/model'
+import type { OrderOnDemand } from './order-on-demand.ts'
 
 /** The effects that answer a request by its number. */
 type Answer = Extract<Effect, { type: `operator.${string}` | 'membership.departed' }>
@@ -28,6 +29,7 @@ export type RepairReport = Extract<Effect, { type: 'operator.repaired' }>['repor
 /** Each request rejects with the HalleyError STOPPING if the node stops, or has stopped. */
 export class OperatorRequests {
   readonly #feed: (input: Input) => void
+  readonly #order: (() => OrderOnDemand) | undefined
   readonly #gone = Promise.withResolvers<void>()
   readonly #left = Promise.withResolvers<number>()
   readonly #pending = new Map<number, PromiseWithResolvers<Answer>>()
@@ -37,8 +39,9 @@ export class OperatorRequests {
   /** Resolves when this node has left the ring and holds no copies any more. */
   readonly gone = this.#gone.promise
 
-  /** @param feed gives the cores an input */
-  constructor(feed: (input: Input) => void) {
+  /** @param feed gives the cores an input @param order absent if the node has the core of ordered objects from its start */
+  constructor(feed: (input: Input) => void, order?: () => OrderOnDemand) {
+    this.#order = order
     this.#feed = feed
   }
 
@@ -98,6 +101,8 @@ export class OperatorRequests {
   /** Gives the cores a request with a new number. Resolves to the effect that answers it, which has the type `Type`. */
   #send<Type extends Answer['type']>(request: WithoutId<Input>): Promise<AnswerOf<Type>> {
     if (this.#isStopped) return Promise.reject(stopping())
+    const order = ORDERED.has(request.type) ? this.#order?.() : undefined
+    if (order?.isMissing) return order.after(() => this.#send<Type>(request), refuse)
     const id = this.#nextId++
     const pending = Promise.withResolvers<Answer>()
     this.#pending.set(id, pending)
@@ -118,6 +123,13 @@ export class OperatorRequests {
     for (const { reject } of this.#pending.values()) reject(stopping())
     this.#pending.clear()
   }
+}
+
+/** The requests that need the core of ordered objects. */
+const ORDERED: ReadonlySet<Input['type']> = new Set(['order.ask', 'order.survey', 'order.recover'])
+
+function refuse(failure: Failure): never {
+  throw errorOf(failure)
 }
 
 const stopping = (): HalleyError => new HalleyError('STOPPING', 'this node is shutting down')

@@ -212,7 +212,10 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   // All parts share this object, because `connect` changes it if the node meets an open network.
   const trust = { ...settings, ...trustOf(options, [...addressBook.nodes.values()].flat()) }
   const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
+  // A visiting node loads Raft when it needs it (../driver/order-on-demand.ts).
+  const raft = settings.isVisitor ? undefined : await import('@halley/cores/raft')
   const node = new Node({
+    Order: raft?.Order,
     self: identity.id,
     // Two nodes that were started from the same backup must not mistake each other's versions for their own.
     actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
@@ -234,7 +237,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     verifier
   })
   const feed = (input: Input): void => driver.feed(input)
-  const requests = new OperatorRequests(feed)
+  const requests = new OperatorRequests(feed, () => driver.order)
   const address = addressOf(options.listen?.[0])
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
   const onObjectLog = options.onObjectLog && guarded(options.onObjectLog)

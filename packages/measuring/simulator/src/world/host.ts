@@ -16,6 +16,7 @@ import {
   type RingStart,
   type Way
 } from '@halley/cores'
+import { Order } from '@halley/cores/raft'
 import {
   type Actor,
   actorOfStart,
@@ -192,6 +193,7 @@ export class Host {
     const drawn = boot()
     const actor = actorOfStart(database, drawn)
     this.node = build({
+      Order,
       self: id,
       actor,
       database,

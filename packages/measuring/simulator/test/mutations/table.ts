@@ -1040,7 +1040,7 @@ const ORDERED: readonly Mutation[] = [
   {
     what: 'keeps its memberships when it starts on a backup',
     caughtBy: 38,
-    file: 'ordered/order/src/groups/local-groups.ts',
+    file: 'ordered/order/src/disk/members.ts',
     find: 'return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]',
     replace: 'return []'
   },

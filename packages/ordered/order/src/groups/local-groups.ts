@@ -18,13 +18,13 @@ import {
   type GroupSet,
   groupKeys,
   LOG_START,
-  MAX_GROUPS,
   MEMBER,
   SPARE_GROUP_SET_KEY,
   storedGroupSet,
   unlessDamaged,
   VOTE
 } from '../disk/layout.ts'
+import { withoutMembers } from '../disk/members.ts'
 import type { GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
 import { UsageBounds } from '../objects/usage-bounds.ts'
 import { ENTRY_LIMITS } from '../raft/entry-size.ts'
@@ -534,24 +534,4 @@ function statusOf(place: Place | undefined): GroupStatus | undefined {
   if (place?.is !== 'remains') return place?.is === 'member' ? place.group.status : undefined
   const last = place.log?.last ?? { index: 0, term: 0 }
   return { term: last.term, last, members: place.log?.configuration.members ?? NO_MEMBERS }
-}
-
-/** The number of members on a disk. Other members may count on them. */
-export function membersOn(disk: Disk): number {
-  return withoutMembers(disk).length
-}
-
-/**
- * The changes that take all members from a copy of a disk. The node may have voted and acknowledged entries since the copy was made, so it
- * must not act as the member that it was.
- */
-export function withoutMembers(disk: Disk): Change[] {
-  return memberKeys().flatMap((key): Change[] => {
-    const { epoch, member } = MEMBER.tryDecode(disk.read(key)) ?? { epoch: 0 }
-    return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]
-  })
-}
-
-function memberKeys(): string[] {
-  return Array.from({ length: MAX_GROUPS }, (_, index) => groupKeys(index).member)
 }
