@@ -21,18 +21,20 @@ export type EventType =
 /** docs/reference/errors.md is generated from this table. */
 export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
-    means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
+    means:
+      'a handler executed more bytecode instructions than its limit allows; details: limit, used, allowed',
     advice:
       'Measure the event with `halley try`, and split its work. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-instructions`.'
   },
   STEPS_EXCEEDED: {
-    means: 'built-in functions did more work for a handler than they may; details: limit, used, allowed',
+    means:
+      'built-in functions did more work for a handler than its limit allows; details: limit, used, allowed',
     advice: 'Work on less data in one event.'
   },
   MEMORY_EXCEEDED: {
-    means: 'a handler needed more memory than it may; details: limit, used, allowed (bytes)',
+    means: 'a handler needed more memory than its limit allows; details: limit, used, allowed (bytes)',
     advice:
-      'Hold less at a time; the state and the arguments do not count. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-memory`.'
+      'Keep less data in memory at once; the state and the arguments do not count. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-memory`.'
   },
   STACK_EXCEEDED: {
     means: 'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
@@ -72,12 +74,12 @@ export const SANDBOX_ERRORS = {
     advice: 'Try again.'
   },
   BUSY: {
-    means: 'too many handlers wait for a worker thread',
+    means: 'too many handlers are waiting for a worker thread',
     advice: 'If it lasts and the machine has idle cores, raise `--workers`.'
   },
   CLOSED: {
     means: 'the sandbox was closed',
-    advice: 'Ask another node: this one stops.'
+    advice: 'Ask another node: this one is stopping.'
   },
   SANDBOX_FAULT: {
     means: 'the interpreter or a worker thread failed',

@@ -143,10 +143,11 @@ const ROUTES = SECTIONS.flatMap((section) => {
   const [, method, pattern] = /^([A-Z]+) (\/\S*)/.exec(section) ?? []
   if (method === undefined || pattern === undefined) return []
   const [common = ''] = /^\[Common parameters\].*/m.exec(section) ?? []
-  const parameters = [
-    ...parametersIn(section),
-    ...COMMON.filter(({ name }) => common.includes(`\`${name}\``))
-  ]
+  const borrowed = [...section.matchAll(/^Parameters as in \[`(.+?)`\].*?: (.*)/gm)].flatMap(
+    ([, route, names = '']) =>
+      among(parametersIn(SECTIONS.find((other) => other.startsWith(`${route}\n`))!), names)
+  )
+  const parameters = [...parametersIn(section), ...borrowed, ...among(COMMON, common)]
   if (!pattern.startsWith('/v1/http/')) return { method, pattern, parameters }
   // The reference has one section for all that a class answers.
   return ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'].flatMap((method) =>
@@ -154,8 +155,12 @@ const ROUTES = SECTIONS.flatMap((section) => {
   )
 })
 
+function among(parameters: ReturnType<typeof parametersIn>, names: string) {
+  return parameters.filter(({ name }) => names.includes(`\`${name}\``))
+}
+
 function parametersIn(section: string) {
-  const rows = section.split('| answer |')[0]!.matchAll(/^\| `(.+?)` \| (query|header|body) \|/gm)
+  const rows = section.split('| response |')[0]!.matchAll(/^\| `(.+?)` \| (query|header|body) \|/gm)
   return [...rows].map(([, name = '', part]) => ({ name, part }))
 }
 

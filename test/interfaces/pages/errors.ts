@@ -79,17 +79,17 @@ export function errorsPage(codes: Iterable<string>): string {
 
 ${MADE}
 
-A code never changes its meaning; the message beside it may change. The details are the figures and names behind the message. A link to
+A code never changes its meaning, but its message may change. The details hold the figures and names that the message mentions. A link to
 a code ends in its name, such as \`errors.md#NOT_FOUND\`.
 
 | where | how an error looks |
 | --- | --- |
 | HTTP | \`{ "error": { "code": "NOT_FOUND", "message": "…", …details } }\`, with the status below. With 429 and 503, \`Retry-After\` says when to try again. |
 | library | a \`HalleyError\` with \`code\`, \`message\` and \`details\` |
-| command line | \`halley: message (CODE)\` on standard error, and exit code 1; with \`--json\` the same JSON as by HTTP. Wrong usage has exit code 2 and no code. |
+| command line | \`halley: message (CODE)\` on standard error, and exit code 1; with \`--json\` the same JSON as over HTTP. Wrong usage has exit code 2 and no code. |
 
 "Retry" says whether the same request may succeed without a change: \`now\`, within seconds or at another node, which the client and the
-command line try by themselves if that is [safe](../build/client.md#retries); \`later\`; or \`no\`.
+command line do automatically if that is [safe](../build/client.md#retries); \`later\`; or \`no\`.
 
 "Effect" says what the failed attempt may have done to the object. "A plain write" means that no handler has changed anything, but that a
 put or delete without one may still appear. With the detail \`outcome\`, the effect is unknown whatever the code.
@@ -100,28 +100,29 @@ ${table(['code', 'HTTP:', 'what happened', 'what to do', 'retry', 'effect'], ans
 
 ## In handlers
 
-A call of \`comet\` throws these, or rejects its promise with an \`Error\` that has the \`code\`. It may also have the code that a client would be
-told, such as \`NOT_FOUND\`, \`REFUSED\` or \`TIMEOUT\`. What the handler does not catch fails its event with \`HANDLER_THREW\`, and \`details.thrown\` is
+A call of \`comet\` throws these, or rejects its promise with an \`Error\` that has the \`code\`. It may also have a code that a client would
+receive, such as \`NOT_FOUND\`, \`REFUSED\` or \`TIMEOUT\`. An error that the handler does not catch fails its event with \`HANDLER_THREW\`, and \`details.thrown\` is
 the code.
 
 ${others(HANDLERS)}
 
-## Starting and running a node
+## Nodes and runs
 
-Most of these end \`createNode\` and \`halley start\`. While the node runs, a request that meets one of the disk fails with \`STORAGE_FAILED\`,
-and has it as \`details.reason\`. Errors of a connection to another node fail no request by themselves: the node asks again, or asks another one.
+Most of these make \`createNode\` and \`halley start\` fail. While a node runs, a request that meets a disk error fails with \`STORAGE_FAILED\`,
+and has the disk's code as \`details.reason\`. An error on a connection to another node does not by itself fail a request: the node retries, or asks another
+one. This table also has the errors of a workflow's runs.
 
 ${others(NODE)}
 
 ## Client
 
-Besides these, the [client](../build/client.md) has the codes of nodes.
+The [client](../build/client.md) has these codes in addition to those of nodes.
 
 ${others(CLIENT)}
 
 ## Command line
 
-Besides these, a command passes on the codes of the node that it asks.
+A command has these codes, and also passes on those of its node.
 
 ${others(COMMANDS)}
 

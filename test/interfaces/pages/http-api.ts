@@ -12,10 +12,13 @@ import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 
 const PARAMETERS = ['parameter', 'in', 'meaning']
 
-const ANSWERS = ['answer', 'in', 'meaning']
+const ANSWERS = ['response', 'in', 'meaning']
 
-/** A parameter or a part of an answer that so many routes share is described only once. */
-const COMMON_FROM = 3
+/** A header or a query parameter that so many routes share is listed among the common parameters. */
+const COMMON_FROM = 8
+
+/** A row that is repeated is described only under its first route, unless its meaning is as short as a link to it. */
+const LINKED_FROM_WORDS = 6
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
@@ -35,10 +38,7 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
     throw new Error(
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
     )
-  const common = {
-    parameters: commonRows(described.flatMap(parametersOf)),
-    answers: commonRows(described.flatMap(answersOf))
-  }
+  const common = commonParameters(described)
   return `# HTTP API
 
 ${MADE}
@@ -47,12 +47,12 @@ A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.
 [tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. The token must have the scope of the route, or a later one in
 the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:CLASS\` allows only the routes that name it.
 
-- Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, answers have a
+- Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, responses have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
-- A key or id in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
+- In a path, \`{key}\` is the key of an object, and the other placeholders are names. A key or id is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
-- A route that takes parameters refuses those that are not listed here, so that no misspelt one is ignored.
-- A route answers with status 200 unless it lists other statuses.
+- A route that takes parameters refuses any that are not listed here, so that a misspelt one is not ignored.
+- A route responds with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
@@ -69,17 +69,11 @@ ${table(
 
 ## Common parameters
 
-Each route says which of these it takes, apart from those in its path.
+Each route says which of these it takes.
 
-${table(PARAMETERS, [...common.parameters.values()])}
+${table(PARAMETERS, [...common.values()])}
 
-## Common answers
-
-Each route says which of these headers and properties its answer has.
-
-${table(ANSWERS, [...common.answers.values()])}
-
-${described.map((route) => section(route, common)).join('\n\n')}
+${described.map((route) => section(route, described, common)).join('\n\n')}
 
 ${ROOMS_ON_A_WEBSOCKET}
 
@@ -113,9 +107,9 @@ function firstSentence(text: string): string {
   return text.split(/(?<=\.) (?=[A-Z`])/, 1)[0]!
 }
 
-function parametersOf({ path, about }: Described): string[][] {
+function parametersOf({ about }: Described): string[][] {
   return [
-    ...rows('path', path.includes(':key') ? { key: 'name of the object' } : about.path),
+    ...rows('path', about.path).filter(([, , meaning = '']) => !/^Name of the \w+\.$/.test(meaning)),
     ...rows('query', about.query),
     ...rows('header', about.headers),
     ...rows('body', about.body)
@@ -126,36 +120,45 @@ function answersOf({ about }: Described): string[][] {
   return [...rows('header', about.answerHeaders), ...rows('body', about.answer)]
 }
 
-/** Rows by their text. */
-type CommonRows = ReadonlyMap<string, string[]>
-
-/** Routes refer to a common row by its name alone. So of several meanings of one name, only the most frequent one is common. */
-function commonRows(all: readonly string[][]): CommonRows {
-  const common = [...Map.groupBy(all, ([name]) => name).values()].flatMap((namesakes) => {
-    const [uses = []] = [...Map.groupBy(namesakes, String).values()].sort((a, b) => b.length - a.length)
-    return uses.length >= COMMON_FROM ? uses.slice(0, 1) : []
-  })
-  return new Map(common.sort().map((row) => [String(row), row]))
+/** The rows of the common parameters, by their text. */
+function commonParameters(routes: readonly Described[]): Map<string, string[]> {
+  const options = routes.flatMap(parametersOf).filter(([, where]) => where === 'query' || where === 'header')
+  const uses = [...Map.groupBy(options, String)]
+  return new Map(uses.filter(([, all]) => all.length >= COMMON_FROM).map(([text, [row]]) => [text, row!]))
 }
 
-/** A table of a route's own rows, and a line that names its common ones. */
-function listing(
-  head: readonly string[],
-  all: readonly string[][],
-  common: CommonRows,
-  link: string
-): string[] {
-  const own = all.filter((row) => !common.has(String(row)))
-  const shared = all.filter((row) => common.has(String(row)) && row[1] !== 'path')
-  return [
-    ...(own.length === 0 ? [] : [table(head, own)]),
-    ...(shared.length === 0 ? [] : [`${link}: ${shared.map(([name]) => name).join(', ')}.`])
-  ]
+/** Sorts rows into those that the route describes itself, and a line for each earlier route that has described others. */
+function withoutRepeats(
+  route: Described,
+  routes: readonly Described[],
+  rowsOf: (route: Described) => string[][]
+): { own: string[][]; links: string[] } {
+  const byRoute = Map.groupBy(rowsOf(route), (row) =>
+    row[2]!.split(' ').length < LINKED_FROM_WORDS
+      ? route
+      : routes.find((other) => rowsOf(other).map(String).includes(String(row)))!
+  )
+  const links = [...byRoute]
+    .filter(([first]) => first !== route)
+    .map(([first, shared]) => `as in [\`${titleOf(first)}\`](#${idOf(first)}): ${namesOf(shared)}.`)
+  return { own: byRoute.get(route) ?? [], links }
 }
 
-function section(route: Described, common: { parameters: CommonRows; answers: CommonRows }): string {
+function namesOf(rows: readonly string[][]): string {
+  return rows.map(([name]) => name).join(', ')
+}
+
+function section(
+  route: Described,
+  routes: readonly Described[],
+  common: ReadonlyMap<string, unknown>
+): string {
   const { does, statuses, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
-  const answers = [...rows('status', statuses), ...answersOf(route)]
+  const isCommon = (row: string[]) => common.has(String(row))
+  const shared = parametersOf(route).filter(isCommon)
+  const parameters = withoutRepeats(route, routes, (one) => parametersOf(one).filter((row) => !isCommon(row)))
+  const answers = withoutRepeats(route, routes, answersOf)
+  const response = [...rows('status', statuses), ...answers.own]
   const groups = errors.filter((one) => one in ERRORS_OF).map((one) => `[${one}](#${groupId(one)})`)
   const codes = errors.filter((one) => !(one in ERRORS_OF))
   const named = [...(groups.length === 0 ? [] : [`those of ${groups.join(', ')}`]), ...codes.map(link)]
@@ -163,8 +166,11 @@ function section(route: Described, common: { parameters: CommonRows; answers: Co
     `## ${titleOf(route)}`,
     does,
     `\`\`\`\ncurl ${example}\n\`\`\``,
-    ...listing(PARAMETERS, parametersOf(route), common.parameters, '[Common parameters](#common-parameters)'),
-    ...listing(ANSWERS, answers, common.answers, '[Common answers](#common-answers)'),
+    ...(parameters.own.length === 0 ? [] : [table(PARAMETERS, parameters.own)]),
+    ...parameters.links.map((link) => `Parameters ${link}`),
+    ...(shared.length === 0 ? [] : [`[Common parameters](#common-parameters): ${namesOf(shared)}.`]),
+    ...(response.length === 0 ? [] : [table(ANSWERS, response)]),
+    ...answers.links.map((link) => `Response fields ${link}`),
     ...(named.length === 0 ? [] : [`Errors: ${named.join(', ')}.`])
   ].join('\n\n')
 }

@@ -25,7 +25,8 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 
 /** Formats a text as a sentence, with a capital letter and a full stop. */
 export function sentence(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`
+  const capitalized = text.replace(/^\[?./, (start) => start.toUpperCase())
+  return `${capitalized}${/[.!?]$/.test(text) ? '' : '.'}`
 }
 
 function cell(text: string): string {

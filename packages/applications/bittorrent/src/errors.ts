@@ -46,7 +46,7 @@ export const BITTORRENT_ERRORS = {
   },
   LISTEN_FAILED: {
     means: 'the BitTorrent address cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may take.'
+    advice: 'Choose an address of this machine, and a port that this user may bind.'
   }
 } as const
 

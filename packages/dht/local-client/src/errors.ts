@@ -13,9 +13,9 @@ export const LIBRARY_ERRORS = {
   },
   HANDOVER_INCOMPLETE: {
     means:
-      'a node that was to leave for good has stopped, but no other node has taken some of its copies or places in groups; details: left',
+      'a node that was to leave permanently has stopped, but no other node has taken some of its copies or places in groups; details: left',
     advice:
-      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room. A node gives up when nothing has moved for a minute, or for 4 s with fewer than N other homes. One that is not leaving for good gives up after 10 s, and only logs it.'
+      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room. A node gives up when nothing has moved for a minute, or for 4 s with fewer than N other homes. A node that is only stopping gives up after 10 s, and only logs it.'
   },
   PLACEMENT_INVALID: {
     means:
@@ -43,11 +43,11 @@ export const LIBRARY_ERRORS = {
   PROVIDER_INVALID: {
     means:
       'the keys, the issuer or the audience of the identity provider is missing, or the file is not a set of public keys',
-    advice: '[sign-in.md](../build/client.md#signing-in) has examples.'
+    advice: '[Signing in](../build/client.md#signing-in) has examples.'
   },
   WEBHOOKS_INVALID: {
     means: 'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
-    advice: '[outbox.md](../build/outbox.md#destinations) has an example.'
+    advice: '[Destinations](../build/outbox.md#destinations) has an example.'
   },
   TUNING_INVALID: {
     means: 'an option in `tuning` is unknown or out of bounds',
@@ -114,9 +114,9 @@ export const LIBRARY_ERRORS = {
   },
   REQUEST_UNANSWERED: {
     means:
-      'a request of a cancelled run has got no response, so it may have taken effect, even after the cleanup. This is its `cleanupError`',
+      'a request of a cancelled run received no response, so it may have taken effect, even after the cleanup. This is its `cleanupError`',
     advice:
-      'The status lists the request under `unanswered`. Ask its destination what has become of it. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
+      'The status lists the request under `unanswered`. Ask its destination whether it took effect. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
   },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed, or a cancelled one with a `cleanupError`',
@@ -137,12 +137,12 @@ export const LIBRARY_ERRORS = {
     advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).'
   },
   SIGNALS_FULL: {
-    means: 'too many signals wait for the run to receive them',
+    means: 'too many signals are waiting for the run to receive them',
     advice: 'Send it again when the run has caught up.'
   },
   STEPS_PENDING: {
     means: 'a run waits for too many steps at once, or too many runs wait for one',
-    advice: 'Begin the steps in portions, and await each portion.'
+    advice: 'Start the steps in batches, and await each batch.'
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',

@@ -4,7 +4,7 @@ import type { FailureCode } from './failure.ts'
 /** docs/reference/errors.md is generated from this table. */
 export const MODEL_ERRORS = {
   KEY_INVALID: {
-    means: 'the key is empty, too long, or has characters that keys may not have',
+    means: 'the key is empty, too long, or has characters that are not allowed in keys',
     advice: 'The message says what is allowed.'
   },
   VALUE_INVALID: {
@@ -18,7 +18,7 @@ export const MODEL_ERRORS = {
     advice: 'The message says what is allowed.'
   },
   CONTEXT_INVALID: {
-    means: 'the context is not one that an answer for this key gave',
+    means: 'the context does not come from a response for this key',
     advice: 'Pass on the context of a get or put of the same key, unchanged.'
   },
   DURATION_INVALID: {

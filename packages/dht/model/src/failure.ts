@@ -12,7 +12,7 @@ export const FAILURES = {
     means:
       'fewer than R of the nodes that hold the object answered, or those that answered cannot tell whether it exists; details: need, got, and if all homes have stopped: missing (how many), nodes (their ids), waitMs (the longest wait)',
     advice:
-      '`halley peers` shows which nodes are down. If all homes of the key are gone for good, `halley recover` frees it. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
+      '`halley peers` shows which nodes are down. If all homes of the key are permanently lost, `halley recover` frees it. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
   },
   OWN_COPY_UNAVAILABLE: {
     means:
@@ -38,17 +38,17 @@ export const FAILURES = {
   },
   BUSY: {
     means:
-      'the node, or the object, has as many requests or handlers in flight as are allowed; details: allowed, and sometimes retryAfterMs',
+      'the node, or the object, has reached its limit of requests or handlers in flight; details: allowed, and sometimes retryAfterMs',
     advice:
       'Wait as long as `retryAfterMs` says, or a second. If it persists, add nodes or spread the load over more objects.'
   },
   STOPPING: {
-    means: 'the node is shutting down, or leaves the ring',
+    means: 'the node is shutting down, or is leaving the ring',
     advice: 'Ask another node.'
   },
   STORAGE_FAILED: {
     means:
-      'the disk of the responsible node does not read or write, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
+      'the disk of the responsible node cannot be read or written, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
     advice:
       'Check the free space and the health of the node’s disk. For an ordered object: the disks of its group are [full](../operate/failures.md#a-full-or-broken-disk), so only reads and deletions continue. Or the disk of this node refuses writes, and the group cannot elect a leader without it.'
   },
@@ -127,7 +127,7 @@ export const FAILURES = {
   FOUNDER_UNREACHABLE: {
     means: 'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
     advice:
-      'Start the other nodes, and retry. If half of the nodes, or the creating node, are gone for good, `halley recover` [creates the groups](../internals/ordered.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
+      'Start the other nodes, and retry. If half of the nodes, or the creating node, are permanently lost, `halley recover` [creates the groups](../internals/ordered.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
   },
   ORDERED_UNSUPPORTED: {
     means:
@@ -143,7 +143,7 @@ export const FAILURES = {
     advice: 'Split it into several rows.'
   },
   ROWS_EXCEEDED: {
-    means: 'a handler reads or writes more rows than one may',
+    means: 'a handler read or wrote more rows than the limit allows',
     advice: 'The message names the limit. Work a page at a time, and continue in another call or in a timer.'
   },
   ROWS_FULL: {
@@ -173,7 +173,7 @@ export const FAILURES = {
   INDEX_BUILDING: {
     means:
       'some groups have not built the index yet, or the result would miss instances that have yet to [upgrade](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',
-    advice: '`halley class status` shows how far the build and the upgrades are.'
+    advice: '`halley class status` shows the progress of the build and the upgrades.'
   },
   INDEX_UNSUPPORTED: {
     means:
@@ -190,12 +190,12 @@ export const FAILURES = {
     advice: 'Make the object or its class ordered.'
   },
   OUTBOX_FULL: {
-    means: 'too many messages and webhooks of the object, or of its group, wait; details: used, allowed',
-    advice: '`halley inspect KEY --ordered` shows what they wait for.'
+    means:
+      'too many messages and webhooks of the object, or of its group, are waiting; details: used, allowed',
+    advice: '`halley inspect KEY --ordered` shows what they are waiting for.'
   },
   SENDS_EXCEEDED: {
-    means:
-      'the messages and webhooks that one request or tick has caused are used up; details: used, allowed',
+    means: 'one request or tick has caused too many messages and webhooks; details: used, allowed',
     advice:
       'Look for a loop. Long work continues in a timer, whose tick has a new budget. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, a receiver that sends further messages gets half, so a chain of such objects has at most 13 messages.'
   },
@@ -223,19 +223,19 @@ export const FAILURES = {
   // the object
   REFUSED: {
     means:
-      'a handler of the object said no, or the object does not show its source; details: handler, and for a deploy the owner who is not asked',
+      'a handler of the object refused the request, or the object does not show its source; details: handler, and for a deploy the owner who is not asked',
     advice: 'Ask the author of the object what it accepts. `halley logs KEY` shows what its handlers logged.'
   },
   NOT_FOUND: {
     means: 'there is no object under the key; for `source`, none with code',
-    advice: 'Check the key. To make the object, put it without `update`.'
+    advice: 'Check the key. To create the object, put it without `update`.'
   },
   CONFLICT: {
     means: 'the context of a delete, or of a put to an ordered object, covers none of the current versions',
-    advice: 'Get the object, and use the context of that answer.'
+    advice: 'Get the object, and use the context of that response.'
   },
   PIN_MISMATCH: {
-    means: 'the object has other code than the pin names, and no handler ran; details: pin, found',
+    means: 'the object’s code does not match the pin, and no handler ran; details: pin, found',
     advice: 'Look at the new code (`halley source KEY`), then use its hash as the pin.'
   },
   OWNER_MISMATCH: {
@@ -246,23 +246,23 @@ export const FAILURES = {
   },
   PRECONDITION_FAILED: {
     means: 'a condition of the put or delete does not hold, and nothing was written; details: found',
-    advice: 'Get the object, and decide with what it is now.'
+    advice: 'Get the object again, and decide from its current state.'
   },
   CONDITIONS_UNSUPPORTED: {
     means:
-      'the node that decides about the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime, pin a delete or check an owner; nothing was written',
+      'the node that coordinates the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime, pin a delete or check an owner; nothing was written',
     advice: 'Update that node.'
   },
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that answer. If the versions have code, deploy it with an `onMerge`. If they have one, the log of the object says why it fails: deploy a corrected one. Plain values beside code go with an update by `set`.'
+      'Get the object, and put one value with the context of that response. If the versions have code, deploy it with an `onMerge`. If they have one, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update with `set`.'
   },
   RECORD_FULL: {
     means:
       'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
-      'Get the object, and put a smaller value with the context of that answer. If it has code, deploy it with an `onMerge`, or code that keeps less. If that does not help, use a new key.'
+      'Get the object, and put a smaller value with the context of that response. If it has code, deploy it with an `onMerge`, or code that keeps less. If that does not help, use a new key.'
   },
   CONTEXT_AHEAD: {
     means:
@@ -275,7 +275,7 @@ export const FAILURES = {
   },
   BUDGET_EXCEEDED: {
     means:
-      'the handlers of the object, or of all objects of its owner, used their CPU or bytes for this minute, or the puts and deletes of this sender that wrote nothing did; details: allowed, penalty, retryAfterMs, payer',
+      'the handlers of the object, or of all objects of its owner, have used up their CPU or bytes for this minute; or this sender has, with puts and deletes that wrote nothing; details: allowed, penalty, retryAfterMs, payer',
     advice:
       'Wait as long as `retryAfterMs` says. An operator can raise `--object-cpu`, `--object-bytes`, `--owner-cpu` and `--owner-bytes`. Requests that run no handler are still served, and every five seconds the owning node can replace or delete the object, or the holder of its key can deploy. If the object runs out again within ten minutes, its budget is halved, down to a sixteenth.'
   },
@@ -286,7 +286,7 @@ export const FAILURES = {
       'Delete or shrink objects. A deleted always-writable object keeps about 300 bytes until it is purged, so deleting small ones frees little at first. An operator can raise `--owner-storage` and `--storage`. If a retry on an always-writable object fails in this way, its outcome is unknown, because the first attempt may still reach a coordinator with room, even after `READ_QUORUM_UNMET`.'
   },
   NO_REPLY: {
-    means: 'a get with `wait` was taken by the object, which sent no reply in that time',
+    means: 'the object accepted a get with `wait`, but sent no reply in that time',
     advice:
       'Get again, or wait longer. The reply of an ordered object is also lost if its leader dies between committing and sending it.'
   },

@@ -14,10 +14,10 @@ export const NETWORK_ERRORS = {
   },
   LISTEN_FAILED: {
     means: 'the address for other nodes cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may take.'
+    advice: 'Choose an address of this machine, and a port that this user may bind.'
   },
   BAD_MULTIADDR: {
-    means: 'an address is no multiaddr, or no transport of the node can use it; details: address',
+    means: 'an address is not a multiaddr, or no transport of the node can use it; details: address',
     advice:
       'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.'
   },
@@ -37,7 +37,7 @@ export const NETWORK_ERRORS = {
   },
   IDENTITY_FILE: {
     means: '`identity.key` in the data folder cannot be read or written; details: path',
-    advice: 'Give the user of the node the right to read and write it.'
+    advice: 'Give the node’s user permission to read and write it.'
   },
   // Failures of connections. The node handles them itself: no call fails with these codes.
   FRAME_TOO_LARGE: {
@@ -69,7 +69,7 @@ export const NETWORK_ERRORS = {
   },
   STOPPED: {
     means: 'the network of the node was stopped',
-    advice: 'Nothing: the node stops.'
+    advice: 'Nothing: the node is stopping.'
   }
 } as const
 

@@ -20,11 +20,11 @@ export const CALL_ERRORS = {
   },
   OWN_NODE: {
     means: 'the call names the node that runs the handler; the other nodes still answer',
-    advice: 'What this replica has is `local`.'
+    advice: 'Read this replica’s data from `local`.'
   },
   NODE_FOREIGN: {
     means: 'the call names a node that is not responsible for the object',
-    advice: 'Name nodes that `comet.lookup()` tells.'
+    advice: 'Name nodes that `comet.lookup()` returns.'
   },
   NODES_INVALID: {
     means: 'the call names more nodes than may be asked at a time',
@@ -49,7 +49,7 @@ export const CALL_ERRORS = {
     advice: 'The message says how many are allowed. Spread them over several events.'
   },
   ARGUMENT_INVALID: {
-    means: 'an argument of a call has another type than the call takes',
+    means: 'an argument of a call has the wrong type',
     advice: 'The message names the argument.'
   },
   IMPURE: {
@@ -74,11 +74,11 @@ export const CALL_ERRORS = {
     means:
       'for a workflow’s `fetch`: the last attempt got no response, or the body of the response broke off',
     advice:
-      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.'
+      'The destination may still have acted. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.'
   },
   WEBHOOK_FAILED: {
     means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
-    advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.'
+    advice: 'Look at `status` and `body`. Without a status, the destination may still have acted.'
   }
 } as const
 

@@ -5,37 +5,37 @@ import { CodedError } from '@halley/model'
 export const STORAGE_ERRORS = {
   KEY_EMPTY: {
     means: 'a key of the database has no bytes',
-    advice: 'Please report it: the node checks keys before.'
+    advice: 'Please report it: the node should have checked the key.'
   },
   KEY_TOO_LONG: {
     means: 'a key of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node checks keys before.'
+    advice: 'Please report it: the node should have checked the key.'
   },
   VALUE_TOO_LARGE: {
     means: 'a value of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node checks sizes before.'
+    advice: 'Please report it: the node should have checked the size.'
   },
   BATCH_TOO_LARGE: {
     means: 'one write has too many changes or bytes; details: length, max',
-    advice: 'Please report it: the node splits its writes.'
+    advice: 'Please report it: the node should have split the write.'
   },
   QUEUE_FULL: {
-    means: 'too many bytes wait for the disk; details: waiting, max (bytes)',
+    means: 'too much data is waiting to be written; details: waiting, max (bytes)',
     advice: 'Wait a moment. If it persists, the disk is too slow for the load.',
     retry: true
   },
   DISK_FULL: {
-    means: 'the disk has no room, and nothing of the write is stored',
-    advice: 'Make room: the node then writes again by itself.',
+    means: 'the disk is full, and no part of the write was stored',
+    advice: 'Free some space: the node then resumes writing.',
     retry: true
   },
   WRITE_FAILED: {
     means: 'the disk failed or is read-only, and the node writes nothing until it works again',
-    advice: 'Check the disk: the node then writes again by itself. If it does not, restart it.',
+    advice: 'Check the disk: the node then resumes writing. If it does not, restart it.',
     retry: true
   },
   COMPACTION_REFUSED: {
-    means: 'the database cannot be compacted now, and is as it was',
+    means: 'the database cannot be compacted now, and is unchanged',
     advice: 'The message says why.',
     retry: true
   },
@@ -46,7 +46,7 @@ export const STORAGE_ERRORS = {
   },
   CLOSED: {
     means: 'the storage was closed',
-    advice: 'Nothing: the node stops.'
+    advice: 'Nothing: the node is stopping.'
   },
   NOT_A_FOLDER: {
     means: 'the data folder is something else, such as a file',
@@ -54,7 +54,7 @@ export const STORAGE_ERRORS = {
   },
   NO_PERMISSION: {
     means: 'this user may not read and write the data folder',
-    advice: 'Give the user of the node the right to read and write it.'
+    advice: 'Give the node’s user permission to read and write it.'
   },
   NOT_A_DATABASE: {
     means: '`halley.mdb` in the data folder is not a Halley database',

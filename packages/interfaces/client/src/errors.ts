@@ -5,9 +5,9 @@ import type { Failed } from '@halley/model/recovery'
 /** Codes that the client adds to those of nodes. docs/reference/errors.md is generated from this table. */
 export const CLIENT_ERRORS = {
   ANSWER_INVALID: {
-    means: 'the gateway has sent an answer that no node would send',
+    means: 'the gateway sent a response that no node would send',
     advice:
-      'Check that `nodes` names nodes of Halley, and that no proxy changes their answers. Only this request fails, and a watch continues.'
+      'Check that `nodes` names Halley nodes, and that no proxy changes their responses. Only this request fails, and a watch continues.'
   },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes',
@@ -50,7 +50,7 @@ export const CLIENT_ERRORS = {
   },
   STEPPED_BACK: {
     means:
-      'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
+      'the nodes show an earlier state of an owned key than this client has seen: they are lying, have lost copies, or are cut off',
     advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
   },
   EDIT_LOST: {

@@ -23,7 +23,7 @@ export const LAB_ERRORS = {
   RESULTS_TAKEN: {
     means:
       'the folder is in use, has other files, or has results that are not of this experiment file, and nothing was changed; details: folder',
-    advice: 'Name another folder with `--out`, or give `--replace` to lose those results.'
+    advice: 'Name another folder with `--out`, or pass `--replace` to discard those results.'
   },
   RESULTS_INVALID: {
     means:

@@ -62,12 +62,12 @@ export const CLI_ERRORS = {
     retry: true
   },
   NETWORK_SILENT: {
-    means: 'no node answered where `halley lab crawl` was to begin; details: bootstrap',
+    means: 'no node answered at the address where `halley lab crawl` was to start; details: bootstrap',
     advice: 'Check the address, and whether the node is up and can be reached from here.',
     retry: true
   },
   OBJECT_FOREIGN: {
-    means: 'under a key given to `halley lab watch` is another object, and nothing was changed; details: key',
+    means: 'a key given to `halley lab watch` holds another object, and nothing was changed; details: key',
     advice: 'Choose another key.'
   },
   EXPORT_INCOMPLETE: {
@@ -96,7 +96,7 @@ export const CLI_ERRORS = {
   UPGRADE_FAILED: {
     means:
       '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would, or which an index would lose; details: outdated, unindexed',
-    advice: 'They keep working with their version. Deploy a correction, or roll back.'
+    advice: 'They keep working with their version. Deploy a fix, or roll back.'
   },
   INSTANCES_INCOMPLETE: {
     means:
@@ -106,7 +106,7 @@ export const CLI_ERRORS = {
   },
   KEY_ABSENT: {
     means: 'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
-    advice: 'Check how it is written, or look into an older backup.'
+    advice: 'Check its spelling, or try an older backup.'
   },
   SAVE_ABSENT: {
     means: '`halley undo` has found no save of this cluster in its folder',

@@ -7,7 +7,7 @@
 //   large values        A value lies in consecutive pages, which would be fetched one by one. Such a database keeps read-ahead.
 //   a cold page cache   After a reboot, a database that fits into memory is loaded fastest from front to back. `preload` does that.
 //
-// docs/operate/resources.md has the measurements.
+// benchmarks/tables/clusters.md has the measurements.
 import { open, stat } from 'node:fs/promises'
 import { totalmem } from 'node:os'
 import { WALK_BYTES } from './check.ts'

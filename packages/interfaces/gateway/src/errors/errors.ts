@@ -7,7 +7,7 @@ import type { Versioned } from '../parsing/tags.ts'
 export const GATEWAY_ERRORS = {
   ROUTE_UNKNOWN: {
     means: 'the gateway has no such path',
-    advice: '[http-api.md](http-api.md) lists the paths. A key in a path is percent-encoded.'
+    advice: '[The HTTP API](http-api.md) lists the paths. A key in a path is percent-encoded.'
   },
   TRACKER_ABSENT: {
     means: 'the node is not a BitTorrent gateway',
@@ -79,7 +79,7 @@ export const GATEWAY_ERRORS = {
   },
   HTTP_INVALID: {
     means: 'the bytes on the connection are not HTTP/1.1',
-    advice: 'Speak HTTP/1.1, with TLS only if the node has a certificate.'
+    advice: 'Use HTTP/1.1, with TLS only if the node has a certificate.'
   },
   INTERNAL: {
     means: 'an unexpected error in the node',

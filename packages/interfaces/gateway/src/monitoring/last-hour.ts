@@ -10,7 +10,7 @@ const SAMPLES = 360
 export const COLUMNS = {
   at: 'end of the ten seconds, in milliseconds since 1970',
   requests: 'gets, puts, deletes and calls over HTTP and WebSockets, per second',
-  failed: 'those of them that the node could not serve: status 429, or 500 and above',
+  failed: 'the requests that the node could not serve: status 429, or 500 and above',
   medianMs: 'their median latency in milliseconds; `null` if there were none',
   slowMs: 'their p99 latency',
   runs: 'handler runs per second',

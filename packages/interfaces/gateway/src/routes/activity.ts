@@ -6,19 +6,20 @@ import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
 const PATH = { class: 'name of the class' }
-const SILENT = 'nodes that did not answer, refused, or run a version that cannot tell'
+const SILENT = 'nodes that did not answer, refused, or run a version without this feature'
 
 const LOGS: RouteDescription = {
   does: 'Shows what the instances of a class have logged at all nodes, a page at a time.',
   right: 'operate',
   path: PATH,
   query: {
-    next: 'the `next` of an earlier answer, from any node. Default: all lines that are kept',
+    next: 'the `next` of an earlier response, from any node. Default: all lines that are kept',
     id: 'only this instance'
   },
   statuses: { 200: 'there is such a class' },
   answer: {
-    lines: 'of each: the `id` of the instance, the `node`, and what `GET /v1/objects/{key}/logs` shows',
+    lines:
+      'a list. Each item has the `id` of the instance, the `node`, and what `GET /v1/objects/{key}/logs` shows',
     next: 'asks for the lines after these',
     hasMore: 'whether there are such lines already',
     lost: 'whether lines since the earlier answer were dropped, because there were too many',
@@ -29,14 +30,14 @@ const LOGS: RouteDescription = {
 }
 
 const SUMMARY: RouteDescription = {
-  does: 'Counts the calls and [failures](../build/debugging.md#failures) of a class at all nodes, since the start of each.',
+  does: 'Counts the calls and [failures](../build/debugging.md#failures) of a class at all nodes, since each node started.',
   right: 'operate',
   path: PATH,
   statuses: { 200: 'there is such a class' },
   answer: {
-    methods: 'of each that was called: `name`, `calls`, `errors`, `meanMs`, `p50Ms` and `p99Ms`',
+    methods: 'for each method that was called: `name`, `calls`, `errors`, `meanMs`, `p50Ms` and `p99Ms`',
     failures:
-      'of each group: `code`, `file`, `line`, `count`, `firstAt` and `lastAt`; of its latest failure the `message`, the `id` of the instance, and the method or event as `source`; `isMixed` if its messages differ',
+      'for each group: `code`, `file`, `line`, `count`, `firstAt` and `lastAt`; of its latest failure the `message`, the `id` of the instance, and the method or event as `source`; `isMixed` if its messages differ',
     silent: SILENT
   },
   errors: ['CLASS_UNKNOWN'],
@@ -47,7 +48,7 @@ const DISKS: RouteDescription = {
   does: 'Shows the free space on the disks of all nodes.',
   right: 'operate',
   answer: {
-    disks: 'of each node whose database is on a disk: `node` and `freeBytes`',
+    disks: 'for each node whose database is on a disk: `node` and `freeBytes`',
     silent: SILENT
   }
 }

@@ -20,12 +20,12 @@ const VIEW = {
   owner: 'the public key of its [owner](../build/deploying.md#owners), if it has one',
   firstVersion: 'the number of its first version, if an earlier class of this name was removed',
   versions:
-    'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
+    'a list, oldest first. Each item has `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
   percent: 'the share of the instances that get the latest version',
   stable: 'the version that the others get',
   isPaused: '`true` while the rollout is [paused](../build/deploying.md#pausing-a-rollout)',
-  methods: 'of each public method: `name` and `parameters`',
-  queries: 'for a class with indexes: the same of each query function',
+  methods: 'for each public method: `name` and `parameters`',
+  queries: 'for a class with indexes: the same for each query function',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished',
   migrating:
     'present until the [migrations](../build/deploying.md#migrating-many-rows) have ended: the number of `instances` that are not finished, and of those that are `failing`',
@@ -33,8 +33,8 @@ const VIEW = {
 }
 const DEPLOYED = {
   ...VIEW,
-  newMethods: 'names of the public methods that the version before did not have',
-  warnings: '[what might surprise](../build/deploying.md#warnings) in this step, each as a sentence'
+  newMethods: 'names of the public methods that the previous version did not have',
+  warnings: '[likely mistakes](../build/deploying.md#warnings) in this deploy, one sentence each'
 }
 
 const PERCENT = { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' }
@@ -46,9 +46,9 @@ const DEPLOY: RouteDescription = {
   does: 'Creates a class, or gives it a new version. The body is the compiled class as `text/javascript`, or JSON with the property below. `halley deploy` compiles and sends it.',
   ...OWNERS_CHANGE,
   bodyLimit: BODY_LIMITS.code,
-  query: { ...PERCENT, dryRun: '`true`: store nothing, but fail or answer as the deploy would' },
+  query: { ...PERCENT, dryRun: '`true`: store nothing, but fail or respond as the deploy would' },
   body: {
-    code: `what \`readObject\` gives for the file of the class, at most ${DEPLOYED_CLASS_BYTES} bytes`
+    code: `what \`readObject\` returns for the file of the class, at most ${DEPLOYED_CLASS_BYTES} bytes`
   },
   assumedType: 'text/javascript',
   statuses: { 200: 'the version is durable; instances upgrade from now on' },
@@ -62,7 +62,7 @@ const TRY_UPGRADE: RouteDescription = {
   does: 'Runs the upgrade to new code on copies of the instances, a page at a time, and stores nothing. The body is that of a deploy.',
   query: {
     ...PERCENT,
-    limit: 'the most instances on the page. Default: as many as take five seconds',
+    limit: 'the maximum number of instances on the page. Default: as many as take five seconds',
     next: 'the `next` of the previous page. Default: from the start'
   },
   statuses: { 200: 'the code could be deployed' },
@@ -72,10 +72,10 @@ const TRY_UPGRADE: RouteDescription = {
     failed: 'number of those for which it fails',
     unindexed: 'number of the instances that an index would no longer hold; `failures` says why',
     duplicates:
-      'present if instances would share a key of a unique index. Of each such `index`: the number of `instances` with the key of an earlier one, and the `ids` of two that share a key',
+      'present if instances would share a key of a unique index. For each such `index`: the number of `instances` with the key of an earlier one, and the `ids` of two that share a key',
     differences:
-      'of each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
-    failures: 'of each kind: `code`, `message`, the number of `instances`, and the `id` of one',
+      'for each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
+    failures: 'for each kind: `code`, `message`, the number of `instances`, and the `id` of one',
     skipped: 'ids of the instances whose rows are too large to try',
     unfinished: 'ids of those whose migrations take too many steps to try them all',
     ...SILENT,
@@ -127,7 +127,7 @@ const HOLD: RouteDescription = {
 const LIST: RouteDescription = {
   does: 'Lists the classes.',
   right: 'read',
-  answer: { classes: 'of each: what its deploy answered' },
+  answer: { classes: 'for each class: the response of its deploy' },
   errors: ['NO_MAJORITY']
 }
 
@@ -140,14 +140,14 @@ const STATUS: RouteDescription = {
     ...VIEW,
     versions: 'as for a deploy, each with its number of `instances`',
     instances: 'number of all instances',
-    outdated: 'number of those that are yet to get the version that they should have',
+    outdated: 'number of instances that have yet to be upgraded',
     failures:
-      'of up to 20 whose upgrade failed: `id`, `code` and `message`. They keep working with their version',
+      'for up to 20 instances whose upgrade failed: `id`, `code` and `message`. They keep working with their version',
     timersFailing: 'number of timers whose last tick [has failed](../build/timers.md#when-a-tick-fails)',
     failingTimers:
-      'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
+      'for up to 20 of those timers: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
     migrations:
-      'with `migrating`, of up to 20 instances: the `id`, the `name` of the migration, and the key `after` which it continues',
+      'with `migrating`, for up to 20 instances: the `id`, the `name` of the migration, and the key `after` which it continues',
     indexes:
       'if the class has indexes: as `GET /v1/indexes/{class}` lists them. A unique one also has `duplicates`: the number of `keys` that several instances share, and the first of these as `named`, each with its number of `instances` and their first `ids`',
     ...SILENT
@@ -162,11 +162,11 @@ const INSTANCES: RouteDescription = {
   path: PATH,
   query: {
     next: 'the `next` of the previous page. Default: from the start',
-    outdated: '`true`: only those that are yet to get the version that they should have'
+    outdated: '`true`: only instances that have yet to be upgraded'
   },
   statuses: { 200: 'there is such a class' },
   answer: {
-    instances: 'of each: `id` and `version`',
+    instances: 'a list. Each item has `id` and `version`',
     ...SILENT,
     next: 'present if there is another page'
   },

@@ -22,8 +22,8 @@ const VERSION = {
   code: 'with `handlers`, the names of its handlers',
   handlers:
     'see `code`. `(deployed)` marks an operator’s code, which has [no budgets](../operate/resources.md#budgets)',
-  signature: 'of the code, by an operator',
-  timers: 'of each: `name`, `due`, `every`, `on`',
+  signature: 'an operator’s signature of the code',
+  timers: 'a list. Each item has `name`, `due`, `every`, `on`',
   n: 'with `r` and `w`, if the object has its own',
   r: 'see `n`',
   w: 'see `n`',
@@ -39,18 +39,18 @@ const EXPORT: RouteDescription = {
     next: 'the `next` of the previous page',
     key: 'only this object',
     classes:
-      'names with commas between them: of the ordered objects, only their instances and Halley’s own objects',
+      'comma-separated class names. Of the ordered objects, only their instances and Halley’s own objects are exported',
     rows: '`false`, with `key`: without its rows',
     ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
   answer: {
-    objects: 'of each: `key`, and the properties that `POST /v1/import` takes',
+    objects: 'a list. Each item has `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
     ordered: '`true` if the keys on this page are those of ordered objects',
     sends: 'on the last pages: the messages and webhooks that wait or have failed, for `POST /v1/sends`',
-    flaw: 'on the very last one: why sends may be lost or repeated by an import',
-    revision: 'on that one too: the highest revision of any group',
+    flaw: 'on the last page: why sends may be lost or repeated by an import',
+    revision: 'also on the last page: the highest revision of any group',
     next: 'present if there is another page'
   },
   errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY']
@@ -89,10 +89,10 @@ const IMPORT: RouteDescription = {
   statuses: { 200: 'the object is durable, or it had expired' },
   answer: {
     versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
-    revision: 'of an ordered object',
+    revision: 'the revision, for an ordered object',
     context: 'with `ifMatch`: that of the new versions',
     flaw: 'absent: an import fails if it cannot raise the revisions',
-    results: 'for `objects`: the answer to each, or its `error`'
+    results: 'for `objects`: the response for each, or its `error`'
   },
   errors: [
     'a body',
@@ -114,7 +114,7 @@ const IMPORT: RouteDescription = {
 }
 
 const COPY: RouteDescription = {
-  does: 'Copies the database of this node, while it is in use. [`halley backup`](../operate/backup.md) turns the answer into a data folder.',
+  does: 'Copies the database of this node, while it is in use. [`halley backup`](../operate/backup.md) turns the response into a data folder.',
   right: 'operate',
   statuses: { 200: 'the copy follows, as `application/octet-stream`' },
   example: 'http://127.0.0.1:7070/v1/copy --output copy'

@@ -10,14 +10,14 @@ const GROUPS: RouteDescription = {
   right: 'monitor',
   answer: {
     groups:
-      'of each: `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, `era`, which rises with each recovery, and `outbox` if messages or webhooks wait: their number (`sends`), and the key of the `oldest` one’s sender, with `oldestMs`'
+      'a list. Each item has `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, `era`, which rises with each recovery, and `outbox` if messages or webhooks wait: their number (`sends`), and the key of the `oldest` one’s sender, with `oldestMs`'
   }
 }
 
 const RECOVER: RouteDescription = {
   does: 'Continues each group without a majority from its longest surviving log, which may lose acknowledged writes. Creates the groups if there are none, and frees the keys of missing homes. See `halley recover`.',
   right: 'operate',
-  body: { dryRun: '`true`: change nothing, and answer with what would be done' },
+  body: { dryRun: '`true`: change nothing, and respond with what would be done' },
   statuses: { 200: 'all groups have a leader, or it was a dry run' },
   answer: {
     founded: 'whether there were no groups',

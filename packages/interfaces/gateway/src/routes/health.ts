@@ -10,7 +10,7 @@ import { mayOperate } from './may-operate.ts'
 const ALIVE: RouteDescription = {
   does: 'Answers as long as the process runs and has file descriptors for the connection. If there is no answer, restart it, unless its log asks for more descriptors.',
   right: 'none',
-  answer: { status: '`ok`', id: 'of the node' }
+  answer: { status: '`ok`', id: 'the id of the node' }
 }
 
 const READY: RouteDescription = {

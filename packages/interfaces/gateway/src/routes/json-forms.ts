@@ -16,7 +16,7 @@ import { JsonText } from '../json-text.ts'
 
 export const TYPES_HEADER = {
   'Halley-Types':
-    '`true`: the answer has [the forms of dates, maps and sets](../build/objects/values.md#in-json). Otherwise they are plain text, objects and arrays'
+    '`true`: the response has [the forms of dates, maps and sets](../build/objects/values.md#in-json). Otherwise they are plain text, objects and arrays'
 }
 
 /** A client offers this subprotocol after `halley.pieces`, which is the one that nodes of all releases select. */

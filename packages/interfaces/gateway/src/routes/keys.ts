@@ -20,7 +20,7 @@ const KEYS: RouteDescription = {
   right: 'operate',
   query: { ...PAGE, ordered: '`true`: the same as `GET /v1/ordered`' },
   answer: {
-    keys: 'of each, in the order of their UTF-8 bytes: `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
+    keys: 'a list, sorted by the UTF-8 bytes of the keys. Each item has `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
     unread: 'keys whose copies at this node are damaged',
     next: NEXT
   },
@@ -59,10 +59,10 @@ const ROWS: RouteDescription = {
   headers: TYPES_HEADER,
   statuses: { 200: 'there is an object', 404: 'there is none' },
   answer: {
-    rows: 'of each: `key` and `value`',
-    count: 'of all rows of the object',
-    bytes: 'of all its rows',
-    revision: 'of the object',
+    rows: 'a list. Each item has `key` and `value`',
+    count: 'the number of all rows of the object',
+    bytes: 'the size of all its rows',
+    revision: 'the revision of the object',
     next: 'present if there are more rows'
   },
   errors: ['KEY_INVALID', 'NOT_FOUND', 'NO_MAJORITY'],

@@ -54,7 +54,7 @@ const CALL: RouteDescription = {
     ...RETRY_HEADERS,
     'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the scope \`call\` and no user, it has to be a UUID or 32 hex digits`,
     'Halley-After':
-      'with `Idempotency-Key`: that of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
+      'with `Idempotency-Key`: the key of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
     'Halley-Connection':
       'on a WebSocket: the id of its connection to the [room](#rooms-on-a-websocket) of this instance, for `this.room.connection`',
     'If-Match': 'refused: let the method check its condition',

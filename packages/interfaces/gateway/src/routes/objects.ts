@@ -45,11 +45,11 @@ import { watchRoute } from './watching.ts'
 
 // Descriptions that several routes share.
 const PAYLOAD = `JSON of at most ${PAYLOAD_BYTES} bytes, which handlers read as \`caller.payload\``
-const CONTEXT = 'the context of an earlier answer: only the versions in that answer are superseded'
+const CONTEXT = 'the context of an earlier response: only the versions in that response are superseded'
 const PIN =
   'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise the error is `PIN_MISMATCH`'
 const PROOF =
-  'signed by the user of the client ([client.md](../build/client.md#users)), for the handlers’ `caller.user`'
+  'signed by the user of the client ([Users](../build/client.md#users)), for the handlers’ `caller.user`'
 // The command line sends its conditions in the query. Version 0.1.0 refuses unknown parameters, but would ignore an unknown header and write.
 const CONDITIONS = {
   ifMatch: 'the same as the header `If-Match`',
@@ -57,23 +57,23 @@ const CONDITIONS = {
 }
 const CONDITION_HEADERS = {
   'If-Match':
-    'an `ETag`: write only if the object is still as it was in that answer. `*`: write only if the object exists. While nodes fail, [two such writes can both succeed](../start/consistency.md#no-single-winner)',
+    'an `ETag`: write only if the object is still as it was in that response. `*`: write only if the object exists. While nodes fail, [two such writes can both succeed](../start/consistency.md#no-single-winner)',
   'If-None-Match':
-    '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that answer'
+    '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that response'
 }
 export const RETRY_HEADERS = {
   'Idempotency-Key':
-    'a random id, such as a UUID: a [retry](../build/client.md#retries) with the same id gets the first answer',
+    'a random id, such as a UUID: a [retry](../build/client.md#retries) with the same id gets the first response',
   'Halley-Elapsed':
-    'with that id: milliseconds since the first attempt, `0` for that one. A retry with this header is not run if an earlier attempt may have been'
+    'with `Idempotency-Key`: milliseconds since the first attempt, `0` for that one. A retry with this header is not run if an earlier attempt may have been'
 }
 const CALLER_HEADERS = { 'Halley-Proof': PROOF, ...JWT_HEADER, ...TYPES_HEADER, ...RETRY_HEADERS }
 const ANSWER_HEADERS = {
   'Halley-Context':
-    'names the versions in this answer: send it with the PUT or DELETE that is to supersede them',
+    'names the versions in this response: send it with the PUT or DELETE that should supersede them',
   'Halley-Revision': 'for an ordered object: the same as `revision`'
 }
-const TAG = { ETag: 'identifies this answer, for `If-Match` and `If-None-Match`' }
+const TAG = { ETag: 'identifies this response, for `If-Match` and `If-None-Match`' }
 const REVISION = 'for an ordered object: a number that grows with each change, and serves as a fencing token'
 export const WORK = {
   revision: REVISION,
@@ -140,7 +140,7 @@ const PUT: RouteDescription = {
   bodyLimit: BODY_LIMITS.object,
   isFast: true,
   query: {
-    set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` decides as always',
+    set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` still decides',
     ...CONDITIONS,
     ...OWNED_BY_QUERY,
     ...OWNED_QUERY,
@@ -176,15 +176,16 @@ const PUT: RouteDescription = {
 }
 
 const DEPLOY: RouteDescription = {
-  does: 'Gives an object new code, and keeps its state ([objects.md](../build/objects.md#new-code)). If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
+  does: 'Gives an object new code, and keeps its state ([New code](../build/objects.md#new-code)). If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
   right: 'operate',
   bodyLimit: BODY_LIMITS.code,
   query: {
-    dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
+    dryRun: '`true`: write nothing, and respond with the state that the object would have as `value`',
     ...CONDITIONS,
     ...OWNED_BY_QUERY,
     ...OWNED_QUERY,
-    adopt: 'with `owned`, `true`: an object that has no owner, or was handed to this key, becomes the key’s',
+    adopt:
+      '`true`, with `owned`: take ownership of an object that has no owner, or that was handed to this key',
     ...HAND_TO_QUERY,
     ...ACTING_QUERY
   },
@@ -204,7 +205,7 @@ const DEPLOY: RouteDescription = {
 }
 
 const GET: RouteDescription = {
-  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
+  does: 'Gets an object. The response is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
   right: 'read',
   isFast: true,
   // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
@@ -221,19 +222,19 @@ const GET: RouteDescription = {
     'Halley-Pin': PIN,
     ...CALLER_HEADERS,
     'If-None-Match':
-      'the `ETag` of an earlier answer: the status is 304 if the value is unchanged and no handler ran'
+      'the `ETag` of an earlier response: the status is 304 if the value is unchanged and no handler ran'
   },
   statuses: {
     200: 'there is one version',
     300: 'there are concurrent versions: combine them, and PUT the result with the context. If they have code, deploy it with an `onMerge`',
-    304: 'the client already has this answer'
+    304: 'the client already has this response'
   },
   answerHeaders: { ...ANSWER_HEADERS, ...TAG },
   answer: {
-    value: 'the answer of the object',
+    value: 'the result of `onGet`, or the state',
     version: 'name of the version',
     ownedBy: 'the public key of its owner, if it has one',
-    siblings: 'with status 300, instead of these three: the same of each version',
+    siblings: 'with status 300, instead of these three: the same for each version',
     context: 'with status 300: the same as the header',
     mayBeStale: '`true` with `ownCopy`; otherwise absent',
     ...WORK
@@ -262,17 +263,18 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
-    replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
+      'a list. Each item has `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
+    replicas:
+      'a list. Each item has `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent:
-      'how much of their budgets the object and its owner have used ([objects.md](../build/objects.md#budgets)). Deployed code has none for CPU and bytes, so their `allowed` is 0',
+      'how much of their budgets the object and its owner have used ([Budgets](../build/objects.md#budgets)). Deployed code has none for CPU and bytes, so their `allowed` is 0',
     limits:
-      'of this object at the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+      'the object’s limits at this node: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
     outbox:
-      'if [messages or webhooks](../build/outbox.md) of the object wait or have failed: `size`, the first 20 `waiting` and the last 20 `failed`. Of each: `id`, `kind`, `to`, `method`, `sentAt`, `attempts`, `isAnswered` and `error`',
+      'if [messages or webhooks](../build/outbox.md) of the object wait or have failed: `size`, the first 20 `waiting` and the last 20 `failed`. Each send has `id`, `kind`, `to`, `method`, `sentAt`, `attempts`, `isAnswered` and `error`',
     stuck:
-      'if the object is [stuck](../build/debugging.md#stuck-objects). Of each way: `kind` (`siblings`, `merge` or `timer`), `since`, `code`, `cause`, `remedy`, and the `message` of the error',
+      'if the object is [stuck](../build/debugging.md#stuck-objects). For each cause: `kind` (`siblings`, `merge` or `timer`), `since`, `code`, `cause`, `remedy`, and the `message` of the error',
     revision: REVISION,
     coordinator: WORK.coordinator
   },
@@ -288,7 +290,7 @@ const LOGS: RouteDescription = {
   answer: {
     node: 'id of this node',
     lines:
-      'of each: `seq`, `at` (milliseconds since 1970), `event`, the `method` of a class, `text`, and `failed: true` if the handler failed',
+      'a list. Each item has `seq`, `at` (milliseconds since 1970), `event`, the `method` of a class, `text`, and `failed: true` if the handler failed',
     lost: 'whether lines after `after` were dropped, because there were too many'
   },
   errors: ['a key'],
@@ -299,7 +301,7 @@ const SOURCE: RouteDescription = {
   does: 'Shows the code of an object whose state has `source: "public"`. For others the error is `REFUSED`.',
   right: 'read',
   statuses: { 200: 'there is an object with code' },
-  answer: { sources: 'of each version: `version`, `hash` (SHA-256, in hex) and `source`' },
+  answer: { sources: 'for each version: `version`, `hash` (SHA-256, in hex) and `source`' },
   errors: ['a key', 'the nodes that hold the object', 'REFUSED', 'NOT_FOUND'],
   example: 'http://127.0.0.1:7070/v1/objects/greeting/source'
 }

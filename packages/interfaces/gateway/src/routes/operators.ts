@@ -13,7 +13,7 @@ const STATUS: RouteDescription = {
   does: 'Shows the state of the node.',
   right: 'monitor',
   answer: {
-    id: 'of the node',
+    id: 'the id of the node',
     addresses: 'multiaddrs at which other nodes reach it',
     placement: '`xor` or `ring`',
     role: '`visitor`, `probation` or `leaving` if the node stores nothing; absent at a home',
@@ -21,10 +21,10 @@ const STATUS: RouteDescription = {
     limits: '`instructions`, `memoryBytes`, `stateBytes` and `codeBytes` of objects with code',
     deployedLimits: 'the same for deployed code; absent if strangers can join the cluster',
     programs:
-      '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([wire.md](../../packages/dht/model/wire.md))',
+      '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([Wire formats](../../packages/dht/model/wire.md))',
     peers: 'number of connected nodes',
     coordinates:
-      'network coordinates of the node ([copies.md](../build/objects/copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
+      'network coordinates of the node ([Copies](../build/objects/copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
     clockAheadMs:
       'milliseconds by which its clock is ahead of those of most nodes, negative if it is behind; absent if the difference is below a minute',
     warnings: 'what an operator should know now, a sentence each, such as a disk that refuses writes',
@@ -34,7 +34,7 @@ const STATUS: RouteDescription = {
     records: 'number of records stored at this node',
     uptimeMs: 'milliseconds since the start',
     load: 'number of operations in flight, by kind: see [`halley_load`](library.md#metrics)',
-    budgets: 'how much of their budgets the objects use ([operating.md](../operate/resources.md#budgets))',
+    budgets: 'how much of their budgets the objects use ([Budgets](../operate/resources.md#budgets))',
     counters: 'counters since the start: see [Metrics](library.md#metrics)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
   }
@@ -45,7 +45,7 @@ const PEERS: RouteDescription = {
   right: 'monitor',
   answer: {
     peers:
-      'of each: `id`, `addresses`, `connected`, `visitor: true` if it stores nothing, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
+      'a list. Each item has `id`, `addresses`, `connected`, `visitor: true` if it stores nothing, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
   }
 }
 
@@ -56,7 +56,7 @@ const HINTS: RouteDescription = {
     copies: 'number of kept copies',
     homes: 'number of nodes that they are for',
     allowed: 'the limits: `copies` in all, `copiesOfOneHome` for one node',
-    kept: 'of each node, those with the most copies first, at most 100: `home`, `copies`, `oldestMs`, `up`, `sending`, `nextTryMs`'
+    kept: 'for at most 100 nodes, those with the most copies first: `home`, `copies`, `oldestMs`, `up`, `sending`, `nextTryMs`'
   }
 }
 
@@ -71,12 +71,12 @@ const LOOKUP: RouteDescription = {
 }
 
 const METRICS: RouteDescription = {
-  does: 'Serves all metrics in the format of Prometheus: see [Metrics](library.md#metrics).',
+  does: 'Serves all metrics in the Prometheus format: see [Metrics](library.md#metrics).',
   right: 'monitor'
 }
 
 const LAST_HOUR: RouteDescription = {
-  does: 'Shows how the node did in the last hour, in steps of ten seconds.',
+  does: 'Shows the node’s load over the last hour, in steps of ten seconds.',
   right: 'monitor',
   answer: { ...COLUMNS, at: `lists with an item for each step, the oldest first: ${COLUMNS.at}` }
 }

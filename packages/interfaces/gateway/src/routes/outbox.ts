@@ -10,7 +10,7 @@ import { ORDERED_PATH } from './objects.ts'
 const JSON_POST = "-X POST -H 'content-type: application/json'"
 
 const CANCEL: RouteDescription = {
-  does: 'Gives up the [messages and webhooks](../build/outbox.md#stuck-sends) of an ordered object that wait.',
+  does: 'Cancels the waiting [messages and webhooks](../build/outbox.md#stuck-sends) of an ordered object.',
   right: 'operate',
   body: {
     id: 'only the one with this id',
@@ -30,12 +30,12 @@ const FILTER = {
 const ALL = '`true` is needed if there is no `key`, `id` or `to`'
 
 const FAILED: RouteDescription = {
-  does: 'Lists the [messages and webhooks that have failed for good](../build/outbox.md#failed-sends), a page at a time.',
+  does: 'Lists the [messages and webhooks that have failed permanently](../build/outbox.md#failed-sends), a page at a time.',
   right: 'operate',
-  query: { ...FILTER, next: 'the `next` of the page before' },
+  query: { ...FILTER, next: 'the `next` of the previous page' },
   answer: {
     sends:
-      'of each: `id`, `kind`, `from`, `to`, `method`, `sentAt`, `failedAt`, `attempts`, `error`, and `isAnswered` if it is `onAnswer` that has failed. If `id` was given, also `args` and `options`',
+      'a list. Each item has `id`, `kind`, `from`, `to`, `method`, `sentAt`, `failedAt`, `attempts`, `error`, and `isAnswered` if it is `onAnswer` that has failed. If `id` was given, also `args` and `options`',
     next: 'present if more may follow'
   },
   errors: ['KEY_INVALID', 'REQUEST_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
@@ -48,13 +48,14 @@ const RESEND: RouteDescription = {
   body: {
     ...FILTER,
     all: ALL,
-    force: '`true`: also messages, whose senders may have made up for the failure',
+    force: '`true`: also messages, whose senders may already have compensated for the failure',
     newId: '`true`: webhooks get a new `Idempotency-Key`'
   },
   answer: {
     resent: 'how many',
-    needForce: 'messages that were left, because `force` was not given',
-    skipped: 'others that were left, as when `onAnswer` has yet to take their failure'
+    needForce: 'the number of messages that were not resent because `force` was not given',
+    skipped:
+      'the number of other sends that were not resent, for example because `onAnswer` has yet to handle their failure'
   },
   errors: ['a body', 'KEY_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/resend -d '{"to": "payments"}'`
@@ -70,7 +71,7 @@ const DISCARD: RouteDescription = {
 }
 
 const CUTS: RouteDescription = {
-  does: 'Begins or renews a [consistent snapshot](../operate/backup.md#messages-and-webhooks), or cut: the ordered objects as of now are kept in the databases, for a backup.',
+  does: 'Begins or renews a [consistent snapshot](../operate/backup.md#messages-and-webhooks), or cut: the nodes keep the current state of all ordered objects, for a backup.',
   right: 'operate',
   body: {
     leaseMs: 'it ends after this time, unless it is renewed. At most an hour; 0 ends it',
@@ -91,7 +92,7 @@ const TRAFFIC: RouteDescription = {
 }
 
 const SENDS: RouteDescription = {
-  does: 'Puts the `sends` of an export back into the outboxes, after its objects. One that waits already is skipped.',
+  does: 'Puts the `sends` of an export back into the outboxes, after its objects. A send that is already waiting is skipped.',
   right: 'operate',
   bodyLimit: BODY_LIMITS.object,
   body: {

@@ -29,7 +29,7 @@ const GET: RouteDescription = {
   right: 'read',
   isForOwnedKeys: true,
   query: { everyHome: '`true`: wait for all homes that are up, not only for R' },
-  statuses: { 200: 'also if there are no entries' },
+  statuses: { 200: 'always, even if there are no entries' },
   answer: { entries: ENTRIES },
   errors: ['a key', 'the nodes that hold the object'],
   example: EXAMPLE
@@ -42,7 +42,7 @@ const PUT: RouteDescription = {
   bodyLimit: BODY_LIMITS.entries,
   isForOwnedKeys: true,
   body: {
-    entries: `of each: \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
+    entries: `a list. Each item has \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
   },
   statuses: { 200: 'the entries are durable at W nodes' },
   answer: { entries: ENTRIES },
@@ -75,7 +75,7 @@ const WATCH_OWNED: RouteDescription = {
     value: ENTRIES,
     patch: PATCH,
     version: 'a hash of the entries',
-    context: 'of no use for an owned key',
+    context: 'not used for an owned key',
     error: 'in an event `error`: why the key cannot be read right now. The events continue'
   },
   errors: ['a key', 'BUSY'],

@@ -74,7 +74,7 @@ const STATUS: RouteDescription = {
   statuses: { 200: 'there is such a class' },
   answer: {
     indexes:
-      'of each: `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, why queries are `blocked` if they are, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`. On an open network, `silent` names the groups that refused this node, and the rest describes the others'
+      'a list. Each item has `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, why queries are `blocked` if they are, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`. On an open network, `silent` names the groups that refused this node, and the rest describes the others'
   },
   errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot'
@@ -107,12 +107,12 @@ const PAGE: RouteDescription = {
   query: {
     ...COUNT.query,
     reverse: '`true`: from the highest key to the lowest',
-    limit: 'the most items, up to 1,000. Default: 100',
+    limit: 'the maximum number of items, up to 1,000. Default: 100',
     after: 'the `next` of the previous page. Default: from the start'
   },
   headers: TYPES_HEADER,
   answer: {
-    items: 'of each: the `id` of the instance, and its `fields`',
+    items: 'a list. Each item has the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
     isPartial: 'present if the page is not full because it has scanned as many entries as one query may',
     ...REMARKS

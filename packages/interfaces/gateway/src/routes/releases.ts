@@ -8,24 +8,26 @@ import { OWNER_HEADER, type RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
 const RELEASE = {
-  number: 'counts the releases',
+  number: 'the sequence number of the release',
   at: 'when it was made, in milliseconds since 1970',
   follows: 'the number of the release that was current before it, if there was one',
   classes:
-    'of each class and workflow: its `name`, the `hash` of its code, and perhaps that of a `share`, with its `percent`',
+    'for each class and workflow: its `name`, the `hash` of its code, and perhaps that of a `share`, with its `percent`',
   changed: 'the names of those that its deploy has changed',
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',
   owner: 'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
 }
-const FILES = `of each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
+const FILES = `for each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
 const JSON_BODY = "-H 'content-type: application/json' -d"
 
 const LIST: RouteDescription = {
   does: 'Lists the last ten [releases](../build/pages.md#releases) of the application.',
   right: 'read',
-  answer: { releases: 'the latest last: what its deploy answered, and perhaps `isRolledBack`' },
+  answer: {
+    releases: 'a list, oldest first. Each item is the response of its deploy, and may have `isRolledBack`'
+  },
   errors: ['NO_MAJORITY']
 }
 
@@ -75,7 +77,10 @@ const ROLLBACK: RouteDescription = {
   right: 'operate',
   headers: OWNER_HEADER,
   statuses: { 200: 'it is the current one' },
-  answer: { release: 'that release', classes: 'of each class that got other code: what a deploy answers' },
+  answer: {
+    release: 'that release',
+    classes: 'for each class whose code has changed: the response of a deploy'
+  },
   errors: ['a class', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
   example: '-X POST http://127.0.0.1:7070/v1/releases/rollback'
 }

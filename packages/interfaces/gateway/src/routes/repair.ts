@@ -27,10 +27,10 @@ const REPAIR: RouteDescription = {
 }
 
 const COMPACT: RouteDescription = {
-  does: 'Frees the disk space of deleted objects while the node keeps serving. The disk needs room for a copy of the remaining objects. The answer comes when it is done.',
+  does: 'Frees the disk space of deleted objects while the node keeps serving. The disk needs space for a copy of the remaining objects. The response is sent when the compaction has finished.',
   right: 'operate',
   statuses: { 200: 'the database is compact' },
-  answer: { databaseBytes: 'size of the database', freedBytes: 'by how much it has shrunk' },
+  answer: { databaseBytes: 'size of the database', freedBytes: 'the number of bytes by which it has shrunk' },
   errors: ['COMPACTION_REFUSED'],
   example: '-X POST http://127.0.0.1:7070/v1/compact'
 }

@@ -7,7 +7,7 @@ import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
 const RING: RouteDescription = {
-  does: 'Shows the ring as this node knows it ([ring.md](../operate/layout.md#the-ring)).',
+  does: 'Shows the ring as this node knows it ([The ring](../operate/layout.md#the-ring)).',
   right: 'monitor',
   statuses: { 200: 'the node is in a ring' },
   answer: {
@@ -19,13 +19,13 @@ const RING: RouteDescription = {
       'present while this node leaves the ring, with the phase: `storing`, `telling`, `moving` or `gone`',
     copiesLeft: 'copies that it still has to move to other nodes',
     members:
-      'of each: `id`, `status` (`joined` or `left`), `weight`, `zone`, `addresses`, `version` (that it runs), `self`, `up`, and of how many partitions it is the `first` node and one of the `homes`'
+      'a list. Each item has `id`, `status` (`joined` or `left`), `weight`, `zone`, `addresses`, `version` (that it runs), `self`, `up`, and of how many partitions it is the `first` node and one of the `homes`'
   },
   errors: ['RING_ABSENT']
 }
 
 const LEAVE: RouteDescription = {
-  does: 'Takes this node out of the ring for good, or removes another member that will never come back.',
+  does: 'Takes this node out of the ring permanently, or removes another member that will never come back.',
   right: 'operate',
   body: { member: 'id of the other member. Default: this node' },
   statuses: {

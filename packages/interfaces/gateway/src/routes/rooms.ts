@@ -51,7 +51,7 @@ const CONNECTIONS: RouteDescription = {
   headers: TYPES_HEADER,
   statuses: { 200: 'the connections', 404: 'there is no such class, as here' },
   answer: {
-    count: 'of all connections',
+    count: 'the number of connections',
     connections:
       'the first 100. Each has its `id`, `gateway` and `joinedAt`, and may have `user`, `address`, `info` and `presence`'
   },

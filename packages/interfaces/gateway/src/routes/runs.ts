@@ -27,7 +27,7 @@ const REFUSALS: Readonly<Record<string, number>> = {
   SIGNALS_FULL: 429
 }
 const FORBIDDEN = {
-  403: '`RUN_FORBIDDEN`: the workflow does not [allow](../build/runs.md#rights) it to this caller'
+  403: '`RUN_FORBIDDEN`: the workflow does not [allow](../build/runs.md#rights) this caller to do that'
 }
 const UNKNOWN = { 404: '`RUN_UNKNOWN`: the run was never started, or has expired' }
 
@@ -36,24 +36,26 @@ const WAIT = {
 }
 const STATUS = {
   state: '`running`, `waiting`, `completed`, `failed` or `cancelled`',
-  progress: 'what the run has last given to `comet.progress`',
-  result: 'of a completed run',
+  progress: 'the last value that the run passed to `comet.progress`',
+  result: 'the result of a completed run',
   error:
-    'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
+    'the error of a failed or cancelled run: `code` and `message`. Clients other than visitors also get `file`, `line` and `column`',
   cleanupError:
-    'of a run whose cleanup has failed or was abandoned, or that had failed before its cancellation: the same',
-  inheritedCleanupError: 'except for visitors: the first `cleanupError` among the expired runs with this id',
+    'like `error`, for a run whose cleanup has failed or was abandoned, or that had failed before it was cancelled',
+  inheritedCleanupError:
+    'the first `cleanupError` among the expired runs with this id (not shown to visitors)',
   isCancelling: 'true from a cancellation until the run has ended',
   refused:
-    'after a cancellation, except for visitors: up to eight steps that it has kept from beginning, with `kind` and `name`',
-  unanswered: 'the same for requests that have got no response, and may have taken effect',
-  waitsFor: 'of a waiting run, except for visitors: up to eight steps, with `kind`, `name` and `until`',
-  caller: 'except for visitors: the `user` and the `object` that have started it',
-  version: 'of the workflow, whose code the run has',
+    'up to eight steps that a cancellation has prevented (not shown to visitors), with `kind` and `name`',
+  unanswered: 'like `refused`, for requests that received no response, and may have taken effect',
+  waitsFor:
+    'up to eight steps that the run is waiting for (not shown to visitors), with `kind`, `name` and `until`',
+  caller: 'the `user` and the `object` that started the run (not shown to visitors)',
+  version: 'the version of the workflow whose code the run uses',
   steps: 'number of the steps that it has begun',
   startedAt: 'milliseconds since 1970',
-  updatedAt: 'the same for its last input',
-  endedAt: 'the same, if it has ended'
+  updatedAt: 'the time of its last input',
+  endedAt: 'the time at which it ended, if it has'
 }
 
 const HEADERS = {
@@ -87,7 +89,7 @@ const START: RouteDescription = {
   query: { ...WAIT, ...ACTING_QUERY },
   statuses: {
     201: 'the run has started',
-    200: 'it had started before, and the arguments were ignored',
+    200: 'the run already existed, and the arguments were ignored',
     ...FORBIDDEN
   },
   answer: {
@@ -132,7 +134,7 @@ const WATCH_STATUS: RouteDescription = {
 const SIGNAL: RouteDescription = {
   ...COMMAND,
   calls: 'signal',
-  does: 'Gives a value to the `comet.receive` of a run. The body is that value as JSON; without a body it is `null`.',
+  does: 'Sends a signal to a run. The body is that value as JSON; without a body it is `null`.',
   path: { ...PATH, signal: 'name of the signal' },
   statuses: {
     200: 'the signal is durable, and waits until the run receives it',
@@ -166,7 +168,7 @@ const { isForVisitors: _, ...OWN_COMMAND } = COMMAND
 const RESUME: RouteDescription = {
   ...OWN_COMMAND,
   does: 'Continues a failed run, or a failed cleanup, with the latest code of its workflow. The body may be left out.',
-  body: { retry: '`true`: first perform the step again on whose outcome the run has failed' },
+  body: { retry: '`true`: first repeat the step that made the run fail' },
   statuses: {
     200: 'the run has continued; it may have ended or failed again',
     ...UNKNOWN,
@@ -194,9 +196,9 @@ const TIMELINE: RouteDescription = {
     limit: `how many of the latest items, 1 to ${ITEMS.most}. Default: ${ITEMS.usual}. The start and the pending steps are always included`
   },
   answer: {
-    status: 'of the run',
+    status: 'the status of the run',
     items:
-      'of each: `kind`, `name`, `at`, and the beginning of its value as `detail`. A step also has its number as `step`, `state`, `endedAt` and `until`; the start, a signal and a cancellation have `by`',
+      'a list. Each item has `kind`, `name`, `at`, and the beginning of its value as `detail`. A step also has its number as `step`, `state`, `endedAt` and `until`; the start, a signal and a cancellation have `by`',
     omitted: 'number of the items that were left out'
   },
   example: `${EXAMPLE}/invoice-7/timeline`
@@ -205,7 +207,10 @@ const TIMELINE: RouteDescription = {
 const JOURNAL: RouteDescription = {
   ...LOOK,
   does: 'Reads the journal of a run, a page at a time, with all its values and responses.',
-  query: { next: 'that of the previous page', offset: 'that of the previous page, if it has one' },
+  query: {
+    next: 'the `next` of the previous page',
+    offset: 'the `offset` of the previous page, if it has one'
+  },
   answer: {
     entries: 'each input of the run, and the steps that it `began` and `ended`',
     next: 'present if there is another page',
@@ -221,12 +226,12 @@ const LIST: RouteDescription = {
   query: {
     state:
       'only the runs in this state, or with `cleanup-failed` those that have a `cleanupError` or an `inheritedCleanupError`. Default: all, one state after the other',
-    limit: 'the most runs on the page, 1 to 1,000. Default: 100',
+    limit: 'the maximum number of runs on the page, 1 to 1,000. Default: 100',
     next: 'the `next` of the previous page'
   },
   statuses: { 200: 'there is such a workflow' },
   answer: {
-    runs: 'of each: `id`, `state`, `version`, `startedAt`, and perhaps `endedAt`, the `code` of its error, and that of its `cleanupError`',
+    runs: 'a list. Each item has `id`, `state`, `version`, `startedAt`, and perhaps `endedAt`, the `code` of its error, and that of its `cleanupError`',
     next: 'present if there is another page'
   },
   errors: ['a class'],
@@ -239,7 +244,7 @@ const COUNT: RouteDescription = {
   query: { name: 'only this workflow' },
   answer: {
     workflows:
-      'of each: `name`, in `runs` the number for each state, and `failedCleanups` if runs are listed as `cleanup-failed`'
+      'a list. Each item has `name`, in `runs` the number for each state, and `failedCleanups` if runs are listed as `cleanup-failed`'
   },
   errors: ['a class']
 }

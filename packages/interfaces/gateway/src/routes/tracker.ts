@@ -40,7 +40,7 @@ const ERRORS = ['TRACKER_ABSENT', 'the nodes that hold the object'] as const
 const WRITE_ERRORS = ['a body', 'a write', ...ERRORS] as const
 const OPERATORS_READ = { right: 'operate', errors: ERRORS } as const
 const WRITTEN = {
-  200: 'the change is durable, and in force at this gateway. The others follow within moments'
+  200: 'the change is durable, and in effect at this gateway. The others follow within moments'
 }
 
 const SETTINGS = {
@@ -54,7 +54,7 @@ const SETTINGS = {
     '`true`: each interval is up to a tenth shorter or longer, at random. A response omits it while it is off'
 }
 const LIST = { list: '`allow` or `deny`' }
-const LINES = 'a list of info-hashes or magnet links, or a text with one in each line'
+const LINES = 'a list of info-hashes or magnet links, or a string with one on each line'
 const COUNT = { count: 'how many info-hashes the list has now' }
 const PAGE = {
   after: 'the `next` of the previous page. Default: from the start',
@@ -92,7 +92,7 @@ const SWARMS: RouteDescription = {
   does: 'Lists the trackers’ swarms with the most peers.',
   ...OPERATORS_READ,
   query: { limit: 'how many, 1 to 10,000. Default: 20' },
-  answer: { swarms: 'of each: `infoHash`, `seeds`, `leechers`, and `completed` downloads' }
+  answer: { swarms: 'a list. Each item has `infoHash`, `seeds`, `leechers`, and `completed` downloads' }
 }
 
 const CONFIGURE: RouteDescription = {
@@ -165,7 +165,7 @@ const KEYS: RouteDescription = {
 }
 
 const ADD_KEY: RouteDescription = {
-  does: 'Makes a key for the trackers, or makes a given one valid. It then works at every gateway.',
+  does: 'Creates a passkey for the trackers, or imports or renews a given one. It then works at every gateway.',
   right: 'operate',
   body: {
     key: 'up to 64 letters, digits, `-` and `_`. A known key keeps its bytes. Default: a random one',
@@ -204,7 +204,7 @@ const FEED: RouteDescription = {
   },
   answer: {
     entries:
-      'of each: `position`, `at` in milliseconds since 1970, `key`, `infoHash`, and the increases `uploaded`, `downloaded`, `seedingSeconds` and `completed`',
+      'a list. Each item has `position`, `at` in milliseconds since 1970, `key`, `infoHash`, and the increases `uploaded`, `downloaded`, `seedingSeconds` and `completed`',
     next: 'the `after` of the next page, even if this one is empty'
   },
   errors: [...ERRORS, 'NO_MAJORITY']

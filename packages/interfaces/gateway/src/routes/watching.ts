@@ -42,12 +42,12 @@ export const WATCH: RouteDescription = {
   statuses: { 200: 'the events follow, until the client disconnects or the node stops' },
   answer: {
     found: 'whether there is an object. It may have been deleted, or have expired',
-    value: 'the answer of the object',
+    value: 'the result of `onGet`, or the state',
     patch: PATCH,
     version: 'name of the version',
     ownedBy: 'the public key of its owner, if it has one',
     siblings: 'if there are concurrent versions: `value` and `version` of each',
-    context: 'for a PUT or DELETE that is to supersede these versions',
+    context: 'for a PUT or DELETE that should supersede these versions',
     revision: 'for an ordered object: as for a get',
     error: 'in an event `error`: why the object does not answer right now. The events continue'
   },
