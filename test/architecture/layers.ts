@@ -90,6 +90,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['halley/copy-checksums', 'packages/interfaces/library/src/api/copy-checksums.ts'],
   // Only the gateway needs it. Programs have `copy`.
   ['halley/copy-stream', 'packages/interfaces/library/src/backup/copy-stream.ts'],
+  // What only Halley's own packages need (promises.ts).
+  ['halley/internal', 'packages/interfaces/library/src/internal.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/simulated', 'packages/interfaces/library/src/api/simulated.ts'],

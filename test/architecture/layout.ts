@@ -4,6 +4,8 @@ import { type Complaint, isRelative, resolve, type Source } from './packages.ts'
 const RULE = 'layout'
 const LIBRARY = 'packages/interfaces/library/src/'
 
+const ENTRIES = [`${LIBRARY}index.ts`, `${LIBRARY}internal.ts`]
+
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
 const LEVELS = [['auth'], ['driver', 'health'], ['backup', 'topics'], ['api'], ['start']]
 
@@ -26,7 +28,7 @@ function levelOf(path: string): number {
 }
 
 export function checkLibrary(sources: readonly Source[]): Complaint[] {
-  const inner = sources.filter(({ path }) => path.startsWith(LIBRARY) && path !== `${LIBRARY}index.ts`)
+  const inner = sources.filter(({ path }) => path.startsWith(LIBRARY) && !ENTRIES.includes(path))
   return inner.flatMap(({ path, imports }): Complaint[] => {
     if (levelOf(path) < 0) {
       const instead = `move it into one of ${LEVELS.flat().join(', ')}`

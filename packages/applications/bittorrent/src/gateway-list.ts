@@ -4,7 +4,7 @@
 // and watches those of the others. An entry that is not renewed expires.
 import { isIP } from 'node:net'
 import { every } from '@halley/clock'
-import { machineAddresses } from 'halley'
+import { machineAddresses } from 'halley/internal'
 import { canonicalIp, type Endpoint, familyOf, isLocal, isUnicast } from './addresses.ts'
 import { BittorrentCounts } from './counts.ts'
 import type { Mainline } from './mainline/start.ts'

@@ -6,7 +6,7 @@
 //   at a public address      none
 import { BlockList } from 'node:net'
 import { typeOf } from '@halley/network/ip'
-import { machineAddresses } from 'halley'
+import { machineAddresses } from 'halley/internal'
 import { type Endpoint, isLocal } from './addresses.ts'
 
 /** The networks of the machine may change. If a peer is in none of them, they are read again, but not more often than this. */

@@ -105,8 +105,6 @@ export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
-export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
-export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
 export type {
   BudgetsView,
   CancelOptions,
@@ -139,19 +137,6 @@ export type {
 } from './api/failed-sends.ts'
 export type { KeysPage, ListedKey } from './api/keys.ts'
 export type { KeysOptions } from './api/keys-options.ts'
-export {
-  downgradeFolder,
-  findNewerClasses,
-  findOversized,
-  findRooms,
-  findValueTypes,
-  type Oversized,
-  readCopies,
-  readSends,
-  saveCopy,
-  surveyCopies
-} from './backup/folder.ts'
-export { findNewerMeanings, findNewerRuns } from './backup/newer-runs.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
@@ -168,6 +153,25 @@ export type {
   SwarmSocket
 } from './topics/swarm/api.ts'
 export type { FindOptions, TopicPeer, Topics } from './topics/topics.ts'
+
+// ── released helpers ──
+// Halley's own packages import these from internal.ts, where new ones go too. They are also here because they have been released.
+
+export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
+export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
+export {
+  downgradeFolder,
+  findNewerClasses,
+  findOversized,
+  findRooms,
+  findValueTypes,
+  type Oversized,
+  readCopies,
+  readSends,
+  saveCopy,
+  surveyCopies
+} from './backup/folder.ts'
+export { findNewerMeanings, findNewerRuns } from './backup/newer-runs.ts'
 
 // ── internal ──
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,

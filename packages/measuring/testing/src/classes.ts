@@ -11,7 +11,8 @@ import {
   type Quorum
 } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
-import type { Classes, ClassParts, Releases } from 'halley'
+import type { Classes, Releases } from 'halley'
+import type { ClassParts } from 'halley/internal'
 import type { Time } from './time.ts'
 
 /** The rules of a private or an open network, which are the same for all its nodes. */

@@ -10,18 +10,16 @@ import {
   sha256
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
+import { type GetOptions, HalleyError, type HalleyNode } from 'halley'
 import {
   type Asked,
   type ClassParts,
   Client,
-  type GetOptions,
-  HalleyError,
-  type HalleyNode,
   NodeClasses,
   objectOf,
   queriesOf,
   workflowOf
-} from 'halley'
+} from 'halley/internal'
 import { type OrderedParts, orderedApi } from 'halley/ordered'
 import { ownedEntries, releasesOf } from 'halley/simulated'
 import { awaited, awaitedReleases, simulatedParts } from './classes.ts'

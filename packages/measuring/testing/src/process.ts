@@ -2,7 +2,8 @@
 // simulated cores and clocks, and begin again with each restart.
 import { mayExport } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
-import { HalleyError, type HalleyNode, type Logs, type NodeClasses } from 'halley'
+import { HalleyError, type HalleyNode } from 'halley'
+import type { Logs, NodeClasses } from 'halley/internal'
 import {
   ClassActivity,
   Copies,

@@ -1,6 +1,7 @@
 // `node.room` in the test network: time passes while a test waits for a room, and a test can drop a connection.
 import type { Simulation } from '@halley/simulator'
-import { type Classes, type HalleyNode, type RoomConnection, roomOf } from 'halley'
+import type { Classes, HalleyNode, RoomConnection } from 'halley'
+import { roomOf } from 'halley/internal'
 import type { Time } from './time.ts'
 
 /** For each handle, its latest connection. */

@@ -1,7 +1,8 @@
 // The methods with which a node of the test network lists, exports, imports and repairs always-writable objects, as a real one does.
 import { defined, type Key, keyBytes, parseKey } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
-import type { Client, HalleyNode, KeysOptions, KeysPage, Logs, NodeClasses } from 'halley'
+import type { HalleyNode, KeysOptions, KeysPage } from 'halley'
+import type { Client, Logs, NodeClasses } from 'halley/internal'
 import {
   checked,
   checkedAsync,

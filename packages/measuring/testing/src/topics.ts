@@ -1,7 +1,8 @@
 // `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key is derived from that name.
 import { sha256 } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import type { Client, Topics } from 'halley'
+import type { Topics } from 'halley'
+import type { Client } from 'halley/internal'
 import { type Channels, JoiningTopics, type SwarmParts, Swarms } from 'halley/topics'
 import type { SimulatedNode } from './classes.ts'
 import { addressesOf } from './process.ts'

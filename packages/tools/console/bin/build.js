@@ -38,7 +38,7 @@ const IN_BROWSER = {
   './subtle.ts': 'others.ts'
 }
 
-/** What packages/measuring/testing takes from the library. */
+/** What packages/measuring/testing takes from the library. It stands in for both entries, the public and the internal one. */
 const OF_LIBRARY = `
   export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
   export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
@@ -199,7 +199,7 @@ function inBrowser(bundler) {
   }))
   // The simulated network needs little of the library, whose other parts have sockets and disks.
   const library = join(ROOT, 'packages/interfaces/library/src')
-  bundler.onLoad({ filter: /[\\/]library[\\/]src[\\/]index\.ts$/ }, () => ({
+  bundler.onLoad({ filter: /[\\/]library[\\/]src[\\/](?:index|internal)\.ts$/ }, () => ({
     loader: 'ts',
     resolveDir: library,
     contents: OF_LIBRARY

@@ -11,7 +11,7 @@ import { type AddressInfo, createServer, type ListenOptions, type Server, type S
 import { Server as TlsServer } from 'node:tls'
 import type { KernelQueue } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
-import { hasDescriptorsFor } from 'halley'
+import { hasDescriptorsFor } from 'halley/internal'
 import { GatewayError } from '../errors/errors.ts'
 
 export interface Address {

@@ -428,7 +428,7 @@ async function survey(backup: Backup): Promise<Survey> {
 
 async function copyTo(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   // Loaded only here, because other commands need no database.
-  const { saveCopy } = await import('halley')
+  const { saveCopy } = await import('halley/internal')
   try {
     await saveCopy(path, bytes)
   } catch (error) {

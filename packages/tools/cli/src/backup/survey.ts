@@ -8,7 +8,7 @@ export const TOO_FEW = 'N or more nodes are missing, and with them the objects t
 /** Why a restore would not be whole. @throws HalleyError FOLDER_IN_USE, DAMAGED, … */
 export async function flawsOf({ copies, cut, needed }: Backup): Promise<string[]> {
   // Loaded only here, because other commands need no database.
-  const { readSends, surveyCopies } = await import('halley')
+  const { readSends, surveyCopies } = await import('halley/internal')
   const found = copies.length < needed ? [TOO_FEW] : []
   for await (const { flaws } of surveyCopies(copies, cut)) found.push(...flaws)
   for await (const { flaw } of readSends(copies, cut)) if (flaw !== undefined) found.push(flaw)

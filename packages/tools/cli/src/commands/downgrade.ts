@@ -1,7 +1,7 @@
 // halley downgrade FOLDER: prepares the data folder of a stopped node for an earlier version.
 
 import { CliError, type Command, grouped, plural, printableLine, type Terminal } from '@halley/cli-kit'
-import type { Oversized } from 'halley'
+import type { Oversized } from 'halley/internal'
 import { hasDatabase } from '../backup/folder.ts'
 
 const RELEASES = ['0.3.0', '0.4.0', '0.5.0'] as const
@@ -35,7 +35,9 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       if (changes.length > 0) terminal.err(changes.join('\n'))
       if (to === '0.5.0') return terminal.out(`version 0.5.0 can open ${folder} as it is`)
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import('halley')
+      const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import(
+        'halley/internal'
+      )
       const runs = await findNewerRuns(folder, to)
       const rewrite = async (): Promise<void> => {
         const copies = await downgradeFolder(folder, to)
@@ -75,7 +77,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
 
 /** What versions before 0.6.0 would run differently, as lines of text. The search of the code can only guess, so this refuses nothing. */
 async function changesBefore060(folder: string): Promise<string[]> {
-  const { classes, runs } = await (await import('halley')).findNewerMeanings(folder)
+  const { classes, runs } = await (await import('halley/internal')).findNewerMeanings(folder)
   const trackerObject = (await import('@halley/bittorrent')).savedTrackerObject(folder)
   const lines = [
     ...listed(
@@ -93,7 +95,7 @@ async function changesBefore060(folder: string): Promise<string[]> {
 
 /** What versions before 0.3.0 would lose or could not serve, as lines of text. They can open the folder, too. */
 async function lossesBefore030(folder: string, oversized: Oversized): Promise<string[]> {
-  const { findRooms, findValueTypes, surveyCopies } = await import('halley')
+  const { findRooms, findValueTypes, surveyCopies } = await import('halley/internal')
   const { objects, values, classes = [], workflows = [], newerGlobals = [] } = oversized
   const lines = [
     ...listed(

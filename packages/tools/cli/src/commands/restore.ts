@@ -166,7 +166,8 @@ async function* readObjects(
   checkUnchanged: () => void
 ): AsyncGenerator<Line> {
   // Loaded only here, because other commands need no database.
-  const { exportLine, readCopies, readSends, surveyCopies } = await import('halley')
+  const { exportLine } = await import('halley')
+  const { readCopies, readSends, surveyCopies } = await import('halley/internal')
   const missing = new Set(keys)
   async function* selected() {
     checkUnchanged()

@@ -14,7 +14,7 @@ async function hasOnUpgrade(code: string): Promise<boolean> {
   // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
   if (isWorkflow(code)) return false
   // Loaded only here, so that the other commands start faster.
-  const { evaluate } = await import('halley')
+  const { evaluate } = await import('halley/internal')
   const source = withCurrentUpgrade(code)
   const trial = {
     ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
