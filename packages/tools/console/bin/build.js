@@ -112,14 +112,14 @@ function nameOf({ outputFiles = [] }, entry, ending = '.js') {
   return names.find((name) => name.startsWith(`${entry}-`) && name.endsWith(ending))
 }
 
-/** What docs/reference/errors.md advises for each code: the column before the last. */
+/** What docs/reference/errors.md advises for each code. Its table of requests has a further column before the advice, with the HTTP status. */
 async function readRemedies() {
   const page = await readFile(join(ROOT, 'docs/reference/errors.md'), 'utf8')
   const rows = page.split('\n').filter((line) => line.startsWith('| <a id='))
   return Object.fromEntries(
     rows.map((row) => {
       const [, code = ''] = /id="(\w+)"/.exec(row) ?? []
-      const advice = row.split(' | ').at(-2) ?? ''
+      const [, , advice = ''] = row.split(' | ').filter((cell) => !/^\d{3}$/.test(cell))
       return [code, withoutLinks(advice)]
     })
   )

@@ -313,6 +313,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByLabel('Ordered').check()
     await button('Run onGet').click()
     await page.getByRole('alert').getByText('ORDERED_UNSUPPORTED').waitFor()
+    await page.getByRole('alert').getByText('The message names the alternative').waitFor()
     await page.getByLabel('Start from').selectOption('lease')
     await button('Deploy').click()
     await page.getByText('This creates the object').waitFor()
