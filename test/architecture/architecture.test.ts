@@ -81,6 +81,13 @@ describe('the architecture', () => {
     const found = (path: string) => (exists(path) ? (path.endsWith('.md') ? read(path) : '') : undefined)
     assertNone(documents().flatMap((path) => checkLinks(path, read(path), found)))
   })
+  it('redirects each page that has moved to a place that exists', () => {
+    const found = (path: string) => (exists(path) ? read(path) : undefined)
+    const moved: Record<string, string> = JSON.parse(read('docs/.site/moved.json'))
+    const links = Object.values(moved).map((place) => `[moved](${place})`)
+    assertNone(checkLinks('README.md', links.join('\n'), found))
+    assert.deepEqual(Object.keys(moved).filter(exists), [])
+  })
   it('ships and shows only code that the oldest supported Node.js can run', () =>
     assertNone([...shippedFiles(), ...documents()].flatMap((path) => checkOldestNode(path, read(path)))))
   it('gives a reason for every dependency', () => assertNone(checkReasons(manifests, read(LIST))))
