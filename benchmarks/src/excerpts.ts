@@ -13,7 +13,7 @@ interface Excerpt {
 /** By the name of the suite. */
 export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   'round-trips': {},
-  'round-trips-nat': {},
+  hyperswarm: {},
   dht: {
     rows: /^[\w-]+$/,
     columns: ['get p50, ms', 'put p50, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node']

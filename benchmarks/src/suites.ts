@@ -108,6 +108,15 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     page: 'clusters',
     load: () => import('./suites/round-trips-nat.ts')
   },
+  hyperswarm: {
+    what: 'the same small program for Halley and hyperswarm, between two NATs: its start, first byte and recovery; needs nft and wirefilter',
+    takes: '4 min',
+    input: 'the commit whose package is measured, by default HEAD; the result is then not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'A program beside hyperswarm',
+    page: 'clusters',
+    load: () => import('./suites/hyperswarm.ts')
+  },
   bulk: {
     what: 'the CPU time of an import for each object; needs Linux',
     takes: '4 min',

@@ -15,9 +15,15 @@ export async function addServer(internet: Internet, server: number): Promise<Mac
   return machine
 }
 
-/** @param from the module of Halley */
-export function startAt(internet: Internet, machine: Machine, system: keyof typeof PORTS, from: string) {
-  const settings = JSON.stringify([system, { host: ipOf(0), port: PORTS[system] }, from])
+/** @param from the module of Halley @param first the address of the server that founds the network */
+export function startAt(
+  internet: Internet,
+  machine: Machine,
+  system: keyof typeof PORTS,
+  from: string,
+  first = ipOf(0)
+) {
+  const settings = JSON.stringify([system, { host: first, port: PORTS[system] }, from])
   const child = internet.start(machine, [`${import.meta.dirname}/machine.ts`, settings])
   const lines = createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
   return async <Name extends keyof Calls>(

@@ -76,9 +76,12 @@ export async function bundleLibrary(entries, dist, interpreter) {
 function leaveShared(bundler) {
   bundler.onResolve({ filter: SHARED }, async ({ path, resolveDir, kind, pluginData }) => {
     if (pluginData === SHARED) return undefined
-    const found = await bundler.resolve(path, { resolveDir, kind, pluginData: SHARED })
-    const [, ...nested] = found.path.split(`${sep}node_modules${sep}`)
-    return nested.length === 1 ? { path, external: true } : undefined
+    /** @param {string} folder */
+    const foundFrom = async (folder) =>
+      (await bundler.resolve(path, { resolveDir: folder, kind, pluginData: SHARED })).path
+    return (await foundFrom(resolveDir)) === (await foundFrom(CHECKOUT))
+      ? { path, external: true }
+      : undefined
   })
 }
 
