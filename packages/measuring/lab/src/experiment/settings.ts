@@ -231,7 +231,7 @@ export const FIELDS = {
   ),
   nodes: count(1_000, [2, 1_000_000], 'Nodes online, on average. More than 100,000 need `overlay.halley`.'),
   warmup: time(0, [0, 365 * DAYS], 'Time before the measurement.'),
-  duration: time(3_600_000, [1, 365 * DAYS], 'How long it is measured.'),
+  duration: time(3_600_000, [1, 365 * DAYS], 'Length of the measurement.'),
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
   latency: {
     model: choice(
@@ -272,7 +272,7 @@ export const FIELDS = {
     beside: count(
       0,
       [0, 1_000],
-      'This many extra adversaries right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
+      'Extra adversaries that are placed right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
     ),
     ranges: count(
       1,
@@ -450,7 +450,7 @@ export const FIELDS = {
     learn: choice(
       ['contacts', 'heard'],
       'contacts',
-      'Who enters a table: nodes that asked or answered, or also nodes that an answer named.',
+      'Which nodes enter a table: nodes that asked or answered, or also nodes that an answer named.',
       { only: XOR }
     ),
     refresh: interval(3_600_000, 'After this time without a lookup in it, a bucket is refreshed by one.', {
@@ -473,9 +473,13 @@ export const FIELDS = {
       'random',
       'The initial ids. `even`: equally spaced, as in a full id space.'
     ),
-    static: yesNo(false, 'Tables never change, whoever fails. Papers measure static resilience this way.', {
-      only: TABLES
-    }),
+    static: yesNo(
+      false,
+      'Tables never change, even when nodes fail. Papers measure static resilience this way.',
+      {
+        only: TABLES
+      }
+    ),
     coordinates: yesNo(
       false,
       'Whether nodes learn network coordinates (Vivaldi), which `overlay.proximity` then uses instead of true round trips.'
@@ -488,7 +492,7 @@ export const FIELDS = {
       per: { chord: 30_000, pastry: 30_000 },
       only: ['overlay.protocol', 'chord', 'pastry', 'kademlia', 'kad-dht']
     }),
-    fixFingers: interval(600_000, 'How often a node looks all its fingers up again.', { only: CHORD }),
+    fixFingers: interval(600_000, 'How often a node looks up all its fingers again.', { only: CHORD }),
     spread: time(5_000, [0, 365 * DAYS], 'Time until all nodes know of a join or departure.', {
       only: ['overlay.protocol', 'ring']
     })
@@ -580,7 +584,7 @@ export const FIELDS = {
     at: choice(
       ['none', 'asker', 'nearest', 'path'],
       'none',
-      'Who caches an object after a get. `asker`: the asking node. `nearest`: the nearest node that was asked in vain (Kademlia). `path`: the asking node, and all that were asked (PAST, CFS).'
+      'Who caches an object after a get. `asker`: the asking node. `nearest`: the nearest node that did not have it (Kademlia). `path`: the asking node, and all that were asked (PAST, CFS).'
     ),
     lifetime: time(3_600_000, [1, 365 * DAYS], 'How long they keep it.', {
       only: ['cache.at', 'asker', 'nearest', 'path']

@@ -114,7 +114,7 @@ const SHARES: Readonly<Record<string, Share>> = {
   success: { text: 'Lookups that succeeded.', of: ({ ok }) => ok },
   failed: { text: 'Lookups that did not.' },
   found: {
-    text: 'The truly closest nodes, or the object’s holders, that lookups found. One is enough with `overlay.end: reached`. Gets of lost objects do not count.',
+    text: 'The share of the true nearest nodes, or of the object’s holders, that lookups found. One is enough with `overlay.end: reached`. Gets of lost objects do not count.',
     of: ({ found, wanted }) => (wanted === 0 ? undefined : found / wanted)
   },
   'found.all': {
