@@ -15,10 +15,13 @@ export type Coordinates = {
 }
 
 export interface Caller {
+  /** The id of the node through which the request has come. */
   readonly id: string
+  /** The network address of the caller. */
   readonly address?: string
   /** Not included in the handler's copy of the caller. The handler fetches coordinates on demand. */
   readonly coordinates?: Coordinates
+  /** The value that the caller has passed with the request. */
   readonly payload?: Value
   /** The user who made the request. */
   readonly user?: string
@@ -33,7 +36,9 @@ export interface Caller {
 }
 
 export interface SandboxEvent {
+  /** The kind of event, which selects the handler. */
   readonly type: EventType
+  /** Who has caused the event. */
   readonly caller?: Caller
   /** For an update: the value that was put. For an upgrade: the state under the previous code. Otherwise the message, answer or value to validate. */
   readonly incoming?: Value
@@ -54,6 +59,7 @@ export interface Invocation {
   readonly code: string
   /** The file name that errors and stacks show for it; default `object.aso.js`. */
   readonly name?: string | undefined
+  /** The event whose handler runs. */
   readonly event: SandboxEvent
   /** The object's replicated state. For `load`, `put` and `upgrade` it overrides the initial data in the code. */
   readonly state?: Value | undefined
@@ -66,6 +72,7 @@ export interface Invocation {
    * start, so only the store that was opened last counts. That store has all writes when the outcome is `ok`.
    */
   readonly rows?: (() => Rows) | undefined
+  /** Limits for this invocation, which override those of the sandbox. */
   readonly limits?: Partial<Limits> | undefined
   /**
    * An operator has deployed the code. It gets the sandbox's `deployedLimits`, which `limits` can only lower. Default: false, for a
@@ -77,8 +84,11 @@ export interface Invocation {
   /** What comet.getNodeID, comet.getNodeIP and comet.coordinates return. */
   readonly node?:
     | {
+        /** The id of the node. */
         readonly id: string
+        /** The network address of the node. */
         readonly address?: string
+        /** The network coordinates of the node. */
         readonly coordinates?: Coordinates | undefined
       }
     | undefined
@@ -87,85 +97,184 @@ export interface Invocation {
 }
 
 export type Action =
-  | { readonly type: 'log'; readonly text: string }
-  | { readonly type: 'deleteSelf' }
   | {
+      /** The handler has logged a line. */
+      readonly type: 'log'
+      /** The line. */
+      readonly text: string
+    }
+  | {
+      /** The handler has deleted its object. */
+      readonly type: 'deleteSelf'
+    }
+  | {
+      /** The handler has set a timer. */
       readonly type: 'setTimer'
+      /** The name of the timer. */
       readonly name: string
       /** Times are milliseconds or text such as 10m. */
       readonly after?: number | string
+      /** The time of the first tick. */
       readonly at?: number | string
+      /** The interval between ticks, if the timer repeats. */
       readonly every?: number | string
+      /** `primary`: it runs once for the object. `replica`: it runs at each home. */
       readonly on?: 'primary' | 'replica'
     }
-  | { readonly type: 'clearTimer'; readonly name: string }
+  | {
+      /** The handler has cleared a timer. */
+      readonly type: 'clearTimer'
+      /** The name of the timer. */
+      readonly name: string
+    }
   /** A message to the object with the key `to`. */
   | {
+      /** The handler has sent a message. */
       readonly type: 'send'
+      /** The key of the receiver. */
       readonly to: string
+      /** The method to call. */
       readonly method: string
+      /** The arguments of the method. */
       readonly args: readonly Value[]
       /** The indices of the arguments that were undefined. `args` has null there. */
       readonly undefinedAt?: readonly number[]
+      /** The options as the handler has given them. */
       readonly options?: Value
     }
   /** An HTTP request to the destination `to`. The caller checks its options. */
-  | { readonly type: 'webhook'; readonly to: string; readonly options?: Value }
+  | {
+      /** The handler has sent a webhook. */
+      readonly type: 'webhook'
+      /** The name of the destination. */
+      readonly to: string
+      /** The options as the handler has given them. */
+      readonly options?: Value
+    }
   /** `request` starts a workflow's `fetch`, with its body in pieces. `abort` cancels it, and its `options` are the context of that request. */
-  | { readonly type: 'request' | 'abort'; readonly options?: Value; readonly body?: readonly Value[] }
+  | {
+      /** `request` starts a workflow's `fetch`, and `abort` cancels it. */
+      readonly type: 'request' | 'abort'
+      /** The options of a request. For `abort`: the context of the request to cancel. */
+      readonly options?: Value
+      /** The body of a request, in pieces. */
+      readonly body?: readonly Value[]
+    }
   /** Answers a caller of this or an earlier event, identified by its capability. */
-  | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
+  | {
+      /** The handler has answered a waiting caller. */
+      readonly type: 'reply'
+      /** Identifies that caller. */
+      readonly capability: string
+      /** The answer. */
+      readonly data: Value
+    }
 
 /** A call from a handler to its host: comet.get, comet.put, comet.delete, comet.lookup, or a read. */
 export type Call =
   | {
+      /** The number of the call, which its result has to repeat. */
       readonly id: number
+      /** The handler has called `comet.get`. */
       readonly type: 'get'
+      /** The key of the object. */
       readonly key: string
+      /** The nodes whose copies are asked, if the handler has named any. */
       readonly nodes?: readonly string[]
+      /** The value for the `caller.payload` of that object's handler. */
       readonly payload?: Value
     }
   | {
+      /** The number of the call, which its result has to repeat. */
       readonly id: number
+      /** The handler has called `comet.put`. */
       readonly type: 'put'
+      /** The key of the object. */
       readonly key: string
       /** Default: the object itself, put as `this` under its own key. */
       readonly value?: Value
+      /** The nodes that are to keep a copy, if the handler has named any. */
       readonly nodes?: readonly string[]
     }
-  | { readonly id: number; readonly type: 'delete'; readonly key: string; readonly payload?: Value }
+  | {
+      /** The number of the call, which its result has to repeat. */
+      readonly id: number
+      /** The handler has called `comet.delete`. */
+      readonly type: 'delete'
+      /** The key of the object. */
+      readonly key: string
+      /** The value for the `caller.payload` of that object's handler. */
+      readonly payload?: Value
+    }
   /** The payload has the options. */
-  | { readonly id: number; readonly type: 'lookup'; readonly key: string; readonly payload?: Value }
+  | {
+      /** The number of the call, which its result has to repeat. */
+      readonly id: number
+      /** The handler has called `comet.lookup`. */
+      readonly type: 'lookup'
+      /** The key whose nodes are sought. */
+      readonly key: string
+      /** The options of the lookup. */
+      readonly payload?: Value
+    }
   /**
    * A method of the instance with this key, or a query function of the class with this name. The payload is `{ method, args }`, and each
    * argument is `{ value }`, or `{}` if it is undefined.
    */
   | {
+      /** The number of the call, which its result has to repeat. */
       readonly id: number
+      /** `object` reads another instance, and `queries` calls a query function. */
       readonly type: 'object' | 'queries'
+      /** `CLASS/ID` of the instance, or the name of the class. */
       readonly key: string
+      /** The method to call, and its arguments. */
       readonly payload: Value
     }
 
 /** The result of a call: the value that resolves its promise, or the `code` and `message` of the Error that rejects it. */
 export type CallResult =
-  | { readonly id: number; readonly ok: true; readonly value?: Value }
   | {
+      /** The `id` of the call. */
       readonly id: number
+      /** The call has succeeded. */
+      readonly ok: true
+      /** What resolves its promise. */
+      readonly value?: Value
+    }
+  | {
+      /** The `id` of the call. */
+      readonly id: number
+      /** The call has failed. */
       readonly ok: false
-      readonly error: { readonly code: string; readonly message: string }
+      /** What rejects its promise. */
+      readonly error: {
+        /** The code of the error. */
+        readonly code: string
+        /** The message of the error. */
+        readonly message: string
+      }
     }
 
 /** The handler has finished. */
 export interface Finished {
+  /** The handler has not failed. */
   readonly ok: true
+  /** Absent, because the handler is not suspended. */
   readonly chain?: undefined
+  /** What the handler's result means for the request. */
   readonly decision: Decision
+  /** The object's state after the handler. */
   readonly state: Value
+  /** Whether the handler has changed the state. */
   readonly stateChanged: boolean
+  /** The replica's private data after the handler. */
   readonly local: PlainObject
+  /** Whether the handler has changed `local`. */
   readonly localChanged: boolean
+  /** The answer for the caller, such as what `onGet` has returned. Undefined if there is none. */
   readonly reply: Value | undefined
+  /** What the handler has asked its host to do, in order. */
   readonly actions: readonly Action[]
   /**
    * Whether the outcome, usage counts included, is independent of `time`, `seed` and coordinates, and can therefore be cached. True if the
@@ -176,11 +285,13 @@ export interface Finished {
   readonly hasReadClock?: true
   /** Names of the object's handlers. */
   readonly handlers: readonly string[]
+  /** The resources that the handler has used. */
   readonly usage: Usage
 }
 
 /** The handler is suspended until its host calls return. Its effects so far are reported only when it finishes. */
 export interface Waiting {
+  /** The handler has not failed. */
   readonly ok: true
   /** The id with which to resume or drop the suspended handler. */
   readonly chain: string
@@ -188,21 +299,32 @@ export interface Waiting {
   readonly actions: readonly Call[]
   /** The handler's total usage so far. */
   readonly usage: Usage
+  /** Absent until the handler has finished. */
   readonly decision?: undefined
+  /** Absent until the handler has finished. */
   readonly state?: undefined
+  /** Absent until the handler has finished. */
   readonly stateChanged?: undefined
+  /** Absent until the handler has finished. */
   readonly local?: undefined
+  /** Absent until the handler has finished. */
   readonly localChanged?: undefined
+  /** Absent until the handler has finished. */
   readonly reply?: undefined
+  /** Absent until the handler has finished. */
   readonly repeatable?: undefined
+  /** Absent until the handler has finished. */
   readonly handlers?: undefined
 }
 
 export interface Failed {
+  /** The invocation has failed. */
   readonly ok: false
+  /** Why it has failed. */
   readonly error: InvocationError
   /** The lines that the handler logged before it failed, if there are any. */
   readonly logs?: readonly string[]
+  /** The resources that were used until it failed. */
   readonly usage: Usage
 }
 
@@ -234,7 +356,14 @@ export interface Batch extends Omit<Invocation, 'event' | 'state' | 'rows'> {
    * Lets deployed code keep its heap for `comet.cached`. Only the first event then runs. `name` identifies the object. `stamp` is the
    * `cacheStamp` of the event that left the given state and rows; without it, the event begins with a fresh heap.
    */
-  readonly cache?: { readonly name: string; readonly stamp: number | undefined } | undefined
+  readonly cache?:
+    | {
+        /** Identifies the object. */
+        readonly name: string
+        /** The `cacheStamp` of the event that left the given state and rows. If it is undefined, the event begins with a fresh heap. */
+        readonly stamp: number | undefined
+      }
+    | undefined
   /**
    * Lets deployed code without a cache wait and resume in the caller's thread while it is short. If it outgrows that, a worker repeats it
    * with the same results, so its rows must not change meanwhile. The caller must not resume it again before the last resumption has been

@@ -240,11 +240,13 @@ export const ROW_LIMITS = {
   keyBytes: 1_024,
   /** Bytes of a value, in CBOR. */
   rowBytes: 65_536,
-  /** Puts and deletes of one handler, and the bytes of their keys and values. */
+  /** Puts and deletes of one handler. */
   writtenRows: 1_000,
+  /** The bytes of the keys and values that one handler writes. */
   writtenBytes: 1_048_576,
-  /** Rows that `list` returns by default, and at most. */
+  /** Rows that `list` returns by default. */
   usualPage: 100,
+  /** The most rows that `list` returns. */
   pageRows: 1_000,
   /** Steps for decoding the result of one read, besides INPUT.stepsPerByte. */
   inputSteps: 10_000

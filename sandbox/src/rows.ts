@@ -7,17 +7,33 @@
 import type { RowRange } from '@halley/model'
 import type { Value } from './values/value.ts'
 
-export type Row = { readonly key: string; readonly value: Value }
+export type Row = {
+  /** The key of the row. */
+  readonly key: string
+  /** The value of the row. */
+  readonly value: Value
+}
 
 /** The value of a read, or the `code` and `message` of the error that the handler gets instead. */
 export type RowResult<T = Value | undefined> =
-  | { readonly value: T }
-  | { readonly code: string; readonly message: string }
+  | {
+      /** What was read. */
+      readonly value: T
+    }
+  | {
+      /** The code of the error. */
+      readonly code: string
+      /** The message of the error. */
+      readonly message: string
+    }
 
 /** The rows as one run of a handler sees them. Reads have to show the run's own writes. Keys and sizes have been checked (ROW_LIMITS). */
 export interface Rows {
+  /** The value of a row, which is undefined if there is no such row. */
   get(key: string): RowResult
+  /** Up to `limit` rows of a range. */
   list(range: RowRange, limit: number): RowResult<readonly Row[]>
+  /** How many rows a range has. */
   count(range: RowRange): RowResult<number>
   /** Without a value it deletes the row. */
   set(key: string, value: Value | undefined): void

@@ -9,8 +9,11 @@ export const MODULE_NAME = 'object.aso.js'
 
 /** Lines and columns start at 1. */
 export interface Origin {
+  /** The source file. */
   readonly file: string
+  /** The line, counted from 1. */
   readonly line: number
+  /** The column, counted from 1. */
   readonly column: number
 }
 

@@ -8,6 +8,7 @@ import { checkLinks } from '../architecture/documents.ts'
 import { assertNone } from '../architecture/packages.ts'
 import { exists, read } from '../architecture/repository.ts'
 import { added, broken } from './compare.ts'
+import { internalExports } from './pages/library.ts'
 import { makePages, makeSitePages } from './pages/pages.ts'
 import { makeReport, promised, REPORT, survey } from './report.ts'
 
@@ -47,6 +48,16 @@ const SEALED = [
   '@halley/sandbox Sandbox'
 ]
 
+/** The members that need no doc comment, with the reason. */
+const UNDESCRIBED: readonly (readonly [RegExp, string])[] = [
+  [/^halley COUNTERS\./, 'the value of each is its description, which an editor shows as its type'],
+  [
+    /^halley-dht\/lab Settings\.\w+(?:\[\])?\./,
+    "the fields within a group have their descriptions as data, for the lab's reference"
+  ],
+  [/^@halley\/client (?:KeySpace|OwnedKeys) new\(/, 'only the client calls these constructors']
+]
+
 const surveyed = await survey()
 const now = await makeReport(surveyed)
 
@@ -70,6 +81,16 @@ describe('interfaces', () => {
       const advice = 'Programs rely on it: let it work as it did, beside what is new.'
       if (faults.length > 0) assert.fail(`\n${faults.join('\n')}\n${advice}\n`)
     })
+})
+
+describe('public properties and methods', () => {
+  it('have a description, which an editor shows', () => {
+    const internal = internalExports()
+    const missing = surveyed.declared.undescribed
+      .filter((name) => !internal.has(/^halley (\w+)/.exec(name)?.[1] ?? ''))
+      .filter((name) => !UNDESCRIBED.some(([pattern]) => pattern.test(name)))
+    if (missing.length > 0) assert.fail(`\n${missing.join('\n')}\nGive each a doc comment.\n`)
+  })
 })
 
 describe('reference pages', () => {

@@ -51,6 +51,8 @@ export interface Declared {
   readonly errorCodes: readonly string[]
   readonly options: readonly DeclaredOption[]
   readonly exports: readonly Export[]
+  /** The members that have no doc comment, at any depth, by their names in the report. */
+  readonly undescribed: readonly string[]
 }
 
 /** A member of an exported type of options. */
@@ -100,7 +102,9 @@ export function declared(): Declared {
       .filter(({ name }) => /(?:Options|Limits)$/.test(name))
       .flatMap(({ name, target }) => optionsIn(checker, name, checker.getDeclaredTypeOfSymbol(target)))
     const exports = exported.map(({ described }) => described)
-    return { libraries: new Walk(checker, exported).lines(), errorCodes, options, exports }
+    const walk = new Walk(checker, exported)
+    const libraries = walk.lines()
+    return { libraries, errorCodes, options, exports, undescribed: [...walk.undescribed] }
   } finally {
     api.close()
   }
@@ -145,6 +149,8 @@ function joined(texts: Iterable<string>): string {
 }
 
 class Walk {
+  /** Filled by `lines`. */
+  readonly undescribed = new Set<string>()
   readonly #checker: Checker
   readonly #exported: readonly Exported[]
   readonly #names: ReadonlyMap<number, string>
@@ -285,6 +291,7 @@ class Walk {
     for (const member of this.#checker.getPropertiesOfType(type)) {
       if (/#|^__|^prototype$/.test(member.name) || !this.#isOurs(member)) continue
       isEmpty = false
+      if (this.#lacksDescription(member)) this.undescribed.add(`${path}.${member.name}`)
       this.#member(member, { ...place, path: `${path}.${member.name}` })
     }
     for (const { keyType, valueType } of this.#checker.getIndexInfosOfType(type)) {
@@ -293,6 +300,11 @@ class Walk {
       this.#note(to, this.#text(valueType, { ...place, path: to }))
     }
     return isFunction ? 'function' : isEmpty ? this.#plain(type) : 'object'
+  }
+
+  /** The keys of a `Record` have no declaration that could carry a comment. */
+  #lacksDescription(member: Sign): boolean {
+    return member.declarations.length > 0 && this.#checker.getDocumentationCommentOfSymbol(member) === ''
   }
 
   #plain(type: Type): string {

@@ -95,6 +95,7 @@ export interface InvocationError {
   readonly code: ErrorCode | 'LOCAL_WITHHELD' | 'VALUE_TOO_LARGE'
   /** Says what happened, with numbers, and what to do. */
   readonly message: string
+  /** The name of the handler that has failed, if one was running. */
   readonly handler?: string
   /** The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and underscores. */
   readonly thrown?: string
@@ -106,10 +107,13 @@ export interface InvocationError {
   readonly file?: string
   /** The position in the object's source. Lines and columns start at 1. */
   readonly line?: number
+  /** The column in that line, counted from 1. */
   readonly column?: number
   /** The name in `Limits` of the exceeded limit. `used` and `allowed` are in its unit. */
   readonly limit?: keyof Limits
+  /** How much was used of the exceeded limit. */
   readonly used?: number
+  /** How much that limit allows. */
   readonly allowed?: number
 }
 

@@ -20,6 +20,7 @@ export const REWRITE_ERRORS = {
 export type RewriteErrorCode = keyof typeof REWRITE_ERRORS
 
 export class RewriteError extends Error {
+  /** Why the WebAssembly module could not be rewritten. */
   readonly code: RewriteErrorCode
 
   constructor(code: RewriteErrorCode, message: string) {

@@ -36,11 +36,7 @@ type Anchors = Map<string, { readonly id: string; readonly of: Export }>
 export function libraryPages(all: readonly Export[]): SitePage[] {
   const unknown = all.find(({ module }) => !(module in MODULES))
   if (unknown !== undefined) throw new Error(`${unknown.module} is missing from MODULES`)
-  const internal = new Set(
-    readFileSync(INDEX, 'utf8')
-      .split('── internal ──')[1]
-      ?.match(/\w+(?=,| \})/g)
-  )
+  const internal = internalExports()
   const shown = Object.keys(MODULES).flatMap((module) =>
     all
       .filter((one) => one.module === module && !(module === 'halley-dht' && internal.has(one.name)))
@@ -61,6 +57,12 @@ export function libraryPages(all: readonly Export[]): SitePage[] {
     const text = `${parts.filter((part) => part !== '').join('\n\n')}\n`
     return { path: `docs/reference/${pageOf(module)}`, section: module.replaceAll('/', ''), text }
   })
+}
+
+/** The exports of `halley-dht` that have been released, but are no part of the documented API. */
+export function internalExports(): Set<string> {
+  const [, section = ''] = readFileSync(INDEX, 'utf8').split('── internal ──')
+  return new Set(section.match(/\w+(?=,| \})/g))
 }
 
 function pageOf(module: string): string {

@@ -152,6 +152,7 @@ export const LIBRARY_ERRORS = {
 } as const
 
 export class HalleyError extends CodedError {
+  /** The name of the error's class. */
   override name = 'HalleyError'
 }
 

@@ -40,14 +40,19 @@ import { HalleyError, invalidRequest } from './errors.ts'
 export interface ExportedVersion {
   /** The state. */
   readonly value: Value
+  /** The source of the object's code. Absent for a plain value. */
   readonly code?: string
   /** The names of the handlers in `code`, and the marks in parentheses that every release of Halley imports. */
   readonly handlers?: readonly string[]
+  /** An operator's signature of the code, if it has one. */
   readonly signature?: string
+  /** The timers that are set. */
   readonly timers?: readonly Timer[]
-  /** N, R and W, if the object has its own. */
+  /** The object's own N: the nodes that store a copy. */
   readonly n?: number
+  /** The object's own R: the copies that a read waits for. */
   readonly r?: number
+  /** The object's own W: the copies that a write waits for. */
   readonly w?: number
   /** The node whose client put it. */
   readonly owner?: string
@@ -59,13 +64,16 @@ export interface ExportedVersion {
 
 /** The rows of an ordered object, or a part of them (rows.ts). */
 export interface ExportedRows {
+  /** The rows of this entry. */
   readonly rows?: readonly ExportedRow[] | undefined
-  /** If the rows take several entries: what these have in common, and the number of this one. The last one has the versions. */
+  /** If the rows take several entries: the id that these have in common. The last one has the versions. */
   readonly series?: string | undefined
+  /** The number of this entry within its series. */
   readonly part?: number | undefined
 }
 
 export interface ExportedObject extends ExportedRows {
+  /** The key of the object. */
   readonly key: string
   /** The object is in the ordered key space. */
   readonly ordered?: true
@@ -77,11 +85,15 @@ export interface ExportedObject extends ExportedRows {
 export interface ExportedSend {
   /** The id of the send. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
   readonly send: string
+  /** `message`: to another object. `webhook`: to a destination. `request`: a workflow's `fetch`. */
   readonly kind: Send['kind']
   /** The key of the sender, and whether that is an instance of a class. */
   readonly from: string
+  /** Whether the sender is an instance of a class. */
   readonly isInstance: boolean
+  /** The key of the receiver, the name of a destination, or the origin of a request's URL. */
   readonly to: string
+  /** The method of the receiving object, or the HTTP method. */
   readonly method: string
   /** The arguments of a message. */
   readonly args?: unknown
@@ -91,15 +103,26 @@ export interface ExportedSend {
   readonly wantsAnswer: boolean
   /** How many further sends it may cause. */
   readonly allowance: number
+  /** When it was sent, in milliseconds since 1970. */
   readonly sentAt: number
   /** Attempts that have failed. */
   readonly attempts: number
   /** Present if it has been delivered, and only the sender's onAnswer is left. */
-  readonly answer?: { readonly status?: number; readonly value?: unknown; readonly error?: SendError }
+  readonly answer?: {
+    /** The HTTP status of the response. */
+    readonly status?: number
+    /** What the receiver has answered. */
+    readonly value?: unknown
+    /** Why it has failed, if it has. */
+    readonly error?: SendError
+  }
   /** The sender has been told that it failed, and is not told so again. */
   readonly hasFailedBefore?: true
   /** Present if it has failed for good. An import keeps it for an operator, and does not send it. */
-  readonly failure?: SendError & { readonly at: number }
+  readonly failure?: SendError & {
+    /** When the send was given up, in milliseconds since 1970. */
+    readonly at: number
+  }
 }
 
 export interface ExportPage {

@@ -19,7 +19,9 @@ import { HalleyError, invalidRequest } from './errors.ts'
 
 /** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */
 export interface OperatorKey {
+  /** The key that signs code, as PEM (PKCS #8). Keep it secret. */
   readonly privateKey: string
+  /** The key that nodes are given with `--operator-key`. */
   readonly publicKey: string
 }
 

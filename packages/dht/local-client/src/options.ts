@@ -17,13 +17,23 @@ interface Asked {
   /** The client's IP address, for the handlers' `caller.address`. */
   readonly address?: string
   /** Signs the request as this [user](../build/client.md#users), whom `createUser` of `halley-dht/client` has made. Default: none. */
-  readonly user?: { readonly id: string; readonly secret: string }
+  readonly user?: {
+    /** The id of the user, which handlers see as `caller.user`. */
+    readonly id: string
+    /** The private key with which the user signs. */
+    readonly secret: string
+  }
   /** Proves who the user of the client is, for the handlers' `caller.user`: see docs/build/client.md. Default: there is none. */
   readonly proof?: string
   /** A JWT of the node's [identity provider](../build/client.md#signing-in), for the handlers' `caller.user` and `caller.claims`. Default: none. */
   readonly jwt?: string
   /** The handlers' `caller.user` and `caller.claims`, for a program that has checked them itself. Default: none. */
-  readonly actAs?: { readonly user: string; readonly claims?: object }
+  readonly actAs?: {
+    /** What handlers see as `caller.user`. */
+    readonly user: string
+    /** What handlers see as `caller.claims`. */
+    readonly claims?: object
+  }
   /**
    * The name of the request in logs: up to 64 printable ASCII characters. This node logs a named request if the network fails it.
    * Default: none.
@@ -156,9 +166,11 @@ export interface Change<T = Value> extends GetResult<T> {
 }
 
 export interface ObjectSource {
+  /** The name of the version that has this code. */
   readonly version: string
   /** SHA-256 in hex: what a pin names. */
   readonly hash: string
+  /** The code as it is stored. */
   readonly source: string
 }
 
@@ -178,6 +190,7 @@ export interface LogLine {
 }
 
 export interface Logged {
+  /** The log lines, the earliest first. */
   readonly lines: readonly LogLine[]
   /** Some lines after `after` were dropped, because there were too many. */
   readonly lost: boolean
@@ -206,6 +219,7 @@ export interface Answer {
 }
 
 export interface GetResult<T = Value> extends Answer {
+  /** Whether the object exists. */
   readonly found: boolean
   /** The reply: of the only version, or of the latest by dot if there are siblings. */
   readonly value?: T
@@ -214,7 +228,14 @@ export interface GetResult<T = Value> extends Answer {
   /** The public key of the object's owner, if it has one. */
   readonly ownedBy?: string
   /** All replies, if there are concurrent versions. The application resolves them, and puts the result with the context. */
-  readonly siblings?: readonly { readonly value: T; readonly version: string; readonly ownedBy?: string }[]
+  readonly siblings?: readonly {
+    /** The reply of this version. */
+    readonly value: T
+    /** The name of this version. */
+    readonly version: string
+    /** The public key of this version's owner, if it has one. */
+    readonly ownedBy?: string
+  }[]
   /** The answer is from one node's copy (`ownCopy`). The object may have changed or been deleted since. */
   readonly mayBeStale?: true
 }
@@ -251,9 +272,13 @@ export interface WriteResult extends Answer {
   readonly ttlIgnored?: true
   /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
   readonly warnings?: readonly {
+    /** What the likely mistake is. */
     readonly message: string
+    /** The source file that has it, if that is known. */
     readonly file?: string
+    /** The line, counted from 1. */
     readonly line?: number
+    /** The column, counted from 1. */
     readonly column?: number
   }[]
   /** For a put: all current versions, if there are several concurrent ones. */
@@ -264,6 +289,7 @@ export interface WriteResult extends Answer {
 
 /** See `halley inspect`. */
 export type Inspection = Omit<InspectResponse, 'ok' | 'op' | 'context' | 'usage' | 'stuck'> & {
+  /** Names the versions that were found, for a write that is based on them. */
   readonly context: string
   /** Present if the object has siblings that last, a merge that keeps failing, or a timer that cannot write. */
   readonly stuck?: readonly ExplainedStuck[]
@@ -285,7 +311,10 @@ export interface OwnedEntries {
   /** The entries of a key, the earliest first. With `everyHome`, all homes that are up are read, not only R. */
   read(
     key: string,
-    options?: OwnedOptions & { readonly everyHome?: boolean | undefined }
+    options?: OwnedOptions & {
+      /** Reads all homes that are up, and not only R of them. Default: false. */
+      readonly everyHome?: boolean | undefined
+    }
   ): Promise<SignedEntry[]>
   /**
    * Adds entries, and returns all that the key has now.
@@ -303,7 +332,9 @@ export interface RowsOptions extends RowRange {
 
 /** `count` and `bytes` are those of all rows of the object. */
 export interface ListedRows extends Totals {
+  /** The rows of this page, in the order of their keys. */
   readonly rows: readonly Row[]
+  /** The revision of the object at which the rows were read. */
   readonly revision: number
   /** Present if there are more rows: the `after` of the next page. */
   readonly next?: string

@@ -28,11 +28,17 @@ import type { DeployOptions } from './options.ts'
 export interface OwnerRequest {
   /** `rehearse` is the dry run of a deploy. */
   readonly action: 'put' | 'deploy' | 'rehearse' | 'inspect'
+  /** The key of the object. */
   readonly key: string
+  /** Whether the object is in the ordered key space. */
   readonly ordered?: boolean | undefined
+  /** The `code` of the request. */
   readonly code?: string | undefined
+  /** The `value` of the request. */
   readonly value?: Value | undefined
+  /** The `adopt` of the request. */
   readonly adopt?: boolean | undefined
+  /** The `handTo` of the request. */
   readonly handTo?: string | undefined
   /** The names of the cluster, as `GET /v1/hello` gives them. Default: any cluster. */
   readonly audience?: readonly string[] | undefined

@@ -16,6 +16,7 @@ export function bucketOf(ms: number): number {
 }
 
 export interface Timing {
+  /** What was timed: this node's disk, a request to another node, or a handler. */
   readonly part: 'disk' | 'peer' | 'handler'
   /** `commit`; what the other node was asked for; or the event of the object. */
   readonly operation: string

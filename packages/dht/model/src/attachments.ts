@@ -19,7 +19,9 @@ export interface Span {
 
 /** The size of a table. `bytes` includes the names. */
 export interface Totals {
+  /** How many rows there are. */
   readonly count: number
+  /** The size of the rows with their keys, in bytes. */
   readonly bytes: number
 }
 

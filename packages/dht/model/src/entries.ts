@@ -15,6 +15,7 @@ export interface SignedEntry {
   readonly name: string
   /** The sequence number. Clients use the time in milliseconds, or one more than the entry that they replace. */
   readonly seq: number
+  /** What the entry holds: a value, an encrypted value, a deletion, or the rules of the key. */
   readonly kind: (typeof KINDS)[number]
   /** JSON for `value` and `rules`, base64url for `encrypted`, and empty for `deleted`. */
   readonly body: string
@@ -36,6 +37,7 @@ export interface Rules {
 
 /** A guest that takes room in a key. */
 export interface Guest {
+  /** The public key of the guest. */
   readonly author: string
   /** How many entries it has, with its deletions and those that a reader cannot open. */
   readonly entries: number

@@ -7,6 +7,7 @@ import { type EncodedValue, encodeValue } from './values/value.ts'
 export const SEND_KINDS = ['message', 'webhook', 'request'] as const
 
 export interface Send {
+  /** `message`: to another object. `webhook`: to a destination. `request`: a workflow's `fetch`. */
   readonly kind: (typeof SEND_KINDS)[number]
   /** The key of the receiver as clients see it, the name of a destination, or the origin of a request's URL. */
   readonly to: string
@@ -95,7 +96,9 @@ export function checkAnswer(value: unknown): void {
 }
 
 export interface SendError {
+  /** The code of the error. */
   readonly code: string
+  /** The message of the error. */
   readonly message: string
 }
 
@@ -103,6 +106,7 @@ export interface SendError {
 export interface SendSummary extends Pick<Send, 'kind' | 'to' | 'method'> {
   /** For a webhook, this is its Idempotency-Key. */
   readonly id: string
+  /** When it was sent, in milliseconds since 1970. */
   readonly sentAt: Millis
   /** Attempts that have failed: to deliver it or, once it has an answer, to run onAnswer. */
   readonly attempts: number

@@ -4,7 +4,12 @@ import type { EncodedValue, Value } from './values/value.ts'
 
 export const ROWS_TABLE = 'r'
 
-export type Row<T = Value> = { readonly key: string; readonly value: T }
+export type Row<T = Value> = {
+  /** The key of the row. */
+  readonly key: string
+  /** The value of the row. */
+  readonly value: T
+}
 
 /** Which rows to list or count. Keys are in the order of their UTF-8 bytes. */
 export interface RowRange {

@@ -8,6 +8,7 @@ export interface HealthProblem {
   readonly level: 'info' | 'warn' | 'error'
   /** The ids of the nodes that cause it, as far as they are known. */
   readonly nodes: readonly string[]
+  /** What the problem is, in words. */
   readonly message: string
   /** What to do. Problems with a common cause have the same remedy. */
   readonly remedy: string

@@ -4,8 +4,11 @@ import { ModelError } from './errors.ts'
 import { REPLICAS } from './limits.ts'
 
 export interface Quorum {
+  /** How many nodes store a copy. */
   readonly n: number
+  /** How many copies a read waits for. */
   readonly r: number
+  /** How many copies a write waits for. */
   readonly w: number
 }
 

@@ -15,6 +15,7 @@ import type { WriteWarning } from './write-warning.ts'
 
 /** The resources that the handlers of a request have used. All numbers are 0 if no handler ran. */
 export interface Usage {
+  /** The bytecode instructions that were run. */
   readonly instructions: number
   /** The work of built-in functions, which run no bytecode. */
   readonly steps: number
@@ -35,8 +36,11 @@ export interface Reply {
 
 /** One version, as an operator sees it: without its state and its code. */
 export interface VersionSummary {
+  /** The id of the write that has made this version. */
   readonly dot: Dot
+  /** `tombstone` if the version records a deletion. */
   readonly kind: 'value' | 'tombstone'
+  /** The SHA-256 of the code, in hex. Absent for a plain value. */
   readonly codeHash?: string
   /** The node whose client put it. */
   readonly owner?: string
@@ -44,20 +48,27 @@ export interface VersionSummary {
   readonly ownedBy?: string
   /** The key that alone may deploy from now on, or `nobody`. */
   readonly handedTo?: string
+  /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
+  /** The size of the encoded state, in bytes. */
   readonly stateBytes: number
   /** Absent if it has no rows. */
   readonly rows?: Totals
+  /** The timers that are set. */
   readonly timers?: readonly Timer[]
+  /** Why ticks of its timers have failed. */
   readonly timerFailures?: readonly TimerFailure[]
   /** Why a concurrent deploy could not upgrade this version. It is kept, but its code does not run. */
   readonly upgradeFailure?: UpgradeFailure
+  /** When the version was written, in milliseconds since 1970. */
   readonly writtenAt: Millis
+  /** When the version expires, in milliseconds since 1970. Absent if it has no lifetime. */
   readonly expiresAt?: Millis
 }
 
 /** The copy of one node. */
 export interface ReplicaSummary {
+  /** The id of the node. */
   readonly node: NodeId
   /** `home`: one of the N. `fallback`: stands in for a home that is down. `leased`: the object has chosen this node for a further copy. */
   readonly role: 'home' | 'fallback' | 'leased'
@@ -67,6 +78,7 @@ export interface ReplicaSummary {
 
 interface SuccessResponse {
   readonly ok: true
+  /** The id of the node that coordinated the request. */
   readonly coordinator: NodeId
   readonly context: VersionVector
   readonly usage: Usage
@@ -134,6 +146,7 @@ export interface BudgetSummary {
 
 /** How many network operations handlers may start. */
 interface OperationsSummary {
+  /** How many may be started now. */
   readonly left: number
   /** The most that can be left. */
   readonly allowed: number
@@ -151,20 +164,31 @@ interface StorageSummary {
 
 /** What an object and all objects of its owner have used at the node that answers. */
 export interface BudgetUsage {
+  /** The CPU time of the object's handlers, in microseconds. */
   readonly cpuMicros: BudgetSummary
+  /** The bytes of the object's replies, messages and webhooks. */
   readonly bytes: BudgetSummary
+  /** The CPU time of all objects of its owner, in microseconds. */
   readonly ownerCpuMicros: BudgetSummary
+  /** The bytes of the replies, messages and webhooks of all objects of its owner. */
   readonly ownerBytes: BudgetSummary
+  /** The network operations that the object's handlers may start. */
   readonly operations: OperationsSummary
+  /** The network operations that all objects of its owner may start. */
   readonly ownerOperations: OperationsSummary
+  /** The storage that the object and its owner use. */
   readonly storage: StorageSummary
 }
 
 export interface InspectResponse extends SuccessResponse {
   readonly op: 'inspect'
+  /** The stored versions, including tombstones. There are several if writes were concurrent. */
   readonly versions: readonly VersionSummary[]
+  /** The nodes that should have a copy, and the versions that each has. */
   readonly replicas: readonly ReplicaSummary[]
+  /** The object's N, R and W. */
   readonly quorum: Quorum
+  /** What the object and its owner have used of their budgets, at the node that answers. */
   readonly spent: BudgetUsage
   /** For an ordered object whose messages or webhooks wait, or have failed. */
   readonly outbox?: OutboxSummary

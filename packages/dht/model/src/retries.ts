@@ -99,7 +99,9 @@ export const RETRIES: Readonly<Record<string, readonly [Cause, Effect]>> = {
 }
 
 interface Failed {
+  /** The code of the error. */
   readonly code: string
+  /** The details of the error, which may say how long to wait. */
   readonly details?: Readonly<Record<string, unknown>> | undefined
 }
 

@@ -17,6 +17,7 @@ export type StuckKind = (typeof STUCK_KINDS)[number]
 
 /** One way in which an object is stuck. */
 export interface Stuck {
+  /** `siblings`: nothing merges the versions. `merge`: their merge fails. `timer`: a due timer cannot run, or cannot store its tick. */
   readonly kind: StuckKind
   /** When the replica that reports it first saw it, in milliseconds since 1970. */
   readonly since: Millis

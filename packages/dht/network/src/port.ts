@@ -118,6 +118,7 @@ export interface PeerView {
 export interface ClusterView {
   /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with Halley's first release. */
   readonly id?: string
+  /** The name of the cluster, if it has one. */
   readonly name?: string
   /** Whether other nodes have to know the secret. Undefined if this node has none. */
   readonly secret?: 'optional' | 'required'
@@ -131,6 +132,7 @@ export type IpFamily = 'IPv4' | 'IPv6'
 
 /** Whether others can dial a node. */
 export interface ReachView {
+  /** Whether other nodes can dial this one. */
   readonly reachable: 'yes' | 'no' | 'unknown'
   /** The same for each IP version. It is unknown while no peer is connected in that version. */
   readonly byIpVersion?: Readonly<Record<IpFamily, ReachView['reachable']>>
@@ -138,6 +140,7 @@ export interface ReachView {
   readonly at?: string
   /** The nodes through which others reach this one. */
   readonly relays: readonly NodeId[]
+  /** What this node relays for others. */
   readonly relaying: RelayView
   /** The router's response to the port forwarding request. Absent if none was made. */
   readonly upnp?: string
@@ -149,11 +152,13 @@ export interface ReachView {
 export interface RelayView {
   /** The maximum number of connections that are relayed at a time. */
   readonly connections: number
+  /** The most bytes that are relayed in a second. */
   readonly bytesPerSecond: number
   /** Nodes that others reach through this one. */
   readonly clients: number
   /** Connections that are relayed now. */
   readonly relayed: number
+  /** The bytes that were relayed since the node started. */
   readonly relayedBytes: number
   /** Clients and connections that were refused. */
   readonly refused: number

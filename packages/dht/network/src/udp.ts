@@ -13,7 +13,12 @@ import { machineAddresses } from './machine.ts'
 /** Gets a packet, its source, and the local address that it was sent to, if the listener has several. */
 export type UdpReceiver = (
   packet: Buffer,
-  from: { readonly address: string; readonly port: number },
+  from: {
+    /** The IP address of the sender. */
+    readonly address: string
+    /** The port of the sender. */
+    readonly port: number
+  },
   via?: string
 ) => unknown
 
@@ -29,7 +34,13 @@ export interface UdpOptions {
 }
 
 export interface UdpListener {
-  readonly local: { readonly ip: string; readonly port: number }
+  /** Where it listens. */
+  readonly local: {
+    /** The IP address at which it listens. */
+    readonly ip: string
+    /** The port at which it listens. */
+    readonly port: number
+  }
   /**
    * Never throws. A packet that cannot be sent is lost, like any other.
    * @param to `via` is the local address to send from, as the receiver got it
@@ -37,11 +48,19 @@ export interface UdpListener {
    */
   send(
     packet: Uint8Array,
-    to: { readonly ip: string; readonly port: number; readonly via?: string | undefined },
+    to: {
+      /** The IP address of the receiver. */
+      readonly ip: string
+      /** The port of the receiver. */
+      readonly port: number
+      /** The local address to send from, as the receiver of a packet got it. */
+      readonly via?: string | undefined
+    },
     onSent?: (error: Error | null) => void
   ): void
   /** Lets the kernel queue only about this many small packets, and drop further ones. `Infinity` restores the default. */
   limitQueue?(packets: number): void
+  /** Stops listening. */
   close(): Promise<void>
 }
 

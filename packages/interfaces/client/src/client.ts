@@ -63,6 +63,7 @@ export function createClient(options: ClientOptions = {}): Client {
 }
 
 export interface Identity {
+  /** The id of the user, as handlers see it in `caller.user`. Absent if the client has no user. */
   readonly user?: string
   /** The claims of a user who has [signed in](../build/client.md#signing-in). */
   readonly claims?: Readonly<Record<string, Value>>

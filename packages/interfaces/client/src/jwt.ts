@@ -10,7 +10,10 @@ import { fromBase64Url } from './values.ts'
  */
 export type JwtSource =
   | string
-  | ((options: { refresh: boolean }) => string | null | undefined | Promise<string | null | undefined>)
+  | ((options: {
+      /** Whether a node has just found the last result expired. */
+      refresh: boolean
+    }) => string | null | undefined | Promise<string | null | undefined>)
 
 /** A result of the application's function `jwt`. */
 export interface Login {

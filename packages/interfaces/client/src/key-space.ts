@@ -157,7 +157,12 @@ export class KeySpace {
   async delete<P = Value>(
     key: string,
     options: DeleteOptions<Sent<P>> = {}
-  ): Promise<WriteResult & { readonly found: boolean }> {
+  ): Promise<
+    WriteResult & {
+      /** Whether there was an object to delete. */
+      readonly found: boolean
+    }
+  > {
     checkGuards(options, 'delete')
     const { context, pin, ownedBy, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)

@@ -126,20 +126,36 @@ interface Answer {
   /** For an ordered object: a number that grows with each change, also across deletions. It serves as a fencing token. */
   readonly revision?: number
   /** What the handlers used. */
-  readonly usage?: { readonly instructions: number; readonly steps: number; readonly memory: number }
+  readonly usage?: {
+    /** The bytecode instructions that were run. */
+    readonly instructions: number
+    /** The work of built-in functions, which run no bytecode. */
+    readonly steps: number
+    /** The peak of the memory, in bytes. */
+    readonly memory: number
+  }
   /** The node that coordinated the request. */
   readonly coordinator?: string
 }
 
 export interface GetResult<T = Value> extends Answer {
+  /** Whether the object exists. */
   readonly found: boolean
   /** The answer of the object: of the only version, or of the latest. */
   readonly value?: T
+  /** The name of the version that `value` comes from. */
   readonly version?: string
   /** The public key of the object's owner, if it has one. */
   readonly ownedBy?: string
   /** If there are concurrent versions, the answers of all. Resolve them, and put the result with the context. */
-  readonly siblings?: readonly { readonly value: T; readonly version: string; readonly ownedBy?: string }[]
+  readonly siblings?: readonly {
+    /** The reply of this version. */
+    readonly value: T
+    /** The name of this version. */
+    readonly version: string
+    /** The public key of this version's owner, if it has one. */
+    readonly ownedBy?: string
+  }[]
   /** The answer is from one node's copy (`ownCopy`). The object may have changed or been deleted since. */
   readonly mayBeStale?: true
 }
@@ -165,9 +181,13 @@ export interface WriteResult extends Answer {
   readonly codeKept?: true
   /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
   readonly warnings?: readonly {
+    /** What the likely mistake is. */
     readonly message: string
+    /** The source file that has it, if that is known. */
     readonly file?: string
+    /** The line, counted from 1. */
     readonly line?: number
+    /** The column, counted from 1. */
     readonly column?: number
   }[]
   /** For a put: all current versions, if there are several. */

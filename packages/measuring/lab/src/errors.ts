@@ -39,5 +39,6 @@ export const LAB_ERRORS = {
 type LabErrorCode = keyof typeof LAB_ERRORS
 
 export class LabError extends CodedError<LabErrorCode, Readonly<Record<string, unknown>>> {
+  /** The name of the error's class. */
   override name = 'LabError'
 }

@@ -37,20 +37,32 @@ export interface ExperimentOptions {
 }
 
 export interface Results {
+  /** The folder that has the files of the results. */
   readonly folder: string
+  /** The title of the experiment. */
   readonly title: string
+  /** The results of each variant. */
   readonly variants: readonly VariantResults[]
   /** Why the results cannot be trusted. */
   readonly warnings: readonly Warning[]
   /** The rows of lookups.jsonl, read as they are needed. */
   lookups(): AsyncIterable<LookupRow & OfRun>
+  /** The rows of nodes.jsonl, read as they are needed. */
   nodes(): AsyncIterable<NodeRow & OfRun>
 }
 
 export interface VariantResults {
+  /** The name of the variant. */
   readonly name: string
+  /** The settings with which the variant ran. */
   readonly settings: Settings
-  readonly runs: readonly { readonly seed: number; readonly metrics: Readonly<Record<string, number>> }[]
+  /** One run for each seed. */
+  readonly runs: readonly {
+    /** The seed of the run. */
+    readonly seed: number
+    /** What the run has measured, by the names of the metrics. */
+    readonly metrics: Readonly<Record<string, number>>
+  }[]
   /**
    * The mean over the seeds, and half the width of its 95 % confidence interval. Undefined if the metric was not measured.
    * @throws RangeError if there is no such metric
@@ -59,7 +71,9 @@ export interface VariantResults {
 }
 
 interface OfRun {
+  /** The name of the variant. */
   readonly variant: string
+  /** The seed of the run. */
   readonly seed: number
 }
 
@@ -79,7 +93,12 @@ export async function runExperiment(
     onProgress,
     ...unknown
   }: ExperimentOptions = {}
-): Promise<Results & { readonly verdicts: readonly Verdict[] }> {
+): Promise<
+  Results & {
+    /** How the results compare with the experiment's expectations. */
+    readonly verdicts: readonly Verdict[]
+  }
+> {
   const [misspelt] = Object.keys(unknown)
   if (misspelt !== undefined)
     throw new TypeError(

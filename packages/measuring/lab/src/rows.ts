@@ -8,13 +8,17 @@ import type { DataSummary } from './overlay/data-log.ts'
 export interface LookupRow {
   /** The lookup's number in the run, from 0 in order of start. Lookups overlap, and rows are written in order of completion. */
   readonly lookup: number
+  /** When it began. */
   readonly at: number
+  /** What was asked for. */
   readonly kind: 'lookup' | 'get' | 'put'
   /** The asking node's number. */
   readonly from: number
   /** The key's position in the overlay, in hexadecimal. */
   readonly key: string
+  /** Whether it has succeeded. */
   readonly ok: boolean
+  /** How long it took, in milliseconds. */
   readonly ms: number
   /** The hops to the answer. 0 if the requester is among the closest nodes. */
   readonly hops: number
@@ -26,29 +30,35 @@ export interface LookupRow {
   readonly stretch?: number
   /** How many of the `wanted` nodes were found. Those are the live nodes that are really nearest to the key, or the object's holders. */
   readonly found: number
+  /** How many nodes it should have found. */
   readonly wanted: number
   /** Nodes that hold the object at the end of a get, if these are not the `wanted`. */
   readonly holders?: number
   /** Why it failed. */
   readonly error?: string
-  /** For a get: how many acknowledged puts its answer lacks, and how many concurrent versions it has. */
+  /** For a get: how many acknowledged puts its answer lacks. */
   readonly missed?: number
+  /** For a get: how many concurrent versions its answer has. */
   readonly versions?: number
   /** With whole simulated nodes: whether an acknowledged put of the object was on no node's disk when the request ended. */
   readonly isLost?: boolean
-  /** For a get that a program answered: the numbers in the answer, and the round trips to the nodes that it names. */
+  /** For a get that a program answered: the numbers in the answer. */
   readonly numbers?: readonly number[]
+  /** For a get that a program answered: the round trips from the asking node to the nodes that the answer names, in milliseconds. */
   readonly named?: readonly number[]
   /** The metrics of a user's protocol, by name. */
   readonly own?: Readonly<Record<string, number>>
-  /** For a crawl: the node's addresses, and what came of the visits to them. */
+  /** For a crawl: the node's addresses. */
   readonly addresses?: readonly string[]
+  /** For a crawl: what came of the visits to the node's addresses. */
   readonly outcome?: string
 }
 
 /** One node's traffic and routing table, at the end of the run or when it left. */
 export interface NodeRow {
+  /** The node's number in the run. */
   readonly node: number
+  /** The node's position in the overlay, in hexadecimal. */
   readonly id: string
   /** How long it was online while it was measured. */
   readonly ms?: number
@@ -56,10 +66,13 @@ export interface NodeRow {
   readonly seen?: readonly number[]
   /** Requests that it answered. */
   readonly served: number
+  /** The bytes that it has sent. */
   readonly sentBytes: number
+  /** The bytes that it has received. */
   readonly receivedBytes: number
-  /** The entries of its routing table by bucket, and how many of them are stale. */
+  /** How many entries its routing table has in each bucket. */
   readonly entries: readonly number[]
+  /** How many of the entries in each bucket are stale. */
   readonly stale: readonly number[]
   /** For a crawl: the entries by bucket that may be stale or not. */
   readonly unchecked?: readonly number[]
@@ -79,8 +92,9 @@ export interface NodeRow {
   readonly instructions?: number
   /** The metrics of a user's protocol, by name. */
   readonly own?: Readonly<Record<string, number>>
-  /** For a crawl: the node's addresses and agent string. */
+  /** For a crawl: the node's addresses. */
   readonly addresses?: readonly string[]
+  /** For a crawl: the software that the node says it runs. */
   readonly agent?: string
 }
 

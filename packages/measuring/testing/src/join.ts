@@ -8,7 +8,10 @@ const warn = warnOnce((line) => console.warn(line))
 
 export interface JoinOptions {
   /** The node that it dials first. During a partition, it is on that node's side. Default: the first node that is reachable. */
-  readonly bootstrap?: { readonly id: string }
+  readonly bootstrap?: {
+    /** The id of the node. */
+    readonly id: string
+  }
   /** Whether the node takes part without storing, as with `halley start --visitor`. Default: false. */
   readonly visitor?: boolean
   /** The node's own number of copies. Default: the network's. */

@@ -155,7 +155,10 @@ export interface TestNetwork extends AsyncDisposable {
    */
   replicas<State = Value>(key: string): TestReplica<State>[]
   /** What the handlers of an object logged at all nodes, and why they failed, in order of time. */
-  logs(key: string): readonly (LogLine & { readonly node: string })[]
+  logs(key: string): readonly (LogLine & {
+    /** The id of the node that has logged the line. */
+    readonly node: string
+  })[]
   /**
    * `replicas` and `logs` for ordered objects. A replica is what a member of the group has in its log. So the replica of a leader that is cut off may show
    * a change that is never committed.

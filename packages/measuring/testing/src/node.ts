@@ -49,21 +49,35 @@ export interface TestNode extends HalleyNode {
    * @param claims the handlers' `caller.claims`, as for a user who has signed in with a JWT
    */
   as(
-    user: string | { readonly id: string },
+    user:
+      | string
+      | {
+          /** The id of the user. */
+          readonly id: string
+        },
     claims?: object
   ): TestObjects &
-    Pick<HalleyNode, 'object' | 'queries' | 'workflow' | 'room'> & { readonly ordered: TestObjects }
+    Pick<HalleyNode, 'object' | 'queries' | 'workflow' | 'room'> & {
+      /** The same client for ordered objects. */
+      readonly ordered: TestObjects
+    }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
    */
-  crash(options?: { readonly forGood?: boolean }): void
+  crash(options?: {
+    /** Also loses the disk, so that the node never comes back. Default: false. */
+    readonly forGood?: boolean
+  }): void
   /**
    * Stops the node gracefully, once no Raft group needs it for a majority. It keeps its disk, like a node with a data folder. With `leave` it first hands over its data, and never comes back.
    * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has stopped, and can restart.
    * @throws Error if a ring does not let the node leave
    */
-  stop(options?: { readonly leave?: boolean }): Promise<void>
+  stop(options?: {
+    /** First hands the data over, and never comes back. Default: false. */
+    readonly leave?: boolean
+  }): Promise<void>
   /** Starts the node again from its disk. */
   restart(): void
   /** Pauses the node for some milliseconds of simulated time, like a machine that sleeps. Messages to it wait. */

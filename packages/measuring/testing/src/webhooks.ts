@@ -41,8 +41,11 @@ export interface TestWebhook {
   readonly id: string
   /** The key of the object that has sent it. */
   readonly from: string
+  /** The HTTP method. */
   readonly method: string
+  /** The path below the URL of the destination. */
   readonly path: string
+  /** The media type of the body. */
   readonly contentType?: string
   /** Parsed if it is JSON, bytes if it was sent as `application/octet-stream`, and otherwise text. */
   readonly body?: unknown
@@ -51,6 +54,7 @@ export interface TestWebhook {
 export interface TestResponse {
   /** Default: 200. */
   readonly status?: number
+  /** The body of the response. Default: none. */
   readonly body?: Value
   /** The header Retry-After, in seconds. */
   readonly retryAfter?: number

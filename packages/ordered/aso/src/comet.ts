@@ -89,7 +89,13 @@ export interface Comet {
    * Finds the nodes that are responsible for a key, by default the object's own. With `unreachable`, the result includes nodes that are not
    * responding.
    */
-  lookup(key?: string, options?: { readonly unreachable?: boolean }): Promise<readonly Neighbor[]>
+  lookup(
+    key?: string,
+    options?: {
+      /** Includes the nodes that are not responding. Default: false. */
+      readonly unreachable?: boolean
+    }
+  ): Promise<readonly Neighbor[]>
   /** Answers a waiting caller of this or an earlier event. Each capability can be used once. */
   reply(capability: string, data?: unknown): void
   /** Sends the same reply to up to 1,024 waiting callers. This counts as one action. */
@@ -142,16 +148,32 @@ export type Answer<Context = unknown> = {
   readonly id: string
   /** The key of the receiver, or the name of the destination. */
   readonly to: string
+  /** The method of the receiving object, or the HTTP method. */
   readonly method: string
+  /** The `context` that the sender has given to the send. */
   readonly context: Context
   /** Absent if it succeeded. */
-  readonly error?: { readonly code: string; readonly message: string }
+  readonly error?: {
+    /** The code of the error. */
+    readonly code: string
+    /** The message of the error. */
+    readonly message: string
+  }
   /** An earlier answer said that it had failed. An operator has resent it since, and it has succeeded. */
   readonly resent?: true
 } & (
-  | { readonly kind: 'message'; readonly args: readonly unknown[]; readonly value?: unknown }
   | {
+      /** It was a message to another object. */
+      readonly kind: 'message'
+      /** The arguments of the message. */
+      readonly args: readonly unknown[]
+      /** What the receiver's method has returned. */
+      readonly value?: unknown
+    }
+  | {
+      /** It was a webhook. */
       readonly kind: 'webhook'
+      /** The path below the URL of the destination. */
       readonly path: string
       /** Absent if there was no response. */
       readonly status?: number
@@ -177,15 +199,35 @@ export interface NodeTook {
   /** The id of the node. */
   readonly node: string
   /** The reason why the node did not take the copy. */
-  readonly error?: { readonly code: string; readonly message: string }
+  readonly error?: {
+    /** The code of the error. */
+    readonly code: string
+    /** The message of the error. */
+    readonly message: string
+  }
 }
 
 /** The answer of the copy at one node. */
 export type NodeAnswer =
-  | { readonly node: string; readonly value: unknown; readonly error?: undefined }
   | {
+      /** The id of the node. */
       readonly node: string
-      readonly error: { readonly code: string; readonly message: string }
+      /** What the copy has answered. */
+      readonly value: unknown
+      /** Absent, because the node has answered. */
+      readonly error?: undefined
+    }
+  | {
+      /** The id of the node. */
+      readonly node: string
+      /** Why the node has given no answer. */
+      readonly error: {
+        /** The code of the error. */
+        readonly code: string
+        /** The message of the error. */
+        readonly message: string
+      }
+      /** Absent, because the node has given no answer. */
       readonly value?: undefined
     }
 

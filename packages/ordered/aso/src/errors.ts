@@ -19,6 +19,7 @@ export const SOURCE_ERRORS = {
 export type SourceErrorCode = keyof typeof SOURCE_ERRORS
 
 export class SourceError extends CodedError<SourceErrorCode> {
+  /** The name of the error's class. */
   override name = 'SourceError'
   /** In a bundle, the file that contains the error, relative to the folder of the main file. */
   readonly file: string | undefined
@@ -36,8 +37,11 @@ export class SourceError extends CodedError<SourceErrorCode> {
 }
 
 export interface Place {
+  /** The source file, in a bundle of several. */
   readonly file?: string
+  /** The line, counted from 1. */
   readonly line: number
+  /** The column, counted from 1. */
   readonly column: number
 }
 

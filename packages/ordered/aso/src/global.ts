@@ -25,7 +25,9 @@ export const comet = new Proxy({} as CometInClass, {
 
 /** An error for the caller of a method, which receives its code and its message: `throw new Refusal('SEAT_TAKEN', 'seat 12 is taken')`. */
 export class Refusal extends Error {
+  /** The name of the error's class. */
   override name = 'Refusal'
+  /** The code that the caller receives, such as `SEAT_TAKEN`. */
   readonly code: string
 
   /** @param code at most 64 capitals, digits and underscores, beginning with a capital. The sandbox passes on no other. */

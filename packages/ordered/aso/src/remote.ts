@@ -36,12 +36,26 @@ export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
 
 /** One result of a watched method. That of a query function may be [provisional](../build/indexes.md#changing-an-indexed-field). */
 export type Watched<T> =
-  | { readonly value: T; readonly isProvisional?: true; readonly error?: undefined }
+  | {
+      /** What the method has returned. */
+      readonly value: T
+      /** A deploy is in progress, and the result may miss instances or their latest changes. */
+      readonly isProvisional?: true
+      /** Absent, because the method has succeeded. */
+      readonly error?: undefined
+    }
   /**
    * The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, unless the method has thrown after
    * it read other instances.
    */
-  | { readonly value?: T; readonly isProvisional?: true; readonly error: Error & { readonly code: string } }
+  | {
+      /** The last result, if it still applies. */
+      readonly value?: T
+      /** A deploy is in progress, and the result may miss instances or their latest changes. */
+      readonly isProvisional?: true
+      /** What the method has thrown, or why the instance cannot be reached. */
+      readonly error: Error & { readonly code: string }
+    }
 
 /** A class whose type is not given. */
 export type AnyClass = Record<string, (...args: unknown[]) => unknown>

@@ -10,7 +10,10 @@ export type TrackerObject<Own extends object = object> = Own & {
   /** Also measures `rttMs` for clients of the HTTP tracker, with a TCP handshake at the port that they announce. Default: false. */
   readonly probe?: boolean
   /** Returns the peers to offer, best first. */
-  onGet(caller: { readonly payload: TrackerRequest }): readonly Pick<TrackerPeer, 'ip' | 'port'>[]
+  onGet(caller: {
+    /** The client that asks, and the peers to choose from. */
+    readonly payload: TrackerRequest
+  }): readonly Pick<TrackerPeer, 'ip' | 'port'>[]
 } & ThisType<Own>
 
 /**
@@ -26,16 +29,36 @@ export type TrackerPolicy<Own extends object = object> = Own &
      */
     readonly perClient:
       | true
-      | { readonly sample?: number; readonly strict?: boolean; readonly dualStack?: boolean }
+      | {
+          /** The most peers that `onGet` gets, from 0 to 1,000. Default: 1,000. */
+          readonly sample?: number
+          /** Makes a refusal also keep out clients of the DHT, and clients that want no peers. Default: false. */
+          readonly strict?: boolean
+          /** Gives `onGet` up to `sample` peers of each IP version, so that it can offer both by HTTP. Default: false. */
+          readonly dualStack?: boolean
+        }
     /** Decides what the client is told. */
-    onGet(caller: { readonly payload: TrackerRequest }): TrackerAnswer
+    onGet(caller: {
+      /** The client that asks, and the peers to choose from. */
+      readonly payload: TrackerRequest
+    }): TrackerAnswer
   } & ThisType<Own>
 
 /** The peers to offer, best first, or the reason to refuse the client. `interval` is the seconds until the client should return. */
 export type TrackerAnswer =
   | ReturnType<TrackerObject['onGet']>
-  | { readonly peers: ReturnType<TrackerObject['onGet']>; readonly interval?: number }
-  | { readonly refuse: string; readonly interval?: number }
+  | {
+      /** The peers to offer, best first. */
+      readonly peers: ReturnType<TrackerObject['onGet']>
+      /** The seconds until the client should return. */
+      readonly interval?: number
+    }
+  | {
+      /** The reason why the client is refused. */
+      readonly refuse: string
+      /** The seconds until the client should return. */
+      readonly interval?: number
+    }
 
 /** The payload of a tracker object's `onGet`. */
 export interface TrackerRequest {

@@ -19,6 +19,7 @@ export const PAGE_LIMITS = {
 export interface PageFile {
   /** From the page's folder, such as `assets/index.js`. */
   readonly path: string
+  /** The size of the file, in bytes. */
   readonly bytes: number
   /** The SHA-256 of each piece, in hex. All but the last have `pieceBytes`. */
   readonly pieces: readonly string[]

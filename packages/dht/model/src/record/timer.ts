@@ -21,11 +21,13 @@ import { type Extensible, TaggedFields } from '../wire/fields.ts'
 export type TimerPlace = 'primary' | 'replica'
 
 export interface Timer extends Extensible {
+  /** The name of the timer. */
   readonly name: string
   /** When it runs next. For a timer at every replica: when its first tick is due. Later ticks are counted from there. */
   readonly due: Millis
   /** The interval between ticks in milliseconds. Absent if the timer runs only once. */
   readonly every?: Millis
+  /** `primary`: it runs once for the object. `replica`: it runs at each home. */
   readonly on: TimerPlace
   /** How often its tick has failed in a row. `due` is then the time of the retry. */
   readonly failures?: number
@@ -49,8 +51,11 @@ export function sameTimers(a: readonly Timer[] = [], b: readonly Timer[] = []): 
 
 /** Why a tick has failed. The version keeps it, because the node that ran the tick may be a stranger's. */
 export interface TimerFailure {
+  /** The name of the timer. */
   readonly timer: string
+  /** When the tick failed, in milliseconds since 1970. */
   readonly at: Millis
+  /** The code of the error. */
   readonly code: string
   /** It may quote the state, so an inspection shows it only to those who could see that. */
   readonly message?: string | undefined

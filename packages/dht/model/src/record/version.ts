@@ -30,7 +30,9 @@ export type Actor = string
 
 /** The name of one write event. */
 export interface Dot {
+  /** The id under which a node has written. A node may have several in its life. */
   readonly actor: Actor
+  /** Tells the writes of that actor apart. A later write has a higher counter. */
   readonly counter: number
 }
 

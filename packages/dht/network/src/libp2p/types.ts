@@ -22,12 +22,19 @@ export type { PrivateKey, ServiceMap } from '@libp2p/interface'
  * when a later version of its interfaces gains a method.
  */
 export interface Components extends Omit<KadDHTComponents, 'ping'> {
+  /** The name and version with which the node identifies itself. */
   nodeInfo: NodeInfo
+  /** Adds encryption and multiplexing to new connections. */
   upgrader: Upgrader
+  /** Finds random peers in the network. */
   randomWalk: RandomWalk
+  /** Dials and listens with the node's transports. */
   transportManager: TransportManager
+  /** Decides which connections are allowed. */
   connectionGater: ConnectionGater
+  /** Finds the providers of content. */
   contentRouting: ContentRouting
+  /** Finds peers by their ids. */
   peerRouting: PeerRouting
 }
 
@@ -35,7 +42,12 @@ export interface Components extends Omit<KadDHTComponents, 'ping'> {
 export type TransportFactory = (components: Components) => Transport
 
 /** The built-in services that programs may use. */
-type BuiltIn = { identify: Identify; ping: Ping }
+type BuiltIn = {
+  /** The service with which peers tell each other their addresses and protocols. */
+  identify: Identify
+  /** The service that measures the round trip to a peer. */
+  ping: Ping
+}
 
 /** The type of the option `services` of createLibp2p. */
 export type ServiceFactories<Services extends ServiceMap = ServiceMap> = {

@@ -46,7 +46,7 @@ export interface Trigger {
 
 /** The state of all budgets, for metrics. */
 export interface SpendingState {
-  /** Objects, and owners, whose handlers are refused now. */
+  /** How many objects have their handlers refused now. */
   readonly objectsOverBudget: number
   readonly ownersOverBudget: number
   /** The used part of the node's CPU share: 0 to 1, or more if it is overdrawn. */

@@ -45,11 +45,17 @@ export interface HandoffInit extends BackgroundParts {
 
 /** The homes for which this node keeps copies: for operators. */
 export interface HintsState {
+  /** How many hints this node keeps in total. */
   readonly copies: number
   /** Homes that they are for. */
   readonly homes: number
   /** The limits: hints in total, and for one home. */
-  readonly allowed: { readonly copies: number; readonly copiesOfOneHome: number }
+  readonly allowed: {
+    /** The most hints that it keeps in total. */
+    readonly copies: number
+    /** The most hints that it keeps for one home. */
+    readonly copiesOfOneHome: number
+  }
   /** The homes with the most copies, MAX_SHOWN of them. */
   readonly kept: readonly (Omit<HomeHints, 'since'> & {
     /** How long the oldest has been kept, in milliseconds; or how long this node has been running, if that is less. */

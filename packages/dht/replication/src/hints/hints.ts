@@ -18,7 +18,9 @@ export interface Delivery {
 
 /** What is kept for one home. */
 export interface HomeHints {
+  /** The id of the home. */
   readonly home: NodeId
+  /** How many copies are kept for it. */
   readonly copies: number
   /** When the oldest of them was kept, or when this node started, if that was later. */
   readonly since: Millis

@@ -7,7 +7,9 @@ import { ownerOf, rulesOf, type SignedEntry, type Standing, slotOf, standingOf }
 
 /** The part of `localStorage` that the client uses. */
 export interface Memory {
+  /** The text that is stored under a name, if any. */
   getItem(name: string): string | null | undefined
+  /** Stores a text under a name. */
   setItem(name: string, text: string): void
 }
 

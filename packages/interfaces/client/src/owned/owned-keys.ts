@@ -69,17 +69,21 @@ export interface OwnedPutOptions extends Omit<OwnedWatchOptions, 'gateways'> {
 export interface OwnedEntry<T = Value> {
   /** The id of the user who has signed it. */
   readonly author: string
+  /** The name of the entry. */
   readonly name: string
   /** Grows with each change. It is usually the time of the change in milliseconds, but the author chooses it. */
   readonly seq: number
+  /** The value, decrypted if it was encrypted. */
   readonly value: T
 }
 
 /** `value`, `author` and `seq` are those of the key's value, if it has one. */
 export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEntry<T>, 'name'>> {
+  /** Whether the key has a value. */
   readonly found: boolean
   /** The named entries, the earliest first. */
   readonly entries: readonly OwnedEntry<E>[]
+  /** The rules that the owner has set for the key. */
   readonly rules: Rules
   /** With a validator: all guests that take room, the largest first, also those whose entries are deletions or were skipped. */
   readonly guests?: readonly Guest[]
@@ -113,7 +117,13 @@ const HIGHEST_FOLLOWED = 2 ** 52
 const ANSWER_BYTES = 2 * 1024 * 1024
 
 /** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
-export function ownedKeys(node: { readonly owned: EntrySource }, options: OwnedKeysOptions = {}): OwnedKeys {
+export function ownedKeys(
+  node: {
+    /** The node's access to the entries of owned keys. */
+    readonly owned: EntrySource
+  },
+  options: OwnedKeysOptions = {}
+): OwnedKeys {
   warnOfUnknown('ownedKeys', options, { user: true, memory: true } satisfies OptionNames<OwnedKeysOptions>)
   return new OwnedKeys(node.owned, options, { isValid: async () => true })
 }

@@ -5,14 +5,32 @@ import type { HttpRequest, Transport } from '../connection.ts'
 import { checked, errorOf, HalleyError } from '../errors.ts'
 
 interface Abortable {
+  /** Aborts the request. */
   readonly signal?: AbortSignal | undefined
 }
 
 /** All that it returns is untrusted. */
 export interface EntrySource {
-  read(key: string, options: Abortable & { readonly everyHome?: boolean | undefined }): Promise<unknown>
+  /** Reads the entries of a key. */
+  read(
+    key: string,
+    options: Abortable & {
+      /** Reads all homes that are up, and not only R of them. Default: false. */
+      readonly everyHome?: boolean | undefined
+    }
+  ): Promise<unknown>
+  /** Adds entries to a key, and returns all that it has now. */
   write(key: string, entries: readonly SignedEntry[], options: Abortable): Promise<unknown>
-  watch(key: string, options: Abortable): AsyncIterable<{ readonly value?: unknown; readonly error?: Error }>
+  /** Yields the entries of a key whenever they change. */
+  watch(
+    key: string,
+    options: Abortable
+  ): AsyncIterable<{
+    /** The entries. */
+    readonly value?: unknown
+    /** Why they cannot be read at the moment. */
+    readonly error?: Error
+  }>
 }
 
 export function gatewaySource(connection: Transport, timeoutMs: number, closed: AbortSignal): EntrySource {

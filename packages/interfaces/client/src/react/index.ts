@@ -14,6 +14,7 @@ import { handleOf, type Subscription, useShared } from './shared.ts'
 export type { Live, LiveError, LivePages }
 
 interface Watchable<Args extends unknown[], T> {
+  /** Yields the method's result, and again whenever that changes. */
   watch(...args: Args): AsyncGenerator<Watched<T>, void, void>
 }
 

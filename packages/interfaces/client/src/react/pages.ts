@@ -12,7 +12,9 @@ import type { Started } from './shared.ts'
 
 /** What a query function returns for `usePaginatedQuery`. The result of `query` is one. */
 export interface Page<Item extends Identified = Identified> {
+  /** The items of this page. */
   readonly items: readonly Item[]
+  /** The cursor of the next page. Absent on the last one. */
   readonly next?: string | undefined
 }
 
@@ -27,7 +29,9 @@ export interface LivePages<Item> extends Pick<Live<unknown>, 'isProvisional'> {
   readonly error?: LiveError
   /** The first page has neither a result nor an error yet. */
   readonly isLoading: boolean
+  /** A page that `loadMore` has asked for is loading. */
   readonly isLoadingMore: boolean
+  /** Whether there is a further page. */
   readonly hasMore: boolean
   /** Adds the next page. It does nothing if there is none, or while one is loading. */
   loadMore(): void

@@ -21,6 +21,7 @@ export const STEP_ERRORS = {
 
 /** A step has failed without a `Refusal`. One of its attempts may have taken effect all the same. */
 export class StepError extends Error {
+  /** The name of the error's class. */
   override name = 'StepError'
   /** The code of the error that the function has thrown, or one of Halley's. */
   readonly code: string

@@ -95,10 +95,12 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     })
   }
 
+  /** For the provider: stores one part of a large update. */
   yjsUpload(id: string, index: number, part: Uint8Array): void {
     return this.#asWriter(() => new Log(this.#yjs).upload(id, index, bytesIn(part)))
   }
 
+  /** For the provider: completes an update whose parts have all been uploaded. */
   yjsFinish(id: string): void {
     return this.#asWriter((connection) => {
       const check = this.onEdit && ((update: Uint8Array) => this.onEdit?.(update, connection))

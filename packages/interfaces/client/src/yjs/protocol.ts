@@ -23,17 +23,23 @@ export const NOTHING = Uint8Array.of(0, 0)
 
 /** An update in parts, which are read one by one. */
 export interface Parts {
+  /** Identifies the update whose parts these are. */
   readonly id: string
+  /** How many parts there are. */
   readonly count: number
 }
 
 export interface Entry {
+  /** The key of the entry in the document's log. */
   readonly key: string
+  /** The Yjs update, or where to read it if it is stored in parts. */
   readonly update: Uint8Array | Parts
 }
 
 export interface Page {
+  /** The entries of this page. */
   readonly entries: readonly Entry[]
+  /** Whether this page ends the log. */
   readonly isLast: boolean
   /** Whether this client may edit. Present only on the last page, and only if the class overrides `canWrite`. Absent with the class of 0.3.0. */
   readonly canWrite?: boolean

@@ -38,11 +38,18 @@ export interface ProviderOptions {
 export type ProviderStatus = 'connecting' | 'connected' | 'disconnected'
 
 export interface ProviderEvents {
-  status: { readonly status: ProviderStatus }
+  /** The connection has changed. */
+  status: {
+    /** The new status. */
+    readonly status: ProviderStatus
+  }
+  /** `synced` has changed. */
   synced: boolean
   /** An alias of `synced`. */
   sync: boolean
+  /** `saved` has changed. */
   saved: boolean
+  /** `canWrite` has changed. */
   canWrite: boolean
   /** A join or an update was refused, an edit could not be kept, or the cluster has failed in a way that a reconnect does not explain. */
   error: Error & { readonly code?: string }
@@ -64,7 +71,9 @@ const REFUSED_MS = 5_000
 const REINSTATED = Symbol('reinstated')
 
 export class HalleyProvider {
+  /** The Yjs document that it keeps in sync. */
   readonly doc: Y.Doc
+  /** The awareness of the document, which holds the state of each client, such as its cursor. */
   readonly awareness: Awareness
   readonly #join: () => Room
   readonly #ownsAwareness: boolean
@@ -122,6 +131,7 @@ export class HalleyProvider {
     if (options.connect !== false) this.connect()
   }
 
+  /** Whether it is connected to the document's room. */
   get status(): ProviderStatus {
     return this.#status
   }
@@ -146,14 +156,17 @@ export class HalleyProvider {
     return this.#room?.status === 'left' ? undefined : (this.#room as RoomHandle | undefined)
   }
 
+  /** Adds a listener for an event. */
   on<Name extends keyof ProviderEvents>(name: Name, listener: Listener<Name>): void {
     this.#listeners.set(name, (this.#listeners.get(name) ?? new Set()).add(listener))
   }
 
+  /** Removes a listener. */
   off<Name extends keyof ProviderEvents>(name: Name, listener: Listener<Name>): void {
     this.#listeners.get(name)?.delete(listener)
   }
 
+  /** Adds a listener that is called only once. */
   once<Name extends keyof ProviderEvents>(name: Name, listener: Listener<Name>): void {
     const first: Listener<Name> = (value) => {
       this.off(name, first)

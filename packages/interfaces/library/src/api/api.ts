@@ -78,7 +78,12 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * Verifies a JWT of the [identity provider](../build/client.md#signing-in), and returns what methods get as `comet.caller.user` and `claims`.
    * @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE
    */
-  identify(jwt: string): Promise<{ readonly user: string; readonly claims?: Value }>
+  identify(jwt: string): Promise<{
+    /** The user whom the JWT names, as handlers see it in `caller.user`. */
+    readonly user: string
+    /** The claims that handlers see in `caller.claims`. */
+    readonly claims?: Value
+  }>
   /**
    * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
    * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
@@ -136,12 +141,25 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
     options?: WatchOptions<Sent<P>>
   ): AsyncGenerator<Change<T>, void, void>
   /** Deletes an object; its onDelete may veto. `found: false` if there was no object. */
-  delete<_P = Value>(key: string, options?: DeleteOptions): Promise<WriteResult & { readonly found: boolean }>
+  delete<_P = Value>(
+    key: string,
+    options?: DeleteOptions
+  ): Promise<
+    WriteResult & {
+      /** Whether there was an object to delete. */
+      readonly found: boolean
+    }
+  >
   /** `delete` with a payload of your own type. */
   delete<P = Value>(
     key: string,
     options?: DeleteOptions<Sent<P>>
-  ): Promise<WriteResult & { readonly found: boolean }>
+  ): Promise<
+    WriteResult & {
+      /** Whether there was an object to delete. */
+      readonly found: boolean
+    }
+  >
   /** The object's versions and replicas; never its state or source. */
   inspect(key: string, options?: InspectOptions): Promise<Inspection>
   /**
@@ -204,7 +222,10 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** Whether objects lack copies, and whether another node may be stopped: counted now, together with the other nodes. */
   health(): Promise<HealthView>
   /** Whether a load balancer should send requests to this node. With `ordered`, at least half of the groups must serve as well. */
-  readiness(options?: { readonly ordered?: boolean }): Readiness
+  readiness(options?: {
+    /** Also requires that at least half of the groups serve. Default: false. */
+    readonly ordered?: boolean
+  }): Readiness
   /**
    * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are still served. Resolves when load
    * balancers have had time to notice: after `ms`, or by default after 10 s if `readiness` was called in the last minute, and otherwise at
@@ -259,7 +280,13 @@ export type ObjectStore = Pick<
  */
 export interface OrderedObjects extends ObjectStore {
   /** The ordered objects as of one moment, a page at a time. With `classes`, only their instances and Halley's own objects. */
-  export(next?: string, options?: { readonly classes?: readonly string[] }): Promise<ExportPage>
+  export(
+    next?: string,
+    options?: {
+      /** Exports only the instances of these classes, and Halley's own objects. Default: all objects. */
+      readonly classes?: readonly string[]
+    }
+  ): Promise<ExportPage>
   /**
    * A page of an object's rows. No handler runs.
    * @throws HalleyError NOT_FOUND
@@ -276,7 +303,10 @@ export interface OrderedObjects extends ObjectStore {
   import(
     key: string,
     versions: readonly ExportedVersion[],
-    options?: ImportOptions & { readonly keepRevisions?: boolean } & ExportedRows
+    options?: ImportOptions & {
+      /** Does not raise the revisions first. This is for an export of the same cluster. Default: false. */
+      readonly keepRevisions?: boolean
+    } & ExportedRows
   ): Promise<WriteResult>
   /**
    * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
@@ -304,7 +334,10 @@ export interface OrderedObjects extends ObjectStore {
    * If no node knows of any groups, this one creates them. The keys of [missing homes](../internals/open-network.md#not-found) become free.
    * With `dryRun` it only says what it would do.
    */
-  recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+  recover(options?: {
+    /** Only reports what the recovery would do. Default: false. */
+    readonly dryRun?: boolean
+  }): Promise<Recovery>
 }
 
 export type ImportOptions = Ownership & {
@@ -350,8 +383,11 @@ export interface Recovery {
 type Sent<T> = (Storable<T> & {}) | null
 
 export interface PeerView {
+  /** The id of the peer. */
   readonly id: string
+  /** The addresses of the peer that this node knows. */
   readonly addresses: readonly string[]
+  /** Whether this node is connected to the peer. */
   readonly connected: boolean
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
@@ -368,8 +404,11 @@ export interface PeerView {
 }
 
 export interface Status {
+  /** The id of the node. */
   readonly id: string
+  /** The addresses at which other nodes can dial this one. */
   readonly addresses: readonly string[]
+  /** How the homes of a key are chosen. `xor`: the nodes nearest to it. `ring`: by the partitions of a ring. */
   readonly placement: 'xor' | 'ring'
   /** Why the node [stores nothing](../operate/open-network.md#use-it-from-a-program) at the moment. Absent if it is a home. */
   readonly role?: 'visitor' | 'probation' | 'leaving'
@@ -379,6 +418,7 @@ export interface Status {
   readonly audience?: readonly string[]
   /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
   readonly reach?: ReachView
+  /** The N, R and W of objects that have none of their own. */
   readonly quorum: Quorum
   /** The limits of objects with code at this node. */
   readonly limits?: ObjectLimits
@@ -402,6 +442,7 @@ export interface Status {
   readonly disk?: DiskView
   /** How many copies of always-writable objects this node stores, including those of deleted ones. */
   readonly records: number
+  /** The milliseconds since the node started. */
   readonly uptimeMs: number
   /** Requests and operations in progress, and hints: copies that this node keeps for nodes that are down. */
   readonly load: Readonly<Record<string, number>>
@@ -411,7 +452,9 @@ export interface Status {
   readonly groups?: GroupsView
   /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
   readonly outbox?: {
+    /** How many messages and webhooks wait. */
     readonly sends: number
+    /** How long the oldest of them has waited, in milliseconds. */
     readonly oldestMs: number
     /** The sends that are kept because they have failed, by their kind. */
     readonly failed?: Readonly<Record<'webhook' | 'message' | 'answer', number>>
@@ -453,6 +496,7 @@ export interface CopiesView {
 }
 
 export interface RefusingNode {
+  /** The id of the node. */
   readonly node: string
   /** Why the node refuses, such as `its disk is full`. */
   readonly cause: string
@@ -460,11 +504,14 @@ export interface RefusingNode {
 
 /** The size of the database after a compaction, and by how much it has shrunk. */
 export interface Compacted {
+  /** The size of the database after the compaction, in bytes. */
   readonly databaseBytes: number
+  /** By how many bytes it has shrunk. */
   readonly freedBytes: number
 }
 
 export interface DiskView {
+  /** The size of the database, in bytes. */
   readonly databaseBytes: number
   /** Bytes that this node may still use on the disk of its data folder. */
   readonly freeBytes: number
@@ -474,6 +521,7 @@ export interface DiskView {
 export interface HealthView {
   /** `12 objects have one copy less than they should; repaired in about 40 s` */
   readonly summary: string
+  /** Whether the always-writable objects have all their copies. */
   readonly copies: CopiesView
   /** The groups of ordered objects. Absent if the cluster has none. */
   readonly groups?: readonly GroupView[]
@@ -490,6 +538,7 @@ export interface HealthView {
 }
 
 export interface Readiness {
+  /** Whether a load balancer should send requests to this node. */
   readonly ready: boolean
   /** Why not, a sentence each. */
   readonly reasons: readonly string[]
@@ -497,23 +546,34 @@ export interface Readiness {
 
 /** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see packages/dht/model/wire.md. */
 export interface ProgramsView {
+  /** The version of Halley that this node runs. */
   readonly version: string
+  /** The protocol level of this node. */
   readonly forms: number
   /** The latest form that this node and the others read. Later ones are not used. */
   readonly readByAll: number
   /** How many other members (docs/operate/upgrading.md) run each version. Without a version: they have never been connected. */
-  readonly others: readonly { readonly version?: string; readonly forms?: number; readonly nodes: number }[]
+  readonly others: readonly {
+    /** A version of Halley. Absent for members that have never been connected. */
+    readonly version?: string
+    /** The protocol level of that version. */
+    readonly forms?: number
+    /** How many other members run it. */
+    readonly nodes: number
+  }[]
 }
 
 /** The use of budgets and storage at a node: see docs/operate/resources.md. */
 export interface BudgetsView {
-  /** Objects, and owners, whose handlers are refused now. */
+  /** How many objects have their handlers refused now. */
   readonly objectsOverBudget: number
+  /** How many owners have their handlers refused now. */
   readonly ownersOverBudget: number
   /** The used part of the node's CPU share for handlers: 0 to 1, or more if it is overdrawn. */
   readonly shareUsed: number
-  /** Bytes that objects of both kinds take here. Each kind has the storage limit to itself; `storageUsed` is the larger fraction of it. */
+  /** Bytes that objects of both kinds take here. Each kind has the storage limit to itself. */
   readonly storedBytes: number
+  /** The used fraction of the storage limit, for the kind of object that uses more of it. */
   readonly storageUsed: number
   /** Owners whose objects have no room left. */
   readonly ownersFull: number
@@ -524,6 +584,7 @@ export type HintsView = HintsState
 
 /** See `halley ring`. */
 export interface RingView {
+  /** Into how many partitions the ring divides the keys. */
   readonly partitions: number
   /** The N for which the members' `homes` are counted: this node's N. */
   readonly copies: number
@@ -540,17 +601,24 @@ export interface RingView {
 }
 
 export interface MemberView {
+  /** The id of the member's node. */
   readonly id: string
+  /** Whether it is a member now, or has left the ring. */
   readonly status: 'joined' | 'left'
+  /** Its share of the partitions, relative to the weights of the other members. */
   readonly weight: number
+  /** Its zone, if it has one. The homes of a key are spread over the zones. */
   readonly zone?: string
+  /** The addresses at which it can be dialled. */
   readonly addresses: readonly string[]
+  /** Whether it is the node that answers. */
   readonly self: boolean
   /** Whether this node considers the member up. */
   readonly up: boolean
   /** The member's version of Halley when it was last connected. Absent if it never was. */
   readonly version?: string
-  /** Partitions of which it is the first node, and of which it is one of the first N. */
+  /** How many partitions have it as their first node. */
   readonly first: number
+  /** How many partitions have it among their first N nodes. */
   readonly homes: number
 }

@@ -37,20 +37,24 @@ export interface ResendOptions extends FailedFilter {
 export interface FailedSend extends SendSummary {
   /** The key of the sender. */
   readonly from: string
+  /** When the send was given up, in milliseconds since 1970. */
   readonly failedAt: number
   readonly error: SendError
   /** Only if the listing names an id: what was sent, as in an export. */
   readonly args?: unknown
+  /** Only if the listing names an id: the options of the send, as in an export. */
   readonly options?: unknown
 }
 
 export interface FailedPage {
+  /** The failed sends of this page. */
   readonly sends: readonly FailedSend[]
   /** Present if more may follow. */
   readonly next?: string
 }
 
 export interface Resent {
+  /** How many sends were put back into their outboxes. */
   readonly resent: number
   /** Messages that were left, because `force` was not given. */
   readonly needForce: number
@@ -59,10 +63,11 @@ export interface Resent {
 }
 
 export interface FailedSends {
+  /** A page of the sends that are kept because they have failed. */
   list(listing?: FailedListing): Promise<FailedPage>
   /** Puts them back into their outboxes. The sender's onAnswer learns of a success, but not of a second failure. */
   resend(options: ResendOptions): Promise<Resent>
-  /** @returns how many */
+  /** Deletes the failed sends that match the filter, and returns how many there were. */
   discard(filter: FailedFilter): Promise<number>
 }
 

@@ -3,11 +3,13 @@ import { activeSiblings, defined, type Key, type Millis, type ObjectRecord } fro
 
 /** An object of which the node has a copy. */
 export interface ListedKey {
+  /** The key of the object. */
   readonly key: string
   /** How many concurrent versions there are. The fields below describe the latest one. */
   readonly versions: number
   /** For an ordered object: see GetResult. */
   readonly revision?: number
+  /** The size of the encoded state, in bytes. */
   readonly stateBytes: number
   /** SHA-256 of the code, in hex. Absent if it has none. */
   readonly codeHash?: string

@@ -123,13 +123,17 @@ export function surveyCopies(
   folders: readonly string[],
   cut?: string
 ): AsyncGenerator<{
+  /** The id of the cluster, as the contexts of its objects have it. */
   readonly cluster: string
+  /** The highest revision. */
   readonly revision: number
   /** An import has raised the revisions, which earlier versions would lower again. */
   readonly isRaised: boolean
   /** There are more groups than versions before 0.3.0 can read. */
   readonly hasManyGroups: boolean
+  /** The time of that revision, in milliseconds since 1970. */
   readonly at: number
+  /** Why some objects may be missing, a sentence each. */
   readonly flaws: readonly string[]
 }> {
   return withStorages(folders, async function* (storages) {

@@ -43,7 +43,12 @@ export function findNewerRuns(folder: string, to: '0.3.0' | '0.4.0' = '0.3.0'): 
  * release has compiled the code. `runs` has the keys of the runs that have not ended, and that may fail or hang there.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export function findNewerMeanings(folder: string): Promise<{ classes: NewerClass[]; runs: string[] }> {
+export function findNewerMeanings(folder: string): Promise<{
+  /** The classes that would run differently. */
+  classes: NewerClass[]
+  /** The keys of the runs that have not ended, and that may fail or hang. */
+  runs: string[]
+}> {
   return withStorage(folder, async (storage) => {
     const isChanged = testOfCode(storage, (code) => changesIgnoredBefore06(code).length > 0)
     return {

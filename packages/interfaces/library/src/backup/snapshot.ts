@@ -21,6 +21,7 @@ export interface CutOptions {
 }
 
 export interface Cut {
+  /** The id by which a backup names the cut. */
   readonly id: string
   /** All groups have had it since it began. */
   readonly isIntact: boolean

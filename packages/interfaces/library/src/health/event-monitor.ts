@@ -16,9 +16,11 @@ export { quorumShortageWithoutOne } from './diagnosis.ts'
 export interface LogEvent {
   /** Milliseconds since the epoch. */
   readonly at: Millis
+  /** How serious the event is. */
   readonly level: 'info' | 'warn' | 'error'
   /** The kind of event, such as `node-down`. */
   readonly event: string
+  /** What has happened, in words. */
   readonly message: string
   /** Why it happened, if that is known. */
   readonly cause?: string

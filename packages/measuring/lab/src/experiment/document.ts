@@ -5,7 +5,9 @@ import { joinWithOr } from './quantities.ts'
 
 /** One error in the file. */
 export interface Fault {
+  /** The line, counted from 1. */
   readonly line: number
+  /** What is wrong. */
   readonly text: string
 }
 

@@ -9,15 +9,19 @@ import { type Scope, selectVariants } from './variants.ts'
 
 /** What a metric should be, averaged over the seeds of a variant. Times are milliseconds, shares are from 0 to 1. */
 export interface Expectation {
+  /** The name of the metric. */
   readonly metric: string
   /** The variants that it applies to. */
   readonly variants: readonly string[]
   /** The published value, if the file has one rather than bounds. */
   readonly value?: number
+  /** The lowest value that meets it. */
   readonly low: number
+  /** The highest value that meets it. */
   readonly high: number
   /** The expectation as it is written: `1.926 within 3 %`. */
   readonly text: string
+  /** Its line in the experiment's file. */
   readonly line: number
   /** Whether the expectation is from the experiment's source. */
   readonly isPublished: boolean

@@ -45,6 +45,7 @@ export interface ExperimentRun {
 }
 
 export class ExperimentError extends Error {
+  /** The mistakes in the experiment's file. */
   readonly faults: readonly Fault[]
 
   constructor(file: string, faults: readonly Fault[]) {

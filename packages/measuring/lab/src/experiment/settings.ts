@@ -224,15 +224,21 @@ const ITERATIVE = ['overlay.routing', 'iterative'] as const
 const SINGLE = { chord: 1, pastry: 1, ring: 1, Peer: 1 }
 
 export const FIELDS = {
+  /** Whether only the routing is simulated, or whole nodes. */
   depth: choice(
     ['overlay', 'nodes'],
     'overlay',
     '`overlay`: a model of routing alone, for up to 100,000 nodes. `nodes`: whole nodes with their objects, up to 1,000.'
   ),
+  /** How many nodes are online, on average. */
   nodes: count(1_000, [2, 1_000_000], 'Nodes online, on average. More than 100,000 need `overlay.halley`.'),
+  /** The milliseconds before the measurement begins. */
   warmup: time(0, [0, 365 * DAYS], 'Time before the measurement.'),
+  /** The length of the measurement, in milliseconds. */
   duration: time(3_600_000, [1, 365 * DAYS], 'Length of the measurement.'),
+  /** The share of the nodes that fail together when the measurement begins. */
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
+  /** The round trips between nodes. */
   latency: {
     model: choice(
       ['world', 'plane', 'constant', 'uniform', 'matrix'],
@@ -252,21 +258,25 @@ export const FIELDS = {
     ),
     jitter: share(0, [0, 1, 'up to 100 %'], 'How much a round trip varies, up and down.')
   },
+  /** The share of the requests that are lost. */
   loss: share(
     0,
     [0, 0.99, 'below 100 %'],
     'Share of the requests that are lost. With whole or real nodes, TCP retransmits them.'
   ),
+  /** The upload rate of a node. Undefined if it is unlimited. */
   bandwidth: speed(
     undefined,
     [1, 1e12],
     'Upload rate of a node, behind which messages queue. Unlimited by default.',
     { only: NODES }
   ),
+  /** The nodes that are behind NAT. */
   nat: {
     share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes behind NAT, which cannot be dialled.'),
     listed: yesNo(false, 'Whether other nodes add them to their routing tables anyway.')
   },
+  /** The nodes that mislead lookups. */
   adversaries: {
     share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes that mislead lookups.'),
     beside: count(
@@ -308,6 +318,7 @@ export const FIELDS = {
       { only: NODES }
     )
   },
+  /** The file with the code of the objects. Undefined for plain values. */
   program: file('The code of the objects, as for `halley deploy`. Without it, they are plain values.', {
     only: NODES
   }),
@@ -324,6 +335,7 @@ export const FIELDS = {
     'How often a simulated node pings its neighbours and compares its copies. Without it: every few seconds, as real nodes do. Minutes make long runs faster, but repairs slower.',
     { only: NODES }
   ),
+  /** The N, R and W of the objects. */
   quorum: {
     n: count(undefined, [1, 20], 'Copies of an object. Without it: 3.', { only: NODES }),
     r: count(undefined, [1, 20], 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
@@ -528,6 +540,7 @@ export const FIELDS = {
       'Whether a `trace` that begins with few nodes, as a crawler’s does, is [filled up](../more/lab-live.md#traces) before objects are stored. `no` keeps it as it is.'
     )
   },
+  /** The requests that the nodes make. */
   workload: {
     every: time(60_000, [1, 365 * DAYS], 'Mean time between two requests of a node (exponential).'),
     rate: rate(undefined, [1e-6, 1e6], 'Requests of all nodes together, in place of `every`.'),
@@ -580,6 +593,7 @@ export const FIELDS = {
       { only: NODES }
     )
   },
+  /** Which nodes cache an object after a get. */
   cache: {
     at: choice(
       ['none', 'asker', 'nearest', 'path'],
@@ -613,6 +627,7 @@ export const FIELDS = {
       { only: OUTSIDE }
     )
   },
+  /** The sizes of messages. */
   messages: {
     header: size(60, [0, 65_536, 'up to 64 KiB'], 'Size of a request, or of an empty answer.'),
     contact: size(26, [0, 65_536, 'up to 64 KiB'], 'What each contact adds to an answer.')
@@ -658,7 +673,9 @@ export interface Settings
   > {
   /** The settings of earlier releases lack `fill`. */
   readonly churn: Omit<ValuesOf<typeof FIELDS.churn>, 'fill'> & { readonly fill?: boolean }
+  /** The milliseconds between two collections of the rows of measuring objects, or `end` for a single one. */
   readonly collect?: number | 'end' | undefined
+  /** The milliseconds between two rounds in which a simulated node pings its neighbours and compares its copies. */
   readonly upkeep?: number | undefined
   /** The settings of earlier releases lack `again`. */
   readonly observe: Omit<ValuesOf<typeof FIELDS.observe>, 'again'> & { readonly again?: boolean }

@@ -6,7 +6,9 @@ import { firstFrom, GEOMETRIES, type Geometry, isPosition, SPACE } from './space
 
 /** A sorted set of ids that the reader must not change. */
 export interface Ids extends Iterable<number> {
+  /** How many ids the set has. */
   readonly size: number
+  /** Whether the set has this id. */
   has(id: number): boolean
   /** The id with this rank, from 0. Ranks wrap around: -1 is the last. Undefined if the set is empty. */
   at(rank: number): number | undefined
@@ -26,6 +28,7 @@ export interface Ids extends Iterable<number> {
 
 /** A sorted set of ids. Iterate over a copy, `[...ids]`, to change it in a loop. */
 export interface IdSet extends Ids {
+  /** Adds an id, unless the set has it already. */
   add(id: number): void
   /** Returns whether the set had it. */
   delete(id: number): boolean

@@ -23,8 +23,10 @@ const spansOf = memoize(256, (base: number): readonly number[] => {
 
 export class Chord extends Peer {
   static override readonly family: string = 'chord'
+  /** Chord's space: a lookup ends at the node whose successor is responsible for the key. */
   static override space: Space = 'predecessor'
 
+  /** The node before this one on the circle, if it is known. */
   predecessor: number | undefined
   /** In the order of `spans`. */
   fingers: (number | undefined)[] = []

@@ -7,6 +7,7 @@ import { ALTERNATIVES, greedyHop, type Lookup } from './peer.ts'
 
 export class Pastry extends Kademlia {
   static override readonly family: string = 'pastry'
+  /** Pastry's space: the shorter way around the circle. */
   static override space: Space = 'circle'
 
   /** Half of the leaf set lies on each side. */

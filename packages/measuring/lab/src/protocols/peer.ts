@@ -10,6 +10,7 @@ import type { LookupRow } from '../rows.ts'
 
 /** One lookup. All nodes that work on it see the same object. */
 export interface Lookup<State = object> {
+  /** The key that is looked up. */
   readonly key: number
   /** The id of the node that started it. */
   readonly origin: number
@@ -17,6 +18,7 @@ export interface Lookup<State = object> {
   readonly purpose: string
   /** Whether the purpose is `lookup` or `get`, or it is a part of such a lookup. */
   readonly isRequest: boolean
+  /** When it began, on the clock of `now`. */
   readonly startedAt: number
   /** The node with which it begins, such as the only one that a joining node knows. `iterate` and `forward` use it. */
   readonly via: number | undefined
@@ -24,6 +26,7 @@ export interface Lookup<State = object> {
   state: State
 
   // `onLookupStart` may change the following.
+  /** Whether it is passed on from node to node. Otherwise its origin asks each node itself. */
   isRecursive: boolean
   /** Whether the lookup ends as soon as a responsible node, or a holder of the object, has been reached. */
   endsWhenReached: boolean
@@ -45,6 +48,7 @@ export interface Lookup<State = object> {
   /** Ends it. @param found its result, if that is a list of nodes and not just the nodes that it has reached */
   end(found?: readonly number[]): void
 
+  /** False once it has ended. */
   readonly isRunning: boolean
   /** The nodes that have answered or received it, in that order. */
   readonly visited: readonly number[]
@@ -52,7 +56,9 @@ export interface Lookup<State = object> {
   readonly depth: number
   /** The hops to the first responsible node or holder, or -1 if it has reached none. */
   readonly hops: number
+  /** How many requests it has sent so far. */
   readonly requests: number
+  /** How many of its requests have timed out. */
   readonly timeouts: number
   /** How long it took, once it has ended. */
   readonly ms: number
@@ -98,7 +104,9 @@ export interface Network {
   readonly keys: readonly number[]
   /** Whether `overlay.static` has frozen the tables. */
   readonly isStatic: boolean
+  /** The seeded randomness of the run. */
   readonly random: Prng
+  /** Whether the node with this id is online now. */
   isOnline(id: number): boolean
   /** The node with this id. Undefined if it has left for good. */
   peer<P extends Peer = Peer>(id: number): P | undefined
@@ -118,23 +126,41 @@ export interface Network {
 
 /** A node's handle on the simulation. A protocol only passes it on to `super`. */
 export interface Seat {
+  /** The id of the node, which is its position in the space of keys. */
   readonly id: number
+  /** Global knowledge of the simulated network, which no real node has. */
   readonly network: Network
+  /** The settings of the experiment. */
   readonly settings: Settings
+  /** Milliseconds since the first phase began. Negative before. */
   readonly now: number
+  /** Whether the node is one of the experiment's `adversaries`. */
   readonly isAdversary: boolean
+  /** Whether the node is behind NAT, so that others cannot dial it. */
   readonly isBehindNat: boolean
+  /** Requests that the node has answered since the measurement began. */
   readonly served: number
+  /** How far a node is from a key, in the protocol's `space`. */
   distance(key: number, id: number): number
+  /** The round trip to another node that this one expects, in milliseconds. */
   roundTrip(id: number): number
+  /** Sends a message. Unless it is one-way, the node waits for the reply. */
   transmit(id: number, message: Message<Peer, unknown>, isOneWay: boolean): void
+  /** Starts a lookup of a key at this node. */
   lookUp(key: number, options: LookupOptions): void
+  /** Runs a function at a time, and then at the interval `every`, unless that is 0. Returns a function that cancels it. */
   schedule(at: number, every: number, run: () => void): () => void
+  /** Counts bytes that are not part of a simulated message. */
   charge(sent: number, received: number): void
+  /** Makes the node a member. */
   joined(): void
+  /** Makes the node join again after this many milliseconds. */
   rejoin(ms: number): void
+  /** Stores an object at the node. With a `lifetime` in milliseconds, it is only cached. */
   store(key: number, lifetime: number | undefined): void
+  /** Whether the node holds the object with this key. */
   holds(key: number): boolean
+  /** The keys of the objects that the node holds. */
   heldKeys(): number[]
 }
 
@@ -150,6 +176,7 @@ export const JOIN_AGAIN_MS = 10_000
 export class Peer {
   /** The built-in protocol whose defaults and fields the experiment has. */
   static readonly family: string = 'Peer'
+  /** How the protocol measures the distance between a key and a node. */
   static space: Space = 'xor'
   /** Metrics `own.NAME`, taken when a node leaves or the run ends. */
   static nodeMetrics: Readonly<Record<string, (node: never) => Measured>> = {}
@@ -163,9 +190,13 @@ export class Peer {
   }
 
   readonly #handle: Seat
+  /** The id of the node, which is its position in the space of keys. */
   readonly id: number
+  /** Whether the node is one of the experiment's `adversaries`. */
   readonly isAdversary: boolean
+  /** Global knowledge of the simulated network, which no real node has. */
   readonly network: Network
+  /** The settings of the experiment. */
   readonly settings: Settings
   /** The routing table. */
   contacts: IdSet
@@ -301,6 +332,7 @@ export class Peer {
     return this.#handle.served
   }
 
+  /** How far a node is from a key, in the protocol's `space`. */
   distance(key: number, id: number): number {
     return this.#handle.distance(key, id)
   }
@@ -320,6 +352,7 @@ export class Peer {
     this.#handle.transmit(id, message as Message<Peer, unknown>, true)
   }
 
+  /** Starts a lookup of a key at this node. */
   lookUp(key: number, options: LookupOptions = {}): void {
     this.#handle.lookUp(key, options)
   }

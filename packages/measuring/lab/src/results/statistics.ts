@@ -5,7 +5,9 @@
 
 /** The mean of several runs, and the half width of its 95 % confidence interval. A single run has no interval. */
 export interface Estimate {
+  /** The mean over the runs. */
   readonly mean: number
+  /** Half the width of the 95 % confidence interval. Absent for a single run. */
   readonly within?: number
 }
 

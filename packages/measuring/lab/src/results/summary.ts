@@ -113,8 +113,11 @@ const USUAL = [
 ]
 
 export interface Verdict {
+  /** What the experiment expects. */
   readonly expectation: Expectation
+  /** The name of the variant. */
   readonly variant: string
+  /** What was measured. Undefined if the metric has no value. */
   readonly found: Estimate | undefined
   /** `undecided`: the confidence interval reaches across a bound, or there is no interval. */
   readonly outcome: 'met' | 'missed' | 'undecided'

@@ -12,7 +12,9 @@ import { columnsOf, metricsOf, type Study, type Variant } from './summary.ts'
 import { FOLLOWED_METRICS, type Followed, meanTimeline } from './timeline.ts'
 
 export interface Warning {
+  /** `depths`: variants are simulated in ways that do not compare. `drift`: a metric was still changing. `samples`: values are missing or too few. `run`: something else happened in a run. */
   readonly kind: 'depths' | 'drift' | 'samples' | 'run'
+  /** The names of the variants that it applies to. */
   readonly variants: readonly string[]
   /** With the figures of the first of these variants, and what to do. */
   readonly text: string

@@ -8,6 +8,7 @@ export type { EventsOf }
 
 /** Another connection of the room. */
 export interface Peer<Presence = unknown, Info = unknown> {
+  /** The id of the connection. */
   readonly id: string
   /** The value of `comet.caller.user` when the peer joined. */
   readonly user?: string
@@ -17,8 +18,15 @@ export interface Peer<Presence = unknown, Info = unknown> {
   readonly presence: Presence
 }
 
-/** The ids of the peers that are new, that have a new value, and that are gone. */
-export type PeerChanges = Readonly<Record<'joined' | 'updated' | 'left', readonly string[]>>
+/** How the peers of a room have changed. */
+export type PeerChanges = Readonly<{
+  /** The ids of the peers that are new. */
+  joined: readonly string[]
+  /** The ids of the peers that have a new presence. */
+  updated: readonly string[]
+  /** The ids of the peers that are gone. */
+  left: readonly string[]
+}>
 
 /** `joining`: for the first time, or again after a lost connection. `left`: the room was left or has refused the client, which may return. */
 export type RoomStatus = 'joining' | 'joined' | 'left'
@@ -40,6 +48,7 @@ type Methods<T> = Omit<Remote<T>, 'onJoin' | 'onLeave'>
 export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   /** Resolves at the first join. Rejects if the class refuses it. It is replaced when the room returns from `left`. */
   readonly ready: Promise<void>
+  /** Whether this client is in the room. */
   readonly status: RoomStatus
   /** Why the status is `left`, unless `leave` was called. While it is `joining`: why the last attempt has failed, if it has. */
   readonly error: RoomError | undefined
@@ -47,6 +56,7 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   readonly id: string | undefined
   /** The other connections. The array is replaced when anything in it changes. */
   readonly peers: readonly Peer<PresenceOf<T>, InfoOf<T>>[]
+  /** This client's own presence, as it was last set. */
   readonly presence: PresenceOf<T>
   /** Replaces this client's value. The others may skip values, but get the last. @throws VALUE_INVALID, VALUE_TOO_LARGE */
   setPresence(presence: PresenceOf<T>): void
@@ -62,10 +72,12 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
       ? (...args: Args) => void
       : never
   }
+  /** Listens for the events that the class broadcasts under this name. */
   on<Name extends keyof EventsOf<T> & string>(
     name: Name,
     listener: (value: EventsOf<T>[Name]) => void
   ): () => void
+  /** Listens for changes to `peers`. */
   onPeers(listener: (peers: RoomHandle<T>['peers'], changes: PeerChanges) => void): () => void
   /** Events may have been lost. Read the state again: all that happens from now on arrives. */
   onMissed(listener: () => void): () => void
@@ -82,21 +94,43 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
  * itself.
  */
 export type RoomUpdate =
-  | { readonly type: 'joined'; readonly id: string; readonly peers: readonly Peer[] }
-  | { readonly type: 'event'; readonly name: string; readonly value: unknown }
   | {
+      /** The connection has joined the room. */
+      readonly type: 'joined'
+      /** The id of this connection. */
+      readonly id: string
+      /** The connections that are in the room. */
+      readonly peers: readonly Peer[]
+    }
+  | {
+      /** The class has sent an event. */
+      readonly type: 'event'
+      /** The name of the event. */
+      readonly name: string
+      /** The value of the event. */
+      readonly value: unknown
+    }
+  | {
+      /** Peers have joined, left, or changed their presence. */
       readonly type: 'peers'
       /** A peer that is known already has only `id` and `presence`. */
       readonly changed: readonly Peer[]
+      /** The ids of the peers that have left. */
       readonly gone: readonly string[]
       /** `changed` has all peers, with all their fields. */
       readonly isComplete?: true
     }
-  | { readonly type: 'missed' }
+  | {
+      /** Events may have been lost. */
+      readonly type: 'missed'
+    }
   /** After `lost` and `expired`, joining again may succeed. After `refused`, the error says whether it may. `deleted`: the instance was deleted. */
   | {
+      /** The connection has ended. */
       readonly type: 'left'
+      /** Why it has ended. */
       readonly reason: LeaveReason | 'refused' | 'deleted'
+      /** The error that has ended it, if there is one. */
       readonly error?: RoomError | undefined
     }
 

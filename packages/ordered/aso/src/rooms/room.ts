@@ -73,6 +73,7 @@ declare const TYPES: unique symbol
 export class Room<Events extends object = Record<string, unknown>, Presence = unknown, Info = unknown> {
   declare readonly [TYPES]?: { readonly events: Events; readonly presence: Presence }
 
+  /** The connections of this instance, and the functions that send events to them. */
   protected get room(): RoomContext<Events, Info> {
     throw new TypeError('this.room exists only in the sandbox; run the class with halley-dht/testing')
   }

@@ -34,7 +34,10 @@ export interface WorkflowComet {
   /** Given a list and a `timeout`, returns undefined if no such signal arrives in time. */
   receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[],
-    options: Abortable & { readonly timeout?: Duration }
+    options: Abortable & {
+      /** How long to wait. The result is undefined if no signal has come by then. Default: no limit. */
+      readonly timeout?: Duration
+    }
   ): Promise<Received<Signals, Name> | undefined>
   /** Given one name, waits for a signal with that name, and returns the value of the oldest. */
   receive<T = unknown>(name: string): Promise<T>
@@ -42,7 +45,10 @@ export interface WorkflowComet {
   /** Given one name and a `timeout`, returns undefined if no such signal arrives in time. */
   receive<T = unknown>(
     name: string,
-    options: Abortable & { readonly timeout?: Duration }
+    options: Abortable & {
+      /** How long to wait. The result is undefined if no signal has come by then. Default: no limit. */
+      readonly timeout?: Duration
+    }
   ): Promise<T | undefined>
   /**
    * Runs the task, and returns its result. Cancelling the run does not stop the task's steps, including those that it starts after an

@@ -24,10 +24,13 @@ export type RunFilter = (typeof RUN_FILTERS)[number]
 export interface RunError {
   /** The code of the error that the function threw, if it is written in capitals. Otherwise WORKFLOW_THREW. */
   readonly code: string
+  /** The message of the error. */
   readonly message: string
   /** The place in the author's files. Visitors do not get it. */
   readonly file?: string
+  /** The line in that file, counted from 1. */
   readonly line?: number
+  /** The column in that line, counted from 1. */
   readonly column?: number
   /** If that place is a call: where the called method has failed, such as `account.ts:4:20`. */
   readonly thrownAt?: string
@@ -35,11 +38,14 @@ export interface RunError {
 
 /** The user, and the instance or run, that has caused something. */
 export interface RunCaller {
+  /** The id of the user. */
   readonly user?: string
+  /** The key of the instance or the run. */
   readonly object?: string
 }
 
 export interface RunStatus<Result = unknown, Progress = unknown> {
+  /** Whether the run is in progress, and otherwise how it has ended. */
   readonly state: RunState
   /** What the run has last given to `comet.progress`. */
   readonly progress?: Progress
@@ -67,7 +73,9 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly steps: number
   /** Milliseconds since 1970. */
   readonly startedAt: number
+  /** When the run last changed, in milliseconds since 1970. */
   readonly updatedAt: number
+  /** When the run ended, in milliseconds since 1970. Absent until then. */
   readonly endedAt?: number
 }
 
@@ -75,6 +83,7 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
 export interface Step {
   /** Counts the steps of the run, from 1. */
   readonly step: number
+  /** What the run waits for. Later versions may add kinds. */
   readonly kind: 'call' | 'query' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
   /** The step's name, such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
   readonly name: string
@@ -86,9 +95,11 @@ export interface Step {
 
 /** An input of a run, and what the function did when it saw that. */
 export interface JournalEntry {
+  /** The position of the entry in the journal. */
   readonly index: number
   /** What the run's clock showed, in milliseconds since 1970. */
   readonly at: number
+  /** The kind of input: the run's start, the outcome of a step, a signal, a timer, or a cancellation. */
   readonly type: 'start' | 'outcome' | 'signal' | 'timer' | 'cancel'
   /** The step that an outcome belongs to. */
   readonly step?: number
@@ -108,6 +119,7 @@ export interface JournalEntry {
   readonly rules?: number
   /** The size of the entry. */
   readonly bytes: number
+  /** The steps that the function began after this input. */
   readonly began: readonly Step[]
   /** The steps that ended without an outcome of their own: sleeps, waits for signals, and what was aborted or cancelled. */
   readonly ended: readonly number[]
@@ -121,21 +133,28 @@ export interface JournalEntry {
 
 /** Give `next` and `offset` to get the next page. With an `offset`, that begins with more of the last entry's body. */
 export interface JournalPage {
+  /** The entries, the earliest first. */
   readonly entries: readonly JournalEntry[]
+  /** Pass it back to get the next page. Absent on the last page. */
   readonly next?: number
+  /** Pass it back with `next`. Present if the next page begins with more of the last entry's body. */
   readonly offset?: number
 }
 
 /** What methods and other runs can do with a run, as well as clients. */
 export interface RunCommands<W extends Workflow = AnyWorkflow> {
   /** Starts the run, unless this id has one already. Its arguments are then ignored, and `isNew` is false. */
-  start(...args: Parameters<W>): Promise<{ readonly isNew: boolean }>
+  start(...args: Parameters<W>): Promise<{
+    /** Whether this call has started the run. */
+    readonly isNew: boolean
+  }>
   /** Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED, which tells of a failed cleanup. */
   result(): Promise<Awaited<ReturnType<W>>>
   /** `start`, and then `result`. */
   run(...args: Parameters<W>): Promise<Awaited<ReturnType<W>>>
   /** Gives a value to the run's `comet.receive(name)`. The signal waits until it is received. */
   signal(name: string, value?: unknown): Promise<void>
+  /** The current state of the run, with its result or error once it has ended. */
   status<Progress = unknown>(): Promise<RunStatus<Awaited<ReturnType<W>>, Progress>>
   /** Makes the run's waits and later steps throw RUN_CANCELLED, except in cleanup. A second call ends the run once its cleanup has had ten seconds. */
   cancel(reason?: string, options?: CancelRunOptions): Promise<void>

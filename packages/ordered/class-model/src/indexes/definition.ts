@@ -67,9 +67,13 @@ export const INDEX_LIMITS = {
 
 /** Bounds of one field. They have the same type, and only values of that type match. */
 export interface IndexBounds<T = IndexValue> {
+  /** Only values above this one. */
   readonly gt?: T | undefined
+  /** Only this value, and those above it. */
   readonly gte?: T | undefined
+  /** Only values below this one. */
   readonly lt?: T | undefined
+  /** Only this value, and those below it. */
   readonly lte?: T | undefined
   /** Only text that begins with this. */
   readonly prefix?: string | undefined
@@ -77,13 +81,18 @@ export interface IndexBounds<T = IndexValue> {
 
 /** Any of these values. */
 export interface IndexValues {
+  /** The values that match. */
   readonly in: readonly IndexValue[]
 }
 
 /** What a filter asks of one field. A list meets it if one of its items does. */
 export type IndexCondition =
   | IndexValue
-  | (IndexBounds & Partial<IndexValues> & { readonly not?: IndexCondition })
+  | (IndexBounds &
+      Partial<IndexValues> & {
+        /** A condition that the field must not meet. */
+        readonly not?: IndexCondition
+      })
 
 /** Conditions for fields of `key` and `with`, which must all hold. `or` has a list of filters, of which one must hold. */
 export interface IndexFilter {
@@ -115,6 +124,7 @@ export interface IndexItem {
 }
 
 export interface IndexPage {
+  /** The items of this page. */
   readonly items: readonly IndexItem[]
   /** The cursor of the next page. Absent on the last one. */
   readonly next?: string
@@ -130,27 +140,43 @@ export interface IndexPage {
 }
 
 export interface IndexCount extends Pick<IndexPage, 'unindexed' | 'isProvisional'> {
+  /** How many entries of the index are in the range. */
   readonly count: number
 }
 
 export interface IndexStatus {
+  /** The name of the index. */
   readonly name: string
+  /** The index as the class declares it. */
   readonly definition: IndexDefinition
   /** - `replaced`: an earlier definition, which serves until the new one is ready, and stays during a rollout */
   readonly state: 'building' | 'ready' | 'replaced'
   /** How many of the groups have built it. */
-  readonly groups: { readonly ready: number; readonly all: number }
+  readonly groups: {
+    /** How many groups have built the index. */
+    readonly ready: number
+    /** How many groups there are. */
+    readonly all: number
+  }
   /** The instances that the build has read so far. */
   readonly scanned: number
   /** Why the build is stalled at present. */
   readonly stalled?: string
   /** Why queries fail although the index is built: some instances run a version with other fields. */
   readonly blocked?: string
+  /** How many entries the index has. */
   readonly entries: number
+  /** The size of its entries, in bytes. */
   readonly bytes: number
   /** How many instances the index cannot hold. `failures` names the first few. */
   readonly unindexed: number
-  readonly failures: readonly { readonly id: string; readonly reason: string }[]
+  /** The first few instances that the index cannot hold. */
+  readonly failures: readonly {
+    /** The id of the instance. */
+    readonly id: string
+    /** Why the index cannot hold it. */
+    readonly reason: string
+  }[]
   /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
   readonly silent?: readonly string[]
   /** The duplicates in a unique index that all groups have built. Only in the status of its class. */
@@ -159,9 +185,15 @@ export interface IndexStatus {
 
 /** The keys of a unique index that several instances share. */
 export interface Duplicates {
+  /** How many keys are shared. */
   readonly keys: number
   /** For the first few keys: the number of their instances, and the first ids. */
-  readonly named: readonly { readonly instances: number; readonly ids: readonly string[] }[]
+  readonly named: readonly {
+    /** How many instances share the key. */
+    readonly instances: number
+    /** The ids of the first few of them. */
+    readonly ids: readonly string[]
+  }[]
 }
 
 export function declaredTypes({ key, types = {} }: IndexDefinition): KeyTypes {

@@ -14,7 +14,12 @@ export interface Activity {
 
 export interface Disks {
   /** Without the nodes whose database is in memory. */
-  readonly disks: readonly { readonly node: string; readonly freeBytes: number }[]
+  readonly disks: readonly {
+    /** The id of the node. */
+    readonly node: string
+    /** The bytes that the node may still use on its disk. */
+    readonly freeBytes: number
+  }[]
   /** As in ClassLogs. */
   readonly silent: readonly string[]
 }
@@ -47,6 +52,7 @@ export interface ClassLogs {
 }
 
 export interface MethodSummary {
+  /** The name of the method. */
   readonly name: string
   /** Calls by clients. */
   readonly calls: number
@@ -54,23 +60,31 @@ export interface MethodSummary {
   readonly errors: number
   /** From the arrival of a call at a node to its answer. The percentiles are estimated from a histogram. */
   readonly meanMs: number
+  /** The median duration of a call, in milliseconds. */
   readonly p50Ms: number
+  /** The 99th percentile of the duration of a call, in milliseconds. */
   readonly p99Ms: number
 }
 
 /** Failures with the same code, line and message, apart from numbers and ids in it. The other fields are those of the latest one. */
 export interface FailureGroup {
+  /** The code of the error. */
   readonly code: string
+  /** The message of the error. */
   readonly message: string
+  /** The source file in which the error was thrown, if that is known. */
   readonly file?: string
+  /** The line in that file. */
   readonly line?: number
   /** The method, or the event, such as `timer`. */
   readonly source: string
   /** The id of the instance. */
   readonly id: string
+  /** How many failures the group has. */
   readonly count: number
   /** Milliseconds since 1970. */
   readonly firstAt: number
+  /** When the latest one happened, in milliseconds since 1970. */
   readonly lastAt: number
   /** This line has failed with so many different messages that the further ones are counted together here. */
   readonly isMixed?: true

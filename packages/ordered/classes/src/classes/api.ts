@@ -43,7 +43,14 @@ export interface Classes extends IndexReader, RoomCommands {
    * @param options with `isRenewal`, it fails if the hold has run out
    * @throws HalleyError REQUEST_INVALID, NOT_OWNER, CONFLICT
    */
-  hold(name: string, leaseMs: number, options?: Ownership & { readonly isRenewal?: boolean }): Promise<void>
+  hold(
+    name: string,
+    leaseMs: number,
+    options?: Ownership & {
+      /** Fails if the hold has run out, instead of beginning a new one. Default: false. */
+      readonly isRenewal?: boolean
+    }
+  ): Promise<void>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
   remove(name: string, ownership?: Ownership): Promise<void>
   /** All deployed classes. */
@@ -100,7 +107,12 @@ export interface Classes extends IndexReader, RoomCommands {
     queryFunction: string,
     args?: readonly (Value | undefined)[],
     options?: QueryOptions
-  ): Promise<Pick<CallResult, 'value' | 'usage'> & { readonly isProvisional?: true }>
+  ): Promise<
+    Pick<CallResult, 'value' | 'usage'> & {
+      /** A deploy is in progress, and the result may miss instances or their latest changes. */
+      readonly isProvisional?: true
+    }
+  >
   /**
    * Watches a query function.
    * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop
@@ -138,9 +150,11 @@ export interface TryUpgradeOptions extends Omit<ClassOptions, 'dryRun'> {
 }
 
 export interface TriedUpgrade {
-  /** The instances on this page, and those of them that the upgrade changes, and fails for. */
+  /** How many instances of this page were tried. */
   readonly tried: number
+  /** How many of the tried instances the upgrade changes. */
   readonly changed: number
+  /** How many of the tried instances the upgrade fails for. */
   readonly failed: number
   /** The instances that an index would no longer hold. `failures` says why. Absent if the node is too old to try that. */
   readonly unindexed?: number
@@ -148,8 +162,9 @@ export interface TriedUpgrade {
   readonly duplicates?: readonly TriedDuplicates[]
   /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 batches. */
   readonly unfinished?: readonly string[]
-  /** Up to 100 kinds of differences, and as many of failures. */
+  /** Up to 100 kinds of differences. */
   readonly differences: readonly Difference[]
+  /** Up to 100 kinds of failures. */
   readonly failures: readonly UpgradeFailure[]
   /** The ids of instances that were not tried, because the upgrade uses their rows, and these take over 64 MiB. */
   readonly skipped: readonly string[]
@@ -162,8 +177,11 @@ export interface TriedUpgrade {
 }
 
 export interface TriedDuplicates {
+  /** The name of the unique index. */
   readonly index: string
+  /** How many instances would share a key with another. */
   readonly instances: number
+  /** The ids of two instances that would share a key. */
   readonly ids: readonly [string, string]
 }
 
@@ -171,17 +189,23 @@ export interface TriedDuplicates {
 export interface Difference {
   /** What differs, such as `the field total`, `rows`, `the timer close` or `a message`. */
   readonly what: string
+  /** What the upgrade does to it. `set` is for a timer, and `sent` for a message or a webhook. */
   readonly change: 'added' | 'changed' | 'removed' | 'set' | 'sent'
+  /** How many instances have this difference. */
   readonly instances: number
+  /** The id of the instance that serves as the example. */
   readonly id: string
-  /** The first place that differs, such as `accounts.ann`, and the beginning of its JSON before and after. */
+  /** The first place that differs, such as `accounts.ann`. */
   readonly path?: string
+  /** The beginning of the JSON at `path` before the upgrade. */
   readonly before?: string
+  /** The beginning of the JSON at `path` after the upgrade. */
   readonly after?: string
 }
 
 /** A failure that some instances have in common, with one of them as an example. */
 export interface UpgradeFailure extends FailedUpgrade {
+  /** How many instances fail in this way. */
   readonly instances: number
 }
 
@@ -194,12 +218,14 @@ export interface RunOptions extends CallOptions {
 export type QueryOptions = Omit<WatchOptions, 'payload' | 'pin' | 'ownedBy'>
 
 export interface MethodView {
+  /** The name of the method. */
   readonly name: string
   /** The parameters as the source has them: `seat: number`. */
   readonly parameters: readonly string[]
 }
 
 export interface VersionView {
+  /** The number of the version. Each deploy of new code raises it. */
   readonly version: number
   /** SHA-256 of the code. */
   readonly hash: string
@@ -221,14 +247,16 @@ export interface VersionView {
 
 /** What a deploy has observed when it upgraded copies of the instances. */
 export interface UpgradeTrial {
-  /** How many copies it has upgraded, and the hashes of their code. */
+  /** How many copies it has upgraded. */
   readonly instances: number
+  /** The hashes of the code that those copies had. */
   readonly from: readonly string[]
   /** The indexed fields that have changed in any of them. */
   readonly changes: readonly string[]
 }
 
 export interface ClassView {
+  /** The name of the class. */
   readonly name: string
   /** Whether the class's instances are ordered objects. */
   readonly ordered: boolean
@@ -263,28 +291,34 @@ export interface ClassView {
 }
 
 export interface Migrating {
-  /** The instances that have not finished their migrations, and those of them whose last batch has failed. */
+  /** How many instances have not finished their migrations. */
   readonly instances: number
+  /** How many of these instances have failed in their last batch. */
   readonly failing: number
 }
 
 export interface RunningMigration {
   /** The id of the instance. */
   readonly id: string
+  /** The name of the migration. */
   readonly name: string
   /** The key of the last row that it has taken. */
   readonly after: string
 }
 
 export interface FailedUpgrade {
+  /** The id of the instance. */
   readonly id: string
+  /** The code of the error. */
   readonly code: string
+  /** The message of the error. */
   readonly message: string
 }
 
 export interface FailingTimer {
   /** The id of the instance. */
   readonly id: string
+  /** The name of the timer. */
   readonly name: string
   /** Ticks that have failed in a row. */
   readonly failures: number
@@ -293,14 +327,19 @@ export interface FailingTimer {
 }
 
 export interface ClassStatus extends ClassView {
-  readonly versions: readonly (VersionView & { readonly instances: number })[]
+  readonly versions: readonly (VersionView & {
+    /** How many instances have this version. */
+    readonly instances: number
+  })[]
+  /** How many instances the class has. */
   readonly instances: number
   /** Instances that are yet to get the version that they should have. */
   readonly outdated: number
   /** Up to 20 of these that the sweep could not upgrade. They keep working with their version. */
   readonly failures: readonly FailedUpgrade[]
-  /** The number of timers whose last tick has failed, and up to 20 of them. */
+  /** The number of timers whose last tick has failed. */
   readonly timersFailing: number
+  /** Up to 20 of the timers whose last tick has failed. */
   readonly failingTimers: readonly FailingTimer[]
   /** With `migrating`: how far up to 20 instances have got. */
   readonly migrations?: readonly RunningMigration[]
@@ -320,7 +359,13 @@ export interface InstancesOptions {
 }
 
 export interface InstancesPage {
-  readonly instances: readonly { readonly id: string; readonly version: number }[]
+  /** The instances of this page. */
+  readonly instances: readonly {
+    /** The id of the instance. */
+    readonly id: string
+    /** The version of the class that the instance has. */
+    readonly version: number
+  }[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
   /** Some are `silent` because the network is open, and this node may list only its own part. */

@@ -9,6 +9,7 @@ export interface IndexReader {
   count(className: string, index: string, range?: IndexRange): Promise<number>
   /** The count, and how many instances the index cannot hold. */
   countEntries(className: string, index: string, range?: IndexRange): Promise<IndexCount>
+  /** The indexes of a class, with the progress of their builds. */
   indexes(className: string): Promise<IndexStatus[]>
   /**
    * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.

@@ -9,6 +9,7 @@ import { changesIgnoredBefore06 } from './meaning-changes.ts'
 import { servingVersionsOf, takesCalls } from './record.ts'
 
 export interface NewerClass {
+  /** The name of the class. */
   readonly name: string
   /** In words, such as `a unique index`. */
   readonly features: readonly string[]

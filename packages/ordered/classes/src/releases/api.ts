@@ -18,9 +18,12 @@ export interface Releases {
    * the earlier page is served. If classes were deployed without a release since, only these go back, and the current release stays.
    * @throws HalleyError RELEASE_UNKNOWN, CLASS_UNKNOWN, NOT_OWNER
    */
-  rollback(
-    ownership?: Ownership
-  ): Promise<{ readonly release: Release; readonly classes: readonly ClassView[] }>
+  rollback(ownership?: Ownership): Promise<{
+    /** The release that is current after the rollback. */
+    readonly release: Release
+    /** The classes that the rollback has deployed again. */
+    readonly classes: readonly ClassView[]
+  }>
   /** Checks the files of a page, and returns the hashes of the pieces that have to be uploaded. @throws HalleyError as `add` */
   missing(page: readonly PageFile[]): Promise<readonly string[]>
   /** Stores a piece of a file, and returns its hash. A later release removes it if none uses it within an hour. */
@@ -41,6 +44,7 @@ export interface ReleaseOptions extends Ownership {
 }
 
 export interface Release {
+  /** The number of the release. Later releases have higher numbers. */
   readonly number: number
   /** Milliseconds since 1970. */
   readonly at: number
@@ -48,17 +52,35 @@ export interface Release {
   readonly follows?: number
   /** The classes, each with the SHA-256 of its code. During a canary, `share` is the SHA-256 of the code that `percent` of the instances have. */
   readonly classes: readonly {
+    /** The name of the class. */
     readonly name: string
+    /** The SHA-256 of its code. */
     readonly hash: string
+    /** During a canary: the SHA-256 of the code that `percent` of the instances have. */
     readonly share?: string
+    /** During a canary: the percentage of the instances that have the code `share`. */
     readonly percent?: number
   }[]
   /** The names of the classes that its deploy has changed. Absent if an older node has made the release. */
   readonly changed?: readonly string[]
-  readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
+  /** The web page of the release, if it has one. */
+  readonly page?: {
+    /** The hash that identifies the page. */
+    readonly hash: string
+    /** How many files it has. */
+    readonly files: number
+    /** The size of all its files, in bytes. */
+    readonly bytes: number
+  }
   /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
-  readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]
+  readonly retiredPages?: readonly {
+    /** The hash that identifies the page. */
+    readonly hash: string
+    /** When its release left the list, in milliseconds since 1970. */
+    readonly at: number
+  }[]
   /** The public key of the [owner](../build/deploying.md#owners) of all releases, if they have one. */
   readonly owner?: string
+  /** A rollback has taken this release back. */
   readonly isRolledBack?: true
 }

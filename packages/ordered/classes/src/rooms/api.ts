@@ -27,6 +27,7 @@ export interface JoinOptions
 export type RoomListener = (update: RoomUpdate) => void
 
 export interface RoomConnection {
+  /** The id of the connection. */
   readonly id: string
   /** Whether the room has a grace period. A broken socket is then to be reported as `lost`. */
   readonly hasGrace: boolean
@@ -57,11 +58,15 @@ export interface RoomConnection {
 
 /** A connection as an operator sees it. */
 export interface ConnectionView {
+  /** The id of the connection. */
   readonly id: string
   /** The node at which it has joined, or `-` during its grace period. */
   readonly gateway: string
+  /** The value of `comet.caller.user` when the client joined. */
   readonly user?: string
+  /** The network address of the client. */
   readonly address?: string
+  /** What `onJoin` has returned for the connection. */
   readonly info?: Value
   /** Milliseconds since 1970. */
   readonly joinedAt: number

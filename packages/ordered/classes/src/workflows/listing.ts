@@ -15,12 +15,15 @@ export interface RunsOptions {
 }
 
 export interface ListedRun {
+  /** The id of the run. */
   readonly id: string
+  /** Whether the run is in progress, and otherwise how it has ended. */
   readonly state: RunState
   /** The version of the workflow whose code the run has. */
   readonly version: number
   /** Milliseconds since 1970. */
   readonly startedAt: number
+  /** When the run ended, in milliseconds since 1970. Absent until then. */
   readonly endedAt?: number
   /** The code of the error of a failed or cancelled run. */
   readonly code?: string
@@ -35,7 +38,19 @@ export interface RunsPage {
   readonly next?: string
 }
 
-export type RunCounts = Readonly<Record<RunState, number>>
+/** How many runs of a workflow are in each state. */
+export type RunCounts = Readonly<{
+  /** The runs that have a call or a request in flight. */
+  running: number
+  /** The runs that wait only for time, a signal or another run. */
+  waiting: number
+  /** The runs that have returned a result. */
+  completed: number
+  /** The runs that have ended with an error. */
+  failed: number
+  /** The runs that were cancelled. */
+  cancelled: number
+}>
 
 const INDEX = 'runs'
 

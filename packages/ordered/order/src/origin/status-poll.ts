@@ -13,11 +13,14 @@ import { isBehind } from '../raft/raft.ts'
 import type { Router } from './router.ts'
 
 export interface GroupMember {
+  /** The id of the member's node. */
   readonly node: NodeId
+  /** `current`: it answers and has the log. `behind`: it is catching up. `silent`: it does not answer. `lost`: its node no longer has the member. */
   readonly state: MemberState
 }
 
 export interface GroupView {
+  /** The number of the group. */
   readonly group: number
   /**
    * - `serving`
@@ -26,7 +29,9 @@ export interface GroupView {
    * - `lost`: no majority answers
    */
   readonly state: 'serving' | 'forming' | 'electing' | 'lost'
+  /** The id of the node that leads the group. Absent if there is no leader. */
   readonly leader?: NodeId
+  /** The members of the group. */
   readonly members: readonly GroupMember[]
   /** While the members change: those before. The group needs a majority of both. */
   readonly outgoing?: readonly GroupMember[]

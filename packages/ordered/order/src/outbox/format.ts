@@ -325,7 +325,14 @@ export const RECORDED = struct({
 })
 
 /** The sends that wait in a group. `oldest` is the key of the object whose send has waited longest, and `oldestMs` says how long. */
-export const BACKLOG = struct({ sends: whole(), oldest: KEY, oldestMs: whole() })
+export const BACKLOG = struct({
+  /** How many messages and webhooks wait. */
+  sends: whole(),
+  /** The key of the object whose send has waited longest. */
+  oldest: KEY,
+  /** How long the oldest of them has waited, in milliseconds. */
+  oldestMs: whole()
+})
 
 const SUMMARIES = list(
   struct({

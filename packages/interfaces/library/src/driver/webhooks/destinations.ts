@@ -18,7 +18,16 @@ import { credentialsIn, type Header } from './credentials.ts'
 import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 
 /** Text, or where the node reads it at its start. */
-export type Credential = string | { readonly env: string } | { readonly file: string }
+export type Credential =
+  | string
+  | {
+      /** The name of the environment variable that has the text. */
+      readonly env: string
+    }
+  | {
+      /** The path of the file that has the text. */
+      readonly file: string
+    }
 
 export interface DestinationOptions {
   /** Requests go to this URL, or below it. */

@@ -55,4 +55,9 @@ export interface SwarmSocket extends Duplex {
   [Symbol.asyncIterator](): AsyncGenerator<Buffer, undefined>
 }
 
-export type SwarmChunk = string | { subarray(): Uint8Array }
+export type SwarmChunk =
+  | string
+  | {
+      /** Returns the bytes of the chunk. */
+      subarray(): Uint8Array
+    }
