@@ -1,18 +1,19 @@
 // Two nodes with only IPv4, two with only IPv6, and nodes with both, which relay between them. With N = 3, most objects have homes of both kinds.
 import assert from 'node:assert/strict'
 import type { CreateNodeOptions, Status } from 'halley'
-import type { Internet, IpVersion } from '../support/internet.ts'
+import { type Internet, type IpVersion, ip4, ip6 } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
 import { TestNode } from './test-node.ts'
 
 const LISTEN = { 4: '/ip4/0.0.0.0/tcp/4001', 6: '/ip6/::/tcp/4001' }
 const KEYS = 10
+const FIRST_HOST = 200
 
 type Start = (versions: readonly IpVersion[], options?: CreateNodeOptions) => Promise<TestNode>
 
 /** @param common options of all nodes */
 function starterOf(internet: Internet, common: CreateNodeOptions = {}): Start {
-  let host = 200
+  let host = FIRST_HOST
   return async (versions, options) => {
     const machine = await internet.server(`IPv${versions.join(' and ')} ${host}`, host++, versions)
     const listen = versions.map((version) => LISTEN[version])
@@ -24,7 +25,9 @@ function starterOf(internet: Internet, common: CreateNodeOptions = {}): Start {
 export async function formOneNetwork(internet: Internet, placement: 'xor' | 'ring'): Promise<void> {
   const start = starterOf(internet, { placement })
   const first = await start([4, 6])
-  const bootstrap = first.addresses
+  // If all peers dial a name, the first node has no connection on which it could be dialled back.
+  internet.name('first.example', ip4(FIRST_HOST), ip6(FIRST_HOST))
+  const bootstrap = placement === 'xor' ? ['/dns/first.example/tcp/4001'] : first.addresses
   const nodes = await Promise.all(([4, 4, 6, 6] as const).map((one) => start([one], { bootstrap })))
   const [ipv4, , ipv6] = nodes as [TestNode, TestNode, TestNode]
   for (const node of nodes)

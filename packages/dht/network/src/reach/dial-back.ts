@@ -20,6 +20,7 @@ import {
   readDialBackAnswer,
   readDialBackRequest
 } from './messages.ts'
+import { certainFarEndOf } from './names.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
@@ -76,23 +77,32 @@ export class DialBack {
     own: readonly string[] = []
   ): Promise<void> {
     const channel = new JsonChannel(stream, 2 * DIAL_MS)
-    const { port, isWebSocket } = await channel.receive(readDialBackRequest)
+    const request = await channel.receive(readDialBackRequest)
+    const answer = provedBy(connection, request) ?? (await this.#dialBack(libp2p, connection, request))
+    await channel.send(
+      answer ? { ...answer, ...(own.length > 0 && { also: own }) } : { refusal: 'not at present' }
+    )
+    await stream.close()
+  }
+
+  /** Undefined if this node does not dial. */
+  async #dialBack(
+    libp2p: Libp2p,
+    connection: Connection,
+    { port, isWebSocket }: DialBackRequest
+  ): Promise<DialledBack | undefined> {
     const peer = connection.remotePeer.toString()
     // A name is not looked up again, because its owner could then point it at any host.
     const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
     const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
     const release = isServed ? this.#shares.tryTake(holdersOf(connection)) : undefined
-    if (release === undefined) {
-      await channel.send({ refusal: 'not at present' })
-    } else {
-      this.#dialling.add(peer)
-      const at = `${host}tcp/${port}`
-      const isOpen = await this.#dial(libp2p, `${at}${isWebSocket ? '/ws' : ''}/p2p/${peer}`)
-      this.#dialling.delete(peer)
-      release()
-      await channel.send({ at, isOpen, ...(own.length > 0 && { also: own }) })
-    }
-    await stream.close()
+    if (release === undefined) return undefined
+    this.#dialling.add(peer)
+    const at = `${host}tcp/${port}`
+    const isOpen = await this.#dial(libp2p, `${at}${isWebSocket ? '/ws' : ''}/p2p/${peer}`)
+    this.#dialling.delete(peer)
+    release()
+    return { at, isOpen }
   }
 
   /** Never rejects. */
@@ -107,4 +117,12 @@ export class DialBack {
     this.#dials.delete(address)
     return isOpen
   }
+}
+
+/** A connection that was dialled by name, and leads to the requested port, is the proof itself. A network's first node may have no others. */
+function provedBy(connection: Connection, { port, isWebSocket }: DialBackRequest): DialledBack | undefined {
+  const [at, rest] =
+    /^(\/ip[46]\/[^/]+\/tcp\/\d+)(\/ws)?\/p2p\/\w+$/.exec(certainFarEndOf(connection) ?? '')?.slice(1) ?? []
+  const isRequested = at?.endsWith(`/${port}`) && (rest === '/ws') === (isWebSocket === true)
+  return isRequested ? { at: at!, isOpen: true } : undefined
 }

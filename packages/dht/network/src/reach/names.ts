@@ -16,10 +16,17 @@ const NAME = /^\/dns([46]?)\/([^/]+)/
 const LOOKUP_MS = 2_000
 
 const farEnds = new WeakMap<object, string>()
+/** The connections whose name has only one address in their IP version. */
+const unambiguous = new WeakSet<object>()
 
 /** The connection's remote address. Once its peer is admitted, that has an IP address in place of a name. */
 export function farEndOf(connection: Pick<Connection, 'remoteAddr'>): string {
   return farEnds.get(connection) ?? connection.remoteAddr.toString()
+}
+
+/** The far end of a connection that was dialled by name, if that is no guess. */
+export function certainFarEndOf(connection: Pick<Connection, 'remoteAddr'>): string | undefined {
+  return unambiguous.has(connection) ? farEnds.get(connection) : undefined
 }
 
 /** The IP addresses of the name in an address, if it has one. A failed lookup is reported and finds none, because a connection works without them. */
@@ -52,6 +59,7 @@ export function noteFarEnd(
   const version = isIP(ipOf(observedAddr ?? '') ?? '')
   const ofVersion = found.filter(({ family }) => family === version)
   const listed = ofVersion.find(({ address }) => listenAddrs.map(ipOf).includes(address))
+  if (ofVersion.length === 1) unambiguous.add(connection)
   farEnds.set(connection, withIp(connection.remoteAddr.toString(), listed ?? ofVersion[0] ?? found[0]))
 }
 
