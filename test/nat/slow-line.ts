@@ -1,8 +1,9 @@
 // A laptop on a tunnelled line of 1 Mbit/s sends a file in one piece, and stops its node at once. Its peer has to get all of it.
 //
-//   npm run nat -- slow-line [punched | relayed] [FOLDER]
+//   npm run nat -- slow-line [punched | relayed] [gap] [FOLDER]
 //
-// The peer is a server, or else a laptop to which the connection is punched or relayed. With FOLDER, it runs that checkout of an earlier release.
+// The peer is a server, or else a laptop to which the connection is punched or relayed. With `gap`, the stop begins with 20 s of silence.
+// With FOLDER, it runs that checkout of an earlier release.
 import assert from 'node:assert/strict'
 import type { Internet } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
@@ -24,6 +25,7 @@ import {
 const WINDOW_BYTES = 2 ** 21
 /** More than a window, so that some of it still waits in the stream when the node stops. */
 const FILE_BYTES = WINDOW_BYTES + 300_000
+const GAP_MS = 20_000
 
 export async function runSlowLine(internet: Internet, words: readonly string[]): Promise<void> {
   const checkout = words.find((word) => word.startsWith('/'))
@@ -52,6 +54,7 @@ export async function runSlowLine(internet: Internet, words: readonly string[]):
   await until(async () => (await received()) === prelude, 'the first file')
 
   internet.throttle(router)
+  if (words.includes('gap')) setTimeout(internet.interrupt(router), GAP_MS)
   await laptop.run(async ({ node, kept }: Scope<Kept>, bytes) => {
     kept.stream.send(new Uint8Array(bytes))
     await Promise.all([kept.stream.close(), node.stop()])

@@ -98,3 +98,8 @@ export const HALLEY_PROTOCOLS: ReadonlySet<string> = new Set([
 export function isOwnProtocol(protocol: string): boolean {
   return HALLEY_PROTOCOLS.has(protocol) || OPEN_PROTOCOLS.has(protocol) || protocol === PING_PROTOCOL
 }
+
+/** A stream has no protocol until its two ends have agreed on one. */
+export function isProgramStream({ protocol }: { readonly protocol: string }): boolean {
+  return protocol !== '' && !isOwnProtocol(protocol)
+}

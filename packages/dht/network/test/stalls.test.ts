@@ -1,12 +1,14 @@
 // A silent connection that carries a program's stream. `npm run nat -- gaps` has real gaps.
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
 import type { MessageStream, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { checkAlive } from '../src/libp2p/heartbeats.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { isStalled, STALL_MS } from '../src/libp2p/stalls.ts'
+import { hasUnconfirmedWrites } from '../src/libp2p/unconfirmed.ts'
 import { OwnNetworks } from '../src/reach/own-networks.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
@@ -84,6 +86,47 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     )
     void checkAlive(connection, 100)
     await until(() => connection.status !== 'open' && farEnd.status !== 'open', 'both ends', STALL_MS - 5_000)
+  })
+
+  it('is awaited by a stop if it holds written bytes', async (t) => {
+    const { near, connection, writer, reader, line } = await inGap()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    writer.send(bytes('late'))
+    void checkAlive(connection, 100)
+    await until(() => isStalled(connection), 'the stall')
+    const stopped = near.stop()
+    assert.equal(await Promise.race([stopped, setTimeout(1_500, 'it waits')]), 'it waits')
+    line.resume()
+    const [chunks] = await Promise.all([Array.fromAsync(reader, (chunk) => chunk.subarray()), stopped])
+    assert.equal(`${Buffer.concat(chunks)}`, 'late')
+  })
+
+  it('is not awaited by a stop if a ping has confirmed all that was written', async (t) => {
+    const { near, connection, writer, line } = await inGap()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    const earlier = checkAlive(connection, 60_000)
+    writer.send(bytes('early'))
+    const sharing = checkAlive(connection, 60_000)
+    line.resume()
+    await Promise.all([earlier, sharing])
+    assert.ok(hasUnconfirmedWrites(connection), 'that ping has preceded the bytes')
+    await checkAlive(connection, 60_000)
+    line.pause()
+    void checkAlive(connection, 100)
+    await until(() => isStalled(connection), 'the stall')
+    assert.equal(await Promise.race([near.stop(), setTimeout(9_000, 'it waits', { ref: false })]), undefined)
+  })
+
+  it('is kept for the last bytes of a stream that both ends have closed', async () => {
+    const { connection, writer, reader } = await inGap()
+    await reader.close()
+    writer.send(bytes('late'))
+    await writer.close()
+    await until(() => !connection.streams.includes(writer), 'the end of the stream')
+    void checkAlive(connection, 100)
+    await until(() => isStalled(connection) || connection.status !== 'open', 'the verdict')
+    assert.equal(connection.status, 'open')
+    connection.abort(new Error('the test is over'))
   })
 
   it('ends when it stays silent', async (t) => {

@@ -3,36 +3,27 @@
 import { once } from 'node:events'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
-import { RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+import { isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
 import { cutOff } from './cut-off.ts'
 import { ping } from './heartbeats.ts'
 import { byTimeline } from './muxer.ts'
-import { isLive, isProgramStream } from './stalls.ts'
+import { isLive, STALL_MS } from './stalls.ts'
 import { withAdaptiveTimeout } from './timeouts.ts'
+import { hasUnconfirmedWrites, wasUsedByProgram } from './unconfirmed.ts'
 
 /** How long each step of closing waits, in milliseconds. */
 const CLOSE_MS = 300
-/** How long a delivery waits for a peer that takes nothing. */
+/** How long a delivery waits for a peer that takes nothing. If bytes are on their way, it waits out a gap as any stream does. */
 const PATIENCE_MS = 10_000
 /** How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop. That is 15 MB at 1 Mbit/s. */
 const DELIVERY_MS = 120_000
 
-/** A stream leaves its connection when both ends have closed it, although its last bytes may still be on their way. */
-const usedByProgram = new WeakSet<Connection>()
-
-export function noteProgramStreams(host: Libp2p): void {
-  host.use((stream, connection, next) => {
-    if (isProgramStream(stream)) usedByProgram.add(connection)
-    return next(stream, connection)
-  })
-}
-
 export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promise<void> {
-  // A delivery fails if the peer is gone. Its streams then end with an error.
+  // A stalled connection is awaited only for the sake of written bytes. A delivery fails if the peer is gone, whose streams then end with an error.
   await Promise.allSettled(
     host
       .getConnections()
-      .filter((one) => usedByProgram.has(one) && isLive(one))
+      .filter((one) => (isLive(one) ? wasUsedByProgram(one) : hasUnconfirmedWrites(one)))
       .map(deliverInTime)
   )
   const relayed = host.getConnections().filter(({ direct }) => !direct)
@@ -54,7 +45,7 @@ async function deliverInTime(connection: Connection): Promise<void> {
 async function deliver(connection: Connection): Promise<void> {
   const streams = (): Stream[] => connection.streams.filter(isProgramStream)
   if (streams().some(isCongested)) {
-    await Promise.all(streams().map(untilSent))
+    await Promise.all(streams().map((stream) => untilSent(stream, connection)))
     await cutOffWriters(connection, streams())
   }
   // A stream that cannot close is reset when the connection ends.
@@ -79,7 +70,7 @@ function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean
 }
 
 /** Resolves when the stream's buffer has been empty, or has not shrunk for PATIENCE_MS. */
-async function untilSent(stream: Stream): Promise<void> {
+async function untilSent(stream: Stream, connection: Connection): Promise<void> {
   const ended = new Promise<boolean>((resolve) => {
     for (const event of ['idle', 'close'] as const) stream.addEventListener(event, () => resolve(true))
   })
@@ -89,13 +80,17 @@ async function untilSent(stream: Stream): Promise<void> {
     const hasEnded = await withAdaptiveTimeout(PATIENCE_MS, (signal) =>
       Promise.race([ended, once(signal, 'abort').then(() => false)])
     )
-    isOver = hasEnded || stream.writeBufferLength >= before
+    if (hasEnded) return
+    // The peer is only blamed once all that is on the line has reached it.
+    await roundTrip(connection)
+    isOver = stream.writeBufferLength === 0 || stream.writeBufferLength >= before
   }
 }
 
 async function roundTrip(connection: Connection): Promise<void> {
   if (connection.status !== 'open') return
-  await Promise.race([ping(connection, PATIENCE_MS), once(connection, 'close')])
+  const silenceMs = hasUnconfirmedWrites(connection) ? STALL_MS : PATIENCE_MS
+  await Promise.race([ping(connection, silenceMs), once(connection, 'close')])
 }
 
 function carriesRelayed({ streams }: Connection): boolean {

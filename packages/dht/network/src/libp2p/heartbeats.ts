@@ -15,6 +15,7 @@ import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
 import { carriesProgram, isStalled, STALL_MS, setStalled } from './stalls.ts'
 import { afterAdaptiveTimeout } from './timeouts.ts'
+import { notePing } from './unconfirmed.ts'
 
 /**
  * A node with more connections than this pings one only when it has been silent for so many intervals, or when its round trip has to be
@@ -118,7 +119,9 @@ export async function ping(
   const stopListening = onBytesOf(connection, heard)
   try {
     const { signal } = silent
+    const confirmWrites = notePing(connection)
     await (muxer?.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
+    confirmWrites()
   } finally {
     cancel()
     stopListening()

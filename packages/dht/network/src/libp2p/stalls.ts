@@ -9,7 +9,8 @@
 // A relay cannot see what its connections carry, so it keeps them all.
 import { getOrInsert } from '@halley/model'
 import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/interface'
-import { HALLEY_PROTOCOLS, isOwnProtocol, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOLS, isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+import { hasUnconfirmedWrites } from './unconfirmed.ts'
 
 /** TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection for 40. */
 export const STALL_MS = 45_000
@@ -39,14 +40,10 @@ export function setStalled(connection: Connection, isNowStalled: boolean): void 
   for (const listener of listeners.get(connection) ?? []) listener(isNowStalled)
 }
 
-/** Whether closing the connection may end a stream of a program. */
-export function carriesProgram({ streams }: Connection): boolean {
-  return streams.some((stream) => isProgramStream(stream) || isRelaying(stream))
-}
-
-/** A stream has no protocol until its two ends have agreed on one. */
-export function isProgramStream({ protocol }: Stream): boolean {
-  return protocol !== '' && !isOwnProtocol(protocol)
+/** Whether closing the connection may end a stream of a program, or lose its last bytes. */
+export function carriesProgram(connection: Connection): boolean {
+  const hasStream = connection.streams.some((stream) => isProgramStream(stream) || isRelaying(stream))
+  return hasStream || hasUnconfirmedWrites(connection)
 }
 
 function isRelaying({ protocol }: Stream): boolean {
