@@ -21,7 +21,7 @@ import { Datagrams, isPlainTcp } from './datagrams/datagrams.ts'
 import { UdpPorts } from './datagrams/ports.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
-import { closeInOrder, noteProgramStreams } from './libp2p/closing.ts'
+import { closeInOrder } from './libp2p/closing.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
@@ -29,6 +29,7 @@ import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import { isStalled } from './libp2p/stalls.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
+import { noteProgramStreams } from './libp2p/unconfirmed.ts'
 import { Lanes } from './links/lanes.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
@@ -42,6 +43,7 @@ import { Pauses } from './peers/pauses.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
 import { Silence } from './peers/silence.ts'
+import { SlowLines } from './peers/slow-lines.ts'
 import type {
   ClusterClash,
   ClusterView,
@@ -346,11 +348,19 @@ class Libp2pNetwork implements Network {
       mayPart: (peer) =>
         cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.dependsOn(peer)
     })
+    const slowLines: SlowLines = new SlowLines(host, {
+      send: (peer, frame) => this.#links.send(peer, frame),
+      onSlow: (peer) => {
+        this.#silence.heard(peer)
+        events.onDelayed?.(peer)
+      }
+    })
     this.#links = new Lanes({
       libp2p: host,
       tuning,
       events: {
         onFrame: (from, frame) => {
+          if (slowLines.takes(from, frame)) return
           this.#silence.received(from)
           this.#idle.use(from)
           if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
@@ -381,7 +391,10 @@ class Libp2pNetwork implements Network {
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
-        if (identified.protocols.includes(HALLEY_PROTOCOL)) upgradeToDirect(connection, identified)
+        if (identified.protocols.includes(HALLEY_PROTOCOL)) {
+          slowLines.onAdmitted(connection, identified.agentVersion)
+          upgradeToDirect(connection, identified)
+        }
         this.#moves.onAdmitted(connection, identified.agentVersion)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),

@@ -193,7 +193,7 @@ export interface NetworkEvents {
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** Another part of a large frame was sent to the peer, or received from it. */
   onProgress?(peer: NodeId): void
-  /** Bytes of any stream have arrived from the peer through a relay, or in the handshake of a dial. Its frames may wait behind more of them. */
+  /** Bytes of any stream are on a slow line to or from the peer, or have arrived through a relay or in a handshake. Frames may wait behind more of them. */
   onDelayed?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void

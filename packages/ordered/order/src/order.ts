@@ -343,6 +343,11 @@ export class Order {
     this.#router.lost(node)
   }
 
+  /** Messages to or from a node wait behind other bytes. */
+  delayed(node: NodeId, now: Millis): void {
+    this.#router.delayed(node, now)
+  }
+
   /** The write in flight is durable. */
   written(): void {
     const wasFounded = this.#groupSet !== undefined

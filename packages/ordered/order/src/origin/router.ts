@@ -89,6 +89,8 @@ interface Route {
   via: NodeId | undefined
   isDirect: boolean
   heardAt: Millis
+  /** When the line to that node was last reported as slow. */
+  delayedAt: Millis
   /** A follower that could pass queries on, because it hears the leader while this node does not. `since`, `at`: the first and last such report. */
   relay: { readonly node: NodeId; readonly since: Millis; readonly at: Millis } | undefined
   findAt: Millis
@@ -104,6 +106,8 @@ const FIND_MS = { first: 20, longest: 250 }
 const DETOUR_MS = 300
 /** A query that a live leader has not answered is sent again after this time, which doubles. */
 const RESEND_MS = 1_000
+/** How long a line counts as slow after it was reported. That spans a retransmission of TCP. */
+const DELAYED_MS = 1_250
 /** How often queries are checked while only watches wait. */
 const IDLE_MS = 500
 
@@ -294,6 +298,11 @@ export class Router {
     for (const route of this.#routes.values()) if (route.via === node) this.#lose(route)
   }
 
+  /** Messages to or from a node wait behind other bytes. That is no silence, and to send its queries again would only fill the line. */
+  delayed(node: NodeId, now: Millis): void {
+    for (const route of this.#routes.values()) if (route.via === node) route.delayedAt = now
+  }
+
   /** This node's disk has refused a write. */
   unwritten(): void {
     this.#unwrittenAt = this.#init.now()
@@ -315,22 +324,23 @@ export class Router {
   /** Times out or resends the group's queries. If the leader is silent, looks for it again, and switches to a follower that can reach it. */
   #check(route: Route): void {
     const now = this.#init.now()
+    const isDelayed = now - route.delayedAt < DELAYED_MS
     let oldest = Number.POSITIVE_INFINITY
     for (const pending of [...route.pending.values()]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
+      const isOverdue = route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS)
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
         this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
-      else if (!isWatch && route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS))
-        this.#send(pending)
+      else if (!isWatch && !isDelayed && isOverdue) this.#send(pending)
       if (route.pending.has(pending.number) && !isWatch) oldest = Math.min(oldest, pending.sentAt)
     }
     if (route.pending.size === 0) return
     const hasRequests = Number.isFinite(oldest)
     // The leader's silence counts from the oldest request at the earliest. Long polls are answered rarely, so they allow a longer one.
     const silence = now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
-    if (route.via !== undefined && silence < SILENCE_MS)
+    if (route.via !== undefined && (silence < SILENCE_MS || isDelayed))
       return this.#checkBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
     const { relay } = route
     if (relay !== undefined && now - relay.at < 2 * SILENCE_MS && relay.at - relay.since >= DETOUR_MS) {
@@ -511,6 +521,7 @@ export class Router {
       via: undefined,
       isDirect: true,
       heardAt: never,
+      delayedAt: never,
       relay: undefined,
       findAt: 0,
       findMs: FIND_MS.first,

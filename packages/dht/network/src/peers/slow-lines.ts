@@ -1,0 +1,72 @@
+// Tells a slow line from a silent peer, so that requests wait for it instead of failing over.
+//
+// A line is slow while bytes keep arriving on it, and complete no frame. Only the receiver sees that, because the sender's system takes
+// megabytes at once. So the receiver answers with an empty frame, a receipt, and both nodes extend the timeouts of their RPCs to each other.
+import { steadyMs } from '@halley/clock'
+import { LEVELS, parsePeerVersion } from '@halley/model'
+import type { Connection, Libp2p } from '@libp2p/interface'
+import { onBytesOf } from '../libp2p/heartbeats.ts'
+import type { NodeId } from '../port.ts'
+
+/** A receipt is due after this time, and after this many bytes. It comes in time for an RPC down to about 32 kbit/s. */
+const RECEIPT = { ms: 250, bytes: 4_096 }
+/** Bytes that follow a longer pause belong to another transfer. */
+const PAUSE_MS = 1_000
+
+const EMPTY = new Uint8Array(0)
+
+interface SlowLinesParent {
+  send(peer: NodeId, frame: Uint8Array): void
+  /** The line to the peer is slow, in either direction. */
+  onSlow(peer: NodeId): void
+}
+
+/** What has arrived from a peer since its last frame, or since the last receipt. */
+interface Arrivals {
+  readonly takesReceipts: boolean
+  bytes: number
+  firstMs: number
+  lastMs: number
+}
+
+export class SlowLines {
+  readonly #parent: SlowLinesParent
+  readonly #peers = new Map<NodeId, Arrivals>()
+
+  constructor(host: Pick<Libp2p, 'addEventListener'>, parent: SlowLinesParent) {
+    this.#parent = parent
+    host.addEventListener('peer:disconnect', ({ detail }) => this.#peers.delete(detail.toString()))
+  }
+
+  /** A node of the same cluster is connected. */
+  onAdmitted(connection: Connection, agent = ''): void {
+    if (connection.status !== 'open') return
+    const peer = connection.remotePeer.toString()
+    const takesReceipts = parsePeerVersion(agent).forms >= LEVELS.release09
+    this.#peers.set(peer, { takesReceipts, bytes: 0, firstMs: 0, lastMs: 0 })
+    onBytesOf(connection, ({ data }) => this.#onBytes(peer, data.byteLength))
+  }
+
+  /** Notes a frame from the peer. Returns whether it is a receipt, which has then been handled. */
+  takes(peer: NodeId, frame: Uint8Array): boolean {
+    const arrivals = this.#peers.get(peer)
+    if (arrivals !== undefined) arrivals.bytes = 0
+    const isReceipt = frame.length === 0 && arrivals?.takesReceipts === true
+    if (isReceipt) this.#parent.onSlow(peer)
+    return isReceipt
+  }
+
+  #onBytes(peer: NodeId, bytes: number): void {
+    const arrivals = this.#peers.get(peer)
+    if (arrivals === undefined) return
+    const now = steadyMs()
+    if (now - arrivals.lastMs > PAUSE_MS) arrivals.bytes = 0
+    if (arrivals.bytes === 0) arrivals.firstMs = now
+    arrivals.lastMs = now
+    arrivals.bytes += bytes
+    if (arrivals.bytes < RECEIPT.bytes || now - arrivals.firstMs < RECEIPT.ms) return
+    arrivals.bytes = 0
+    this.#parent.onSlow(peer)
+    if (arrivals.takesReceipts) this.#parent.send(peer, EMPTY)
+  }
+}

@@ -1,0 +1,77 @@
+// When a line counts as slow. `npm run nat -- slow-requests` has real ones.
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { LEVELS } from '@halley/model'
+import { Uint8ArrayList } from 'uint8arraylist'
+import { until } from '../../../../test/support/wait.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
+import { bytes, Recorder } from './recorder.ts'
+import { startNode, stopAll } from './world.ts'
+
+class Watcher extends Recorder {
+  delays = 0
+  onDelayed(): void {
+    this.delays++
+  }
+}
+
+/** Two nodes. What the near one sends reaches the far one at about 100 kB/s. */
+async function overSlowLine(nearLevel: number) {
+  const [atNear, atFar] = [new Watcher(), new Watcher()]
+  const far = await startNode(atFar, { agent: `halley/test forms/${LEVELS.release09}` })
+  const near = await startNode(atNear, {
+    agent: `halley/test forms/${nearLevel}`,
+    listen: [],
+    bootstrap: far.addresses()
+  })
+  await until(() => atNear.connected.has(far.self) && atFar.connected.has(near.self), 'the meeting')
+  const line = byTimeline.get(near.libp2p.getConnections()[0]!.timeline)!.below
+  const send = line.send.bind(line)
+  const queue = new Uint8ArrayList()
+  line.send = (data) => {
+    queue.append(data)
+    return true
+  }
+  void (async () => {
+    for (; line.status === 'open'; await setTimeout(20)) {
+      const piece = queue.sublist(0, Math.min(2_000, queue.byteLength))
+      queue.consume(piece.byteLength)
+      if (piece.byteLength > 0) send(piece)
+    }
+  })()
+  return { near, far, atNear, atFar }
+}
+
+describe('on a slow line', { timeout: 120_000 }, () => {
+  afterEach(stopAll)
+
+  it('both nodes know that a long frame is on its way, and the receipts are not passed on', async () => {
+    const { near, far, atNear, atFar } = await overSlowLine(LEVELS.release09)
+    near.send(far.self, new Uint8Array(60_000))
+    await atFar.until('the frame', () => atFar.frames.length === 1)
+    far.send(near.self, bytes('done'))
+    await atNear.until('the answer', () => atNear.texts().includes('done'))
+    assert.ok(atFar.delays > 0)
+    assert.deepEqual([atNear.delays, atNear.texts()], [atFar.delays, ['done']])
+  })
+
+  it('an earlier release gets no receipts', async () => {
+    const { near, far, atNear, atFar } = await overSlowLine(LEVELS.release08)
+    near.send(far.self, new Uint8Array(60_000))
+    await atFar.until('the frame', () => atFar.frames.length === 1)
+    far.send(near.self, bytes('done'))
+    await atNear.until('the answer', () => atNear.texts().includes('done'))
+    assert.ok(atFar.delays > 0)
+    assert.deepEqual([atNear.delays, atNear.texts()], [0, ['done']])
+  })
+
+  it('short frames are no delay, so a peer that sends them and answers nothing is given up as usual', async () => {
+    const { near, far, atFar } = await overSlowLine(LEVELS.release09)
+    for (let sent = 1; sent <= 30; sent++) {
+      near.send(far.self, new Uint8Array(1_000))
+      await atFar.until('the frame', () => atFar.frames.length === sent)
+    }
+    assert.equal(atFar.delays, 0)
+  })
+})
