@@ -55,7 +55,8 @@ export async function addition(
   }
   const folder = `node-${numberOf(model.folder) + 1}`
   const tls = 'tls-cert' in model.settings
-  const addresses = addressesOf(host, freePorts(members, host, ports), tls)
+  const ipv6 = members.some(({ dialled }) => dialled.startsWith('/dns6/'))
+  const addresses = addressesOf(host, freePorts(members, host, ports), { tls, ipv6 })
   const { dialled, url, page } = addresses
   // Without TLS, clients use a proxy, whose address only the user knows.
   const isDirect = tls || isLoopback(host)

@@ -37,11 +37,16 @@ export interface NodeAddresses {
   readonly page: { readonly at: string; readonly origins: readonly string[] } | undefined
 }
 
-export interface ClusterPlan extends Ports {
+export interface Transports {
+  readonly tls: boolean
+  /** Whether a host name stands for its IPv6 address, instead of its IPv4 address. */
+  readonly ipv6: boolean
+}
+
+export interface ClusterPlan extends Ports, Transports {
   readonly name: string
   /** One for each node. The nodes of one host get consecutive ports. */
   readonly hosts: readonly string[]
-  readonly tls: boolean
   /** The origins of pages that are served elsewhere. */
   readonly origins: readonly string[]
   /** The classes that the token of the page may call. */
@@ -65,7 +70,7 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
       peerPort: plan.peerPort + offset,
       pagePort: pagePort && pagePort + offset
     }
-    return { folder: `node-${at + 1}`, certificate: certificates[at], ...addressesOf(host, ports, tls) }
+    return { folder: `node-${at + 1}`, certificate: certificates[at], ...addressesOf(host, ports, plan) }
   })
   const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) => randomBytes(bytes).toString('hex'))
   const tokens = [
@@ -116,15 +121,20 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
  * A node listens on all addresses of its machine, because in a cloud the public one belongs to none of its interfaces. Without TLS, only a
  * proxy on that machine may reach its HTTP interface.
  */
-export function addressesOf(host: string, { port, peerPort, pagePort }: Ports, tls: boolean): NodeAddresses {
-  const family = isIP(host)
+export function addressesOf(
+  host: string,
+  { port, peerPort, pagePort }: Ports,
+  { tls, ipv6 }: Transports
+): NodeAddresses {
+  const isName = isIP(host) === 0
+  const family = isIP(host) || (ipv6 ? 6 : 4)
   const bracketed = (address: string): string => (address.includes(':') ? `[${address}]` : address)
   const bound = isLoopback(host) ? host : family === 6 ? '::' : '0.0.0.0'
   const http = bracketed(tls || isLoopback(host) ? bound : LOOPBACK)
   const url = tls ? `https://${bracketed(host)}` : `http://${http}`
   return {
-    dialled: `/${family === 0 ? 'dns4' : `ip${family}`}/${host}/tcp/${peerPort}`,
-    listen: `/ip${family || 4}/${bound}/tcp/${peerPort}`,
+    dialled: `/${isName ? 'dns' : 'ip'}${family}/${host}/tcp/${peerPort}`,
+    listen: `/ip${family}/${bound}/tcp/${peerPort}`,
     http: `${http}:${port}`,
     url: `${url}:${port}`,
     page:

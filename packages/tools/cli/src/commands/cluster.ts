@@ -28,6 +28,7 @@ interface InitCommand {
   readonly pagePort?: number
   readonly growTo?: number
   readonly tls: boolean
+  readonly ipv6?: boolean
   readonly allowOrigin?: readonly string[]
   readonly jwtKeys?: string
   readonly jwtIssuer?: string
@@ -67,6 +68,7 @@ export function addCluster(program: Command, terminal: Terminal): void {
       [1, 100_000],
       'the number of hosts'
     )
+    .option('--ipv6', 'reach the host names by IPv6 instead of IPv4')
     .option('--no-tls', 'serve plain HTTP on loopback, for use behind a TLS proxy')
     .action((hosts: readonly string[], options: InitCommand) => {
       const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
@@ -118,6 +120,7 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
     pagePort,
     origins: options.allowOrigin ?? [],
     tls,
+    ipv6: options.ipv6 === true,
     classes,
     settings,
     schema,

@@ -22,7 +22,12 @@ function show({ peers }: { readonly peers: readonly PeerView[] }): string {
       rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`,
       estimatedRttMs === undefined ? '' : `${estimatedRttMs.toFixed(1)} ms estimated`,
       version ?? '',
-      visitor ? 'stores nothing' : (addresses[0] ?? '')
+      visitor ? 'stores nothing' : shownAddress(addresses)
     ])
   )
+}
+
+/** A node that listens on all interfaces lists its loopback addresses first, which do not tell where it is. */
+function shownAddress(addresses: readonly string[]): string {
+  return addresses.find((address) => !/^\/ip[46]\/(127\.|::1\/)/.test(address)) ?? addresses[0] ?? ''
 }

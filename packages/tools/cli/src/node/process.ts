@@ -3,7 +3,7 @@
 
 import { setTimeout } from 'node:timers/promises'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
-import { aligned, CliError, type StopRequest, type Terminal } from '@halley/cli-kit'
+import { aligned, CliError, plural, type StopRequest, type Terminal } from '@halley/cli-kit'
 import { meterOf, wallMs } from '@halley/clock'
 import { type BackupOptions, ScheduledBackups } from '@halley/exports'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
@@ -13,7 +13,8 @@ import {
   createNode,
   type HalleyNode,
   type HealthProblem,
-  type LogEvent
+  type LogEvent,
+  machineAddresses
 } from 'halley'
 import { NO_TOKENS_WARNING } from '../commands/status.ts'
 import { tuneHeap } from './heap.ts'
@@ -145,6 +146,7 @@ function announce(
     `node ${node.id} is up`,
     aligned([
       ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
+      ['unreachable', listensInVain(options) ? IPV6_ADVICE : undefined],
       [options.application?.name ?? '', application],
       ['HTTP', url],
       ['operators', adminUrl],
@@ -161,6 +163,17 @@ function announce(
     'Other nodes join with --bootstrap and an address above; Ctrl-C stops this node.'
   ]
   terminal.out(text.join('\n'))
+}
+
+const IPV6_ADVICE =
+  'this machine has only IPv6: add --listen /ip6/::/tcp/4001, or give --ipv6 to "halley cluster init"'
+
+/** Whether the node is meant to be reached from other machines, but only by IPv4, which this one lacks. */
+function listensInVain({ listen = [] }: NodeProcess): boolean {
+  if (listen.length === 0 || !listen.every((address) => address.startsWith('/ip4/0.0.0.0/'))) return false
+  // A link-local address has a scope.
+  const routable = machineAddresses().filter(({ internal, scopeid }) => !internal && !scopeid)
+  return routable.length > 0 && routable.every(({ family }) => family === 'IPv6')
 }
 
 /** The `started` event, with its configuration. */
@@ -189,7 +202,7 @@ function faultText(fault: unknown): string {
 function aloneAdvice(r: number, w: number, problems: readonly HealthProblem[]): string {
   const isFirst = problems.some(({ kind }) => kind === 'peers-unknown')
   const advice = isFirst ? 'start more, or this one with --n 1 --r 1 --w 1' : 'start the other nodes'
-  return `a read needs ${r} nodes and a write ${w}: ${advice}`
+  return `a read needs ${plural(r, 'node')} and a write ${w}: ${advice}`
 }
 
 function trackerUrls(at: string): string {
