@@ -24,10 +24,14 @@ import { runGaps } from './gaps.ts'
 import { checkInternet } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runLookups } from './lookups.ts'
+import { runOpenNetwork } from './open-network.ts'
+import { runOperating } from './operating.ts'
+import { runProduction } from './production.ts'
 import { runRendezvous } from './rendezvous.ts'
 import { runRentedServers } from './rented-servers.ts'
 import { runRouters } from './routers.ts'
 import { runSlowLine } from './slow-line.ts'
+import { runSlowRequests } from './slow-requests.ts'
 import { runVisitors } from './visitors.ts'
 
 /** Each throws if it fails. */
@@ -39,8 +43,14 @@ const PARTS: Readonly<
   'rented-servers': runRentedServers,
   'dual-stack': runDualStack,
   'slow-line': runSlowLine,
+  'slow-line-gap': (internet) => runSlowLine(internet, ['punched', 'gap']),
+  'slow-requests': runSlowRequests,
   gaps: runGaps,
   firewalls: runFirewalls,
+  'open-network': runOpenNetwork,
+  operating: runOperating,
+  'production-ipv4': (internet) => runProduction(internet, 4),
+  'production-ipv6': (internet) => runProduction(internet, 6),
   'crawl-libtorrent': (internet) => runCrawl(internet, 'libtorrent'),
   'crawl-kad-dht': (internet) => runCrawl(internet, 'kad-dht'),
   'crawl-churn-libtorrent': (internet) => runChurn(internet, 'libtorrent'),
@@ -63,6 +73,7 @@ requireInstalled([
   program('tc', 'iproute2'),
   program('nft', 'nftables'),
   ...(name === 'rendezvous' ? [program('curl'), program('socat')] : []),
+  ...(name === 'operating' ? [program('curl')] : []),
   ...(name === 'firewalls' ? [program('nginx', 'nginx-light'), program('openssl')] : [])
 ])
 const run =

@@ -6,10 +6,10 @@
 // With FOLDER, the laptop runs that checkout of an earlier release.
 import assert from 'node:assert/strict'
 import type { Status } from 'halley'
-import type { Internet, Machine } from '../support/internet.ts'
+import type { Internet } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
 import { quote, startHalley } from './commands.ts'
-import { ANY, addressOf, homeOf, meet, startAt, VISITOR } from './scenes.ts'
+import { ANY, addressOf, cloudMachine, homeOf, meet, startAt, VISITOR } from './scenes.ts'
 import type { TestNode } from './test-node.ts'
 
 export async function runRentedServers(internet: Internet, [checkout]: readonly string[]): Promise<void> {
@@ -44,13 +44,6 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   founder.kill('SIGKILL')
   await eventually(() => laptop.ask('put', { key: 'shape', put: { value: 'round' } }))
   console.log('the servers advertise what works, and the laptop is served without its bootstrap node')
-}
-
-/** A machine with a private address, to which its provider maps a public one. */
-async function cloudMachine(internet: Internet, host: number): Promise<Machine> {
-  const provider = await internet.router('provider', 'port-restricted', host)
-  internet.run(provider, 'nft add rule ip router in iifname wan dnat to 192.168.1.10')
-  return internet.home('cloud', provider, 10)
 }
 
 /** What the node tells its peers, without loopback, link-local addresses and ids. */

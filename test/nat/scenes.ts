@@ -34,6 +34,13 @@ export async function homeOf(
   return { router, laptop: await internet.home(`laptop ${host}`, router, host) }
 }
 
+/** A machine with a private address, to which its provider maps a public one. */
+export async function cloudMachine(internet: Internet, host: number): Promise<Machine> {
+  const provider = await internet.router('provider', 'port-restricted', host)
+  internet.run(provider, 'nft add rule ip router in iifname wan dnat to 192.168.1.10')
+  return internet.home('cloud', provider, 10)
+}
+
 /** What a reader has got so far. */
 interface Reading {
   bytes: number

@@ -355,7 +355,8 @@ function sh(command: string, input = ''): string {
   return execFileSync('sh', ['-ec', command], { encoding: 'utf8', input })
 }
 
-function into({ name, pid }: Machine): string[] {
+/** The arguments with which `nsenter` runs a program at a machine. */
+export function into({ name, pid }: Machine): string[] {
   const network = networkOf(pid)
   if (network === networkOf('self') || network === process.env[OUTSIDE])
     throw new Error(`${name} has no network of its own`)
