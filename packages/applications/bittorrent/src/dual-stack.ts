@@ -12,7 +12,7 @@ export function placesForOther(
   family: Family,
   available: { own: number; other: number }
 ): number {
-  const reserved = family === 6 ? Math.floor(max / 4) : 0
+  const reserved = family === 6 ? Math.ceil(max / 4) : 0
   return Math.min(available.other, Math.max(max - available.own, reserved))
 }
 

@@ -122,7 +122,7 @@ export interface Admission {
 export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
   /** How many of the peers that a client wants should be of the other IP version. Absent if a tracker object chooses them. */
-  placesForOther?(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): number
+  placesForOther?(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): number | Promise<number>
   /**
    * Takes the place of `announce` and `offer` if a tracker object decides who joins.
    * @param announcementOf is called when the peer is stored, with the interval that the object has chosen

@@ -6,6 +6,7 @@ import { eventually } from '../../../../test/support/wait.ts'
 import { six } from './loopback.ts'
 import { rawClient } from './mainline/clients.ts'
 import { loneNode, proxiedGateway } from './proxied.ts'
+import { code } from './swarm/keepers.ts'
 import { range } from './swarm/stub-node.ts'
 import { browser, UdpClient } from './tracker/client.ts'
 
@@ -72,6 +73,10 @@ test('a gateway', async (t) => {
       [20, 0],
       [17, 3]
     ])
+    assert.deepEqual(await shares(await swarmOf(3, 3), '&numwant=2'), [
+      [2, 0],
+      [1, 1]
+    ])
     assert.deepEqual(await shares(await swarmOf(3, 3), '&numwant=0'), [
       [0, 0],
       [0, 0]
@@ -107,6 +112,10 @@ test('a gateway', async (t) => {
 
   await t.test('lets "three at a time" count the whole swarm, if the object asks for it', async () => {
     await assert.rejects(admin.deploy(policy("{ dualStack: 'yes' }", THREE)), /dualStack has to be true/)
+    await assert.rejects(
+      admin.deploy(policy('{ dualstack: true }', THREE)),
+      /dualStack, but it has 'dualstack'/
+    )
     for (const [perClient, admitted] of [
       ['true', 6],
       ['{ dualStack: true }', 3]
@@ -154,6 +163,22 @@ test('a gateway', async (t) => {
     await both.admin.deploy(policy('true', "[{ ip: '192.0.2.9', port: 100 + peers.length }]"))
     assert.deepEqual(await both.ways[0].ask(info_hash), [100], 'another object sees one')
   })
+
+  await t.test(
+    'offers both versions from objects that keep their peers, unless they answer each client',
+    async () => {
+      for (const [source, expected] of [
+        [code, [2, 3]],
+        [code.replace('export default {', 'export default { perClient: true,'), [0, 3]]
+      ] as const) {
+        await admin.deploy(source)
+        const hash = await swarmOf(2, 3)
+        await eventually(async () =>
+          assert.deepEqual(split(await announce(hash, v6(99), 0, as(99))), expected)
+        )
+      }
+    }
+  )
 
   await t.test('varies its intervals by up to a tenth, but only if the operator says so', async (t) => {
     await admin.removeObject()

@@ -106,7 +106,12 @@ function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<T
     dualStack,
     ...unknown
   } = (options ?? {}) as Pick<TrackerCode, 'sample' | 'strict' | 'dualStack'>
-  if (!Number.isInteger(sample) || sample < 0 || sample > CANDIDATES || Object.keys(unknown).length > 0)
+  const [misspelt] = Object.keys(unknown)
+  if (misspelt !== undefined)
+    throw mistake(
+      `perClient has to be true, or have only sample, strict and dualStack, but it has '${misspelt}'`
+    )
+  if (!Number.isInteger(sample) || sample < 0 || sample > CANDIDATES)
     throw mistake(`perClient has to be true, or { sample: N } with N from 0 to ${CANDIDATES}`)
   for (const [name, value] of Object.entries({ strict, dualStack }))
     if (value !== undefined && typeof value !== 'boolean')

@@ -200,11 +200,14 @@ export class TrackerCore {
     const { infoHash, protocol } = asked
     const want = queryOf(peer, asked)
     const places = protocol === 'http' ? (swarms.placesForOther?.(infoHash, peer, want) ?? 0) : 0
-    if (places === 0) return swarms.offer(infoHash, peer, want)
-    return Promise.all([
-      swarms.offer(infoHash, peer, { ...want, max: want.max - places }),
-      swarms.offer(infoHash, peer, { ...want, max: places, family: otherFamily(want.family) })
-    ]).then(([own, other]) => ({ ...own, otherPeers: other.peers }))
+    const offer = (ofOther: number): Offer | Promise<Offer> => {
+      if (ofOther === 0) return swarms.offer(infoHash, peer, want)
+      return Promise.all([
+        swarms.offer(infoHash, peer, { ...want, max: want.max - ofOther }),
+        swarms.offer(infoHash, peer, { ...want, max: ofOther, family: otherFamily(want.family) })
+      ]).then(([own, other]) => ({ ...own, otherPeers: other.peers }))
+    }
+    return typeof places === 'number' ? offer(places) : places.then(offer)
   }
 
   /** Seconds until the client's next announcement. The interval of a tracker object is passed on as it is. */

@@ -2,8 +2,10 @@
 // that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
 
 import { LruMap } from '@halley/model'
-import { compactList, type Endpoint } from '../addresses.ts'
+import { compactList, type Endpoint, otherFamily } from '../addresses.ts'
 import { inTime } from '../busy.ts'
+import { placesForOther } from '../dual-stack.ts'
+import { BittorrentError } from '../errors.ts'
 import { MAX_WAIT_MS } from '../load/backlog.ts'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
 import type { Announcement, Offer, PeerQuery, SwarmCounts, Swarms, TrackerSwarms } from '../swarms.ts'
@@ -13,7 +15,9 @@ import { MAX_PEER_IDS } from './limits.ts'
 const WAIT_MS = MAX_WAIT_MS + 1_500
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
-export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
+export type CountedSwarms = Swarms &
+  Pick<SwarmKeeper, 'counts' | 'scrape'> &
+  Partial<Pick<SwarmKeeper, 'isPerClient'>>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
@@ -44,6 +48,22 @@ export class ObjectSwarms implements TrackerSwarms {
       leechers: Math.max(cached.leechers, peers.length - seeds)
     }
     return { peers: compactList(peers, want.family), counts }
+  }
+
+  /** Each IP version has an object of its own. One that answers each client differently is asked only for clients of its version. */
+  async placesForOther(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<number> {
+    if (this.#swarms.isPerClient !== false || want.max === 0) return 0
+    const count = async (query: PeerQuery): Promise<number> =>
+      (await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)).length
+    const [own, other] = await Promise.all([
+      count(want),
+      // The client is still served if the other version's object fails, which its keeper reports.
+      count({ ...want, family: otherFamily(want.family) }).catch((error: unknown) => {
+        if (error instanceof BittorrentError) return 0
+        throw error
+      })
+    ])
+    return placesForOther(want.max, want.family, { own, other })
   }
 
   /** `offer` reads an object itself if the cache is stale. */
