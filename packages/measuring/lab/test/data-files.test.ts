@@ -46,7 +46,15 @@ test('round trips: the line counts hosts and pairs, and over a tenth of unmeasur
 
 test('round trips: a row with a spreadsheet error for a host is skipped with a warning, and makes no host', (t) => {
   const read = told(t, readMatrix)
-  for (const row of ['#REF!,a,900', 'a,#REF!,900', '"#REF!",a,900', '#N/A,a,900', '#BEZUG!,a,900']) {
+  for (const row of [
+    '#REF!,a,900',
+    'a,#REF!,900',
+    '"#REF!",a,900',
+    '#N/A,a,900',
+    '#BEZUG!,a,900',
+    'a,#BEZUG!,900',
+    'a,#NV,900'
+  ]) {
     const { line, warnings } = read(['from,to,rtt', row, ...PAIRS])
     assert.match(line, /5 hosts, .* 10 of 10 pairs, mean 40 ms, 1 row skipped$/, row)
     assert.match(warnings, /data\.csv, rows .* skipped .*\(1, the first in line 2\)/, row)
@@ -66,6 +74,24 @@ test('a trace: the line counts sessions, nodes and skipped rows, and many sessio
   assert.match(line, /3 rows skipped/)
   assert.match(warnings, /2 of the 11 sessions are skipped/)
   assert.match(read([...rows, '#N/A,1,2']).warnings, /rows that begin with a spreadsheet error are skipped/)
+})
+
+test('a trace: the line counts the sessions without an end, and an end of #N/A is a warning', (t) => {
+  const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
+  const rows = ['node,start,end', 'a,0,60', 'b,0,']
+  assert.match(read(rows).line, /^2 sessions of 2 nodes in 60 s, 1 without an end;/)
+  assert.equal(read(rows).warnings, '')
+  assert.match(
+    read([...rows, 'c,0,#N/A']).warnings,
+    /1 of the 3 sessions never end because their end is #N\/A/
+  )
+})
+
+test('a matrix that has lost a row is refused with the name of that host', (t) => {
+  const read = told(t, readMatrix)
+  const rows = [',a,b,c,d', 'a,0,1,2,3', 'b,1,0,4,5', 'c,2,4,0,6']
+  for (const last of ['', '#d,3,5,6,0', '#REF!,3,5,6,0', 'd,3,5,6'])
+    assert.throws(() => read([...rows, last]), /the column 'd' has no complete row/, last)
 })
 
 test('the report of both simulators has one line for each file, whatever the number of runs', async (t) => {

@@ -6,7 +6,6 @@
 //                                                          c,90,70,0                                          b,c,70
 import { basename } from 'node:path'
 import { readTime } from '../experiment/quantities.ts'
-import { isError } from '../spreadsheet/cells.ts'
 import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
 import { decimalMarkOf, withPlainNumber } from './decimals.ts'
 import { MISSING, namedColumns, SHORT_UNITS, unitOf } from './header.ts'
@@ -143,7 +142,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
     return undefined
   if (!hasIndex && rest.length > 0 && rest.every(({ cells }) => !isTime(cells[0])))
     throw new RangeError(
-      `${path}:${first.number}: this is neither a matrix with the same hosts in its rows and columns, nor pairs below a header such as from,to,rtt`
+      `${path}:${first.number}: this is neither a matrix with the same hosts in its rows and columns, nor pairs below a header such as from,to,rtt${lackOf(first, rest)}`
     )
   const label = hasHeader && hasIndex && first.cells.length === width ? (corner ?? '') : ''
   const unit = unitOf('', [...titles, label], SHORT_UNITS, path) ?? 1
@@ -162,6 +161,16 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   if (!hasZeroDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))
     throw new RangeError(`${path} is half a matrix: it needs 0 on its diagonal, or the names of its hosts`)
   return { size, rtt, layout: 'a matrix', broken: [] }
+}
+
+/** Names the first host above a matrix that has no complete row, as after a row was lost. */
+function lackOf(header: Line, rows: readonly Line[]): string {
+  const complete = rows.filter(({ cells }) => cells.length >= header.cells.length)
+  const names = new Set(complete.map(({ cells }) => hostOf(cells[0])))
+  const hosts = header.cells.slice(1)
+  const lacking = hosts.find((name) => !names.has(hostOf(name)))
+  const isMatrix = hosts.some((name) => names.has(hostOf(name)))
+  return isMatrix && lacking !== undefined ? `; the column '${lacking}' has no complete row` : ''
 }
 
 function isSymmetric(table: readonly Line[]): boolean {
@@ -184,7 +193,8 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   const hosts = new Map<string, number>()
   const numberOf = (name: string): number => hosts.get(name) ?? hosts.set(name, hosts.size).size - 1
   const rows = lines.slice(hasHeader ? 1 : 0)
-  const isBroken = ({ cells }: Line) => isError(cells[from]) || isError(cells[to])
+  // Errors begin with # in every language, and no host can, because its rows would be comments.
+  const isBroken = ({ cells }: Line) => [from, to].some((column) => cells[column]?.startsWith('#'))
   const pairs = rows
     .filter((row) => !isBroken(row))
     .map(({ number, cells }) => {

@@ -1,5 +1,6 @@
 // Turns the rows of a churn trace (trace.ts) into sessions, in three steps: work out the format of the table, parse each row, and merge the
 // sessions of each node.
+import { isError } from '../spreadsheet/cells.ts'
 import type { DateOrder } from '../spreadsheet/dates.ts'
 import { withoutPauses } from './crawled-trace.ts'
 import { isDamagedDate, isDate, orderOf, readDate } from './dates.ts'
@@ -44,6 +45,8 @@ interface Doubts {
   readonly emptySessions: number
   /** The rows that were skipped as comments, although they look like sessions. */
   readonly commentedRows: readonly Line[]
+  /** The number of sessions that never end because a spreadsheet error has replaced their end. */
+  readonly lostEnds: number
   /** The first Unix time that seems to have lost digits. */
   readonly roundedTime: string | undefined
   /** The first date that was read although it is damaged. */
@@ -111,6 +114,7 @@ export function readSessions(body: Body, table: Table, path: string): Reading {
     doubts: {
       emptySessions: rows.length - lasting.length,
       commentedRows: table.skipped.filter(({ cells }) => isIntactSession(cells, format)),
+      lostEnds: rows.filter(({ cells }) => isError(cells[format.end])).length,
       roundedTime,
       damagedDate: findDamagedDate(rows, format),
       returningNodes

@@ -99,11 +99,13 @@ function summaryOf({ sessions, names, description, doubts }: Reading, errorRows:
   const endMs = all.reduce((latest, { from, to }) => Math.max(latest, Number.isFinite(to) ? to : from), 0)
   const skippedRows = errorRows + doubts.commentedRows.length + doubts.emptySessions
   const skipped = skippedRows > 0 ? `, ${counted(skippedRows, 'row')} skipped` : ''
-  return `${counted(all.length, 'session')} of ${counted(names.length, 'node')} in ${showDuration(endMs)}${skipped}; read as ${description}`
+  const endless = all.filter(({ to }) => !Number.isFinite(to)).length
+  const open = endless > 0 ? `, ${endless.toLocaleString('en-US')} without an end` : ''
+  return `${counted(all.length, 'session')} of ${counted(names.length, 'node')} in ${showDuration(endMs)}${open}${skipped}; read as ${description}`
 }
 
 function warnOfDoubts({ names, rowCount, doubts }: Reading, path: string, warn: Warn): void {
-  const { emptySessions, commentedRows, roundedTime, damagedDate, returningNodes } = doubts
+  const { emptySessions, commentedRows, lostEnds, roundedTime, damagedDate, returningNodes } = doubts
   if (emptySessions > MAX_MISSING * rowCount)
     warn?.(
       `In the trace ${path}, ${emptySessions} of the ${rowCount} sessions are skipped because they have no length.`
@@ -111,6 +113,10 @@ function warnOfDoubts({ names, rowCount, doubts }: Reading, path: string, warn: 
   if (commentedRows[0] !== undefined)
     warn?.(
       `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${commentedRows.length}, the first in line ${commentedRows[0].number}). To replay them, remove the # or move its column to the right.`
+    )
+  if (lostEnds > 0)
+    warn?.(
+      `In the trace ${path}, ${lostEnds} of the ${rowCount} sessions never end because their end is #N/A.`
     )
   if (roundedTime !== undefined)
     warn?.(
