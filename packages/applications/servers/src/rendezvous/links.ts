@@ -5,16 +5,28 @@
 //
 // A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and body under AES-GCM with the offer's key.
 // A caller's end or a relay's draws that key. An end that takes up its offer is constructed with the same key, so one key serves both directions.
+//
+// A datagram that would not fit the narrowest path travels in parts, because many paths drop IP fragments. Its parts have consecutive
+// counters, and begin with their index and their number. A greeting has one byte, which says that its sender takes parts. 0.8.0 sends none.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { UdpListener } from 'halley-dht'
+import { LRUCache } from 'lru-cache'
 import { ownAddresses } from '../common/front-end.ts'
 import { serveUdp } from '../common/udp.ts'
+import { ID_BYTES, LARGEST } from './sessions.ts'
 import type { Offer } from './trigger.aso.ts'
 
 export interface Address {
   readonly address: string
   readonly port: number
+}
+
+interface Path extends Address {
+  readonly until: number
+  /** The frame counter of the other end's last greeting. */
+  readonly count: number
+  readonly takesParts: boolean
 }
 
 /** A path is given up after so long without a greeting. */
@@ -24,7 +36,18 @@ const ADDRESSES = 4
 /** Bytes of an id, of a frame's header, and of the AES-GCM tag. */
 const [ID, HEAD, TAG] = [6, 18, 16]
 /** The kinds of frame. The first three are the greetings of a handshake, after which each end knows that the other one hears it. */
-const [HELLO, WELCOME, THANKS, DATA] = [0, 1, 2, 3]
+const [HELLO, WELCOME, THANKS, DATA, PART] = [0, 1, 2, 3, 4]
+const TAKES_PARTS = Uint8Array.of(1)
+
+/** Every path of IPv6 carries 1,280 bytes, of which the headers of IP and UDP take 48. */
+const FRAME_BYTES = 1_232
+/** The longest body of a frame, after its kind. */
+const BODY_BYTES = FRAME_BYTES - HEAD - TAG - 1
+const PART_BYTES = BODY_BYTES - 2
+const MAX_PARTS = Math.ceil((ID_BYTES + LARGEST) / PART_BYTES)
+
+/** The parts that have arrived of the latest incomplete datagrams, of all links. They take at most 5 MB. */
+const incomplete = new LRUCache<string, Map<number, Buffer>>({ max: 256 })
 
 /** The frame counter, which is part of the nonce. All ends share it, because an end that returns to a relay uses the same id and key again. */
 let counter = 0
@@ -65,8 +88,8 @@ export class Link {
   readonly #links: Links
   readonly #key: Uint8Array
   readonly #receive: (body: Buffer) => void
-  /** The other ends that this one reaches, by id. `count` is the frame counter of an end's last greeting. */
-  readonly #paths = new Map<string, Address & { readonly until: number; readonly count: number }>()
+  /** The other ends that this one reaches, by id. */
+  readonly #paths = new Map<string, Path>()
   /** The registration is a link to the relay under the id of this end. */
   #relay: { readonly offer: Offer; readonly registration: Link } | undefined
 
@@ -106,7 +129,8 @@ export class Link {
     const offered = addresses
       .slice(0, ADDRESSES)
       .flatMap((address) => (isIP(address) ? { address, port } : []))
-    for (const to of path ? [path] : [...offered, this.#relayAddress]) if (to) this.#send(HELLO, id, to)
+    for (const to of path ? [path] : [...offered, this.#relayAddress])
+      if (to) this.#send(HELLO, id, to, [TAKES_PARTS])
   }
 
   /** Whether the link reaches fewer than `ends` ends without a relay. */
@@ -135,7 +159,32 @@ export class Link {
 
   /** Sends to all ends that it reaches. */
   send(...body: readonly Uint8Array[]): void {
-    for (const [id, path] of this.#paths) this.#send(DATA, id, path, body)
+    const bytes = body.reduce((sum, { length }) => sum + length, 0)
+    for (const [id, path] of this.#paths) {
+      if (bytes > BODY_BYTES && path.takesParts) this.#sendInParts(id, path, Buffer.concat(body))
+      else this.#send(DATA, id, path, body)
+    }
+  }
+
+  #sendInParts(id: string, to: Address, body: Buffer): void {
+    const parts = Math.ceil(body.length / PART_BYTES)
+    for (let index = 0; index < parts; index++) {
+      const part = body.subarray(index * PART_BYTES, (index + 1) * PART_BYTES)
+      this.#send(PART, id, to, [Uint8Array.of(index, parts), part])
+    }
+  }
+
+  /** @param count the frame counter of this part */
+  #takePart(sender: string, count: number, body: Buffer): void {
+    const [index = 0, parts = 0] = body
+    if (index >= parts || parts > MAX_PARTS || body.length > BODY_BYTES) return
+    const name = `${this.#id} ${sender} ${count - index}`
+    const arrived = incomplete.get(name) ?? new Map<number, Buffer>()
+    incomplete.set(name, arrived.set(index, body.subarray(2)))
+    if (arrived.size < parts) return
+    incomplete.delete(name)
+    const inOrder = [...arrived].sort(([a], [b]) => a - b)
+    this.#receive(Buffer.concat(inOrder.map(([, part]) => part)))
   }
 
   /** Handles a received frame. One that this link's key cannot authenticate goes to the registration at the relay, if any, or is dropped. */
@@ -153,11 +202,14 @@ export class Link {
     }
     if (text[0] === DATA) return void this.#receive(text.subarray(1))
     const [id, count] = [frame.toString('hex', ID, 2 * ID), frame.readUIntBE(2 * ID, ID)]
+    if (text[0] === PART) return this.#takePart(id, count, text.subarray(1))
     // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
     const { address, port } = from
-    if (text[0] !== HELLO) this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
-    if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from)
+    const takesParts = text.length > 1
+    if (text[0] !== HELLO)
+      this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count, takesParts })
+    if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from, [TAKES_PARTS])
   }
 
   close(): void {
@@ -165,7 +217,7 @@ export class Link {
     this.#paths.clear()
   }
 
-  #send(kind: number, id: string, to: Address, body: readonly Uint8Array[] = []): void {
+  #send(kind: number, id: string, to: Address, body: readonly Uint8Array[]): void {
     const head = Buffer.alloc(HEAD)
     head.write(id, 0, ID, 'hex')
     head.write(this.#id, ID, 'hex')

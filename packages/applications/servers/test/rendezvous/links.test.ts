@@ -1,5 +1,6 @@
 // Tests the frames of a link against somebody who alters and replays them, and links through a relay.
 import assert from 'node:assert/strict'
+import { createCipheriv, randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { type Address, Link, Links } from '../../src/rendezvous/links.ts'
 
@@ -73,4 +74,73 @@ test('ends that cannot reach each other meet at a relay, which forwards for nobo
 
   middle.receive(forwarded.at(-1)!, at(4))
   assert.deepEqual(got, ['secret!'], 'a frame from an address that has not registered')
+})
+
+/** An end, whose frames the test delivers. */
+function endOfLink() {
+  const sent: Buffer[] = []
+  const got: Buffer[] = []
+  const reach = { addresses: ['127.0.0.1'], port: 1 }
+  const links = { ends: new Map(), reach, send: (frame: Buffer) => sent.push(frame) } as unknown as Links
+  const end = new Link(links, (body) => got.push(body))
+  const { id, key } = end.offer()
+  const from = { address: '127.0.0.1', port: 1 }
+  let counter = 0
+  /** Gives the end a frame of this kind and body, as another implementation would write it. */
+  const give = (...text: number[]) => {
+    const head = Buffer.concat([Buffer.from(id, 'hex'), Buffer.alloc(12, 1)])
+    head.writeUIntBE(++counter, 12, 6)
+    const cipher = createCipheriv('aes-256-gcm', key, head.subarray(6)).setAAD(head.subarray(0, 6))
+    end.take(
+      Buffer.concat([head, cipher.update(Buffer.from(text)), cipher.final(), cipher.getAuthTag()]),
+      from
+    )
+  }
+  return { sent, got, links, end, from, give }
+}
+
+test('no frame has more than 1,232 bytes, and a long datagram arrives whole or not at all', () => {
+  const { sent, got, links, end, from } = endOfLink()
+  const other = new Link(links, () => {}, end.offer().key)
+  other.greet(end.offer())
+  for (const link of [end, other, end]) link.take(sent.shift()!, from)
+  const framesOf = (body: Buffer) => {
+    other.send(body.subarray(0, 12), body.subarray(12))
+    return sent.splice(0)
+  }
+  for (const [bytes, count] of [
+    [1_197, 1],
+    [1_198, 2],
+    [2_390, 2],
+    [16_012, 14]
+  ] as const) {
+    const [lost, body] = [randomBytes(bytes), randomBytes(bytes)]
+    const frames = [...framesOf(lost).slice(1), ...framesOf(body).reverse()]
+    assert.equal(frames.length, 2 * count - 1)
+    assert.ok(frames.every(({ length }) => length <= 1_232))
+    for (const frame of frames) end.take(frame, from)
+    assert.deepEqual(got.splice(0), [body])
+  }
+})
+
+test('an end of 0.8.0, whose greetings are empty, gets a long datagram in one frame', () => {
+  const { sent, end, give } = endOfLink()
+  const THANKS = 2
+  give(THANKS)
+  end.send(Buffer.alloc(5_000))
+  assert.deepEqual(
+    sent.map(({ length }) => length),
+    [5_035]
+  )
+})
+
+test('parts beyond the limits are dropped', () => {
+  const { got, give } = endOfLink()
+  const PART = 4
+  give(PART)
+  give(PART, 1, 1, 7)
+  give(PART, 0, 1, ...Buffer.alloc(1_196))
+  for (let index = 0; index < 15; index++) give(PART, index, 15, 7)
+  give(PART, 0, 1, 7)
+  assert.deepEqual(got, [Buffer.of(7)])
 })
