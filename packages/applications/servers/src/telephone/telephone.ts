@@ -17,6 +17,8 @@ const REGISTERING = 32
 const WAITING = 5_000
 /** Phones that are turned away come back spread over so many seconds. */
 const RETRY_WITHIN = 60
+/** Every path carries a datagram of 1,232 bytes. This leaves room for the `Via` that is added last. */
+const DATAGRAM_BYTES = 1_100
 /** Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a phone. */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
@@ -134,12 +136,24 @@ export class Telephone {
     }
     asked.onCancel = end
     for (const group of groups) {
+      const targets = await Promise.all(group.map((target) => this.#withRoom(asked, target)))
       if (isOver || asked.isCancelled) break
-      await Promise.all(group.map(ring))
+      await Promise.all(targets.map(ring))
     }
     if (isAccepted) return
     if (asked.isCancelled) throw new SipError(487, 'Request Terminated')
     respond(bestOf(refusals))
+  }
+
+  /**
+   * A request that is too long for a datagram goes by TCP, if the target accepts that (RFC 3261, section 18.1.1). A phone behind a flow can
+   * only be reached as it has registered.
+   */
+  async #withRoom(asked: ServerTransaction, target: Target): Promise<Target> {
+    if (target.party.protocol !== 'UDP' || target.isFlow) return target
+    if (this.#onward(asked, target).toBytes().length <= DATAGRAM_BYTES) return target
+    const party = { ...target.party, protocol: 'TCP' } as const
+    return (await this.#transactions.sockets.canConnect(party)) ? { ...target, party } : target
   }
 
   /** The copy of a request that is forwarded to one target. */

@@ -5,14 +5,14 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { type AddressInfo, connect } from 'node:net'
+import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import type { HalleyNode } from 'halley-dht'
 import { certify, NO_OPENSSL } from '../../../../../test/support/certificate.ts'
 import { temporaryFolder } from '../../../../../test/support/folder.ts'
-import { freePort, LAUNCHER, Programs } from '../../../../../test/support/program.ts'
+import { freePort, freePorts, LAUNCHER, Programs } from '../../../../../test/support/program.ts'
 import { serveAlone, serveGuarded, startServed } from '../../../../../test/support/served.ts'
 import { until } from '../../../../../test/support/wait.ts'
 import { Message, readMessage } from '../../src/telephone/message.ts'
@@ -33,10 +33,10 @@ class Phone {
     this.name = name
   }
 
-  static async udp(t: TestContext, url: string, name: string): Promise<Phone> {
+  static async udp(t: TestContext, url: string, name: string, port = 0): Promise<Phone> {
     const phone = new Phone(name)
     const socket = createSocket('udp4')
-    socket.bind(0, '127.0.0.1')
+    socket.bind(port, '127.0.0.1')
     await once(socket, 'listening')
     t.after(() => socket.close())
     socket.on('message', (bytes) => phone.#got.push(readMessage(bytes, true)!.message))
@@ -188,6 +188,32 @@ test('a telephone behind a connection is called through it, and the whole call p
   const back = invite.all('Record-Route').join(', ')
   bob.ask('BYE', ann.contact, ['To', answered.get('From')], ['Route', back])
   await ann.gets('BYE')
+})
+
+test('a request that is too long for a datagram goes by TCP, unless the phone refuses that', async (t) => {
+  const url = await serveAlone(t, 'telephone')
+  const port = await freePorts(1)
+  const [ann, bob] = [await Phone.udp(t, url, 'ann'), await Phone.udp(t, url, 'bob', port)]
+  await bob.register()
+  const long: [string, string] = ['Subject', 'x'.repeat(1_000)]
+  ann.ask('MESSAGE', 'sip:bob@home', long)
+  bob.answer(await bob.gets('MESSAGE'), 200)
+  await ann.gets(200)
+
+  let received = ''
+  const server = createTcpServer((socket) => {
+    t.after(() => socket.destroy())
+    socket.on('data', (bytes) => (received += bytes))
+  })
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  ann.ask('OPTIONS', 'sip:bob@home')
+  await bob.gets('OPTIONS')
+  ann.ask('INVITE', 'sip:bob@home', long)
+  const { message } = await until(() => readMessage(Buffer.from(received), false), 'the request')
+  assert.deepEqual([message.method, message.get('Via').split(' ')[0]], ['INVITE', 'SIP/2.0/TCP'])
+  assert.equal(message.all('Record-Route').length, 2, 'the proxy stays between the two protocols')
+  assert.ok(!bob.has('INVITE'))
 })
 
 test('only a user with the password registers and calls under the name', async (t) => {
