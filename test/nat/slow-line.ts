@@ -1,9 +1,9 @@
 // A laptop on a tunnelled line of 1 Mbit/s sends a file in one piece, and stops its node at once. Its peer has to get all of it.
 //
-//   npm run nat -- slow-line [punched | relayed] [gap] [FOLDER]
+//   npm run nat -- slow-line [punched | relayed] [gap] [late-tunnel] [FOLDER]
 //
 // The peer is a server, or else a laptop to which the connection is punched or relayed. With `gap`, the stop begins with 20 s of silence.
-// With FOLDER, it runs that checkout of an earlier release.
+// With `late-tunnel`, the path narrows when the connection has got used to large packets. With FOLDER, it runs that checkout of an earlier release.
 import assert from 'node:assert/strict'
 import type { Internet } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'
@@ -32,7 +32,7 @@ export async function runSlowLine(internet: Internet, words: readonly string[]):
   const route = words.find((word) => word === 'punched' || word === 'relayed')
   const bootstrap = [addressOf(4, 11)]
   const { router, laptop: machine } = await homeOf(internet, 101)
-  internet.tunnel(router)
+  if (!words.includes('late-tunnel')) internet.tunnel(router)
   const from = checkout && `${checkout}/dist/index.js`
   const options = { ...SINGLE, listen: bootstrap, relayBytes: 10_000_000 }
   let peer = await startAt(internet, await internet.server('server', 11), options, route ? undefined : from)
@@ -54,6 +54,7 @@ export async function runSlowLine(internet: Internet, words: readonly string[]):
   await until(async () => (await received()) === prelude, 'the first file')
 
   internet.throttle(router)
+  if (words.includes('late-tunnel')) internet.tunnel(router)
   if (words.includes('gap')) setTimeout(internet.interrupt(router), GAP_MS)
   await laptop.run(async ({ node, kept }: Scope<Kept>, bytes) => {
     kept.stream.send(new Uint8Array(bytes))
