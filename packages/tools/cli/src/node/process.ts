@@ -13,9 +13,9 @@ import {
   createNode,
   type HalleyNode,
   type HealthProblem,
-  type LogEvent,
-  machineAddresses
+  type LogEvent
 } from 'halley'
+import { machineAddresses } from 'halley/internal'
 import { NO_TOKENS_WARNING } from '../commands/status.ts'
 import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
