@@ -1,10 +1,11 @@
 // Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones.
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { checkOut as checkOutInto, packageIn } from '../../test/upgrade/checkout.ts'
+import { checkOut as checkOutInto, launcherIn, packageIn } from '../../test/upgrade/checkout.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -30,6 +31,13 @@ export async function checkOut(
     throw error
   }
   return { folder, title, [Symbol.asyncDispose]: remove }
+}
+
+/** The program of a version, which is a commit or the folder of a checkout. @param folder where a commit is checked out */
+export async function launcherOf(version: string, folder: string): Promise<string> {
+  if (existsSync(resolve(version, 'node_modules'))) return launcherIn(version)
+  await checkOutInto(version, folder)
+  return launcherIn(folder)
 }
 
 /** Imports a package of a checkout, by default of this one. */

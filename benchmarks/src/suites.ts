@@ -310,6 +310,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '1 min',
     load: () => import('./suites/topics.ts')
   },
+  duel: {
+    what: 'requests for the same CPU beside another version or etcd, with both clusters on one core at the same time; needs Linux',
+    takes: '15 min',
+    input:
+      'commits, folders of checkouts or etcd, by default HEAD and this one; rows, of values,objects,class,paced; and settings such as bytes=10000, of nodes,keys,bytes,writes,clients,rate,warm,seconds',
+    isPart: () => true,
+    load: () => import('./suites/duel.ts')
+  },
   quick: {
     what: 'for developers: whether a change makes requests slower, beside the last commit or another one',
     takes: '2 min',

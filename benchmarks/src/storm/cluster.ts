@@ -1,9 +1,9 @@
-// Starts the nodes of one row of the suite `storm`, which are Halley's or etcd's.
+// Starts the nodes of the suites `storm` and `duel`, which are Halley's or etcd's.
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { Processes, type Started } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
-import { type Program, Programs } from '../../../test/support/program.ts'
+import { LAUNCHER, type Program, Programs } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'
 import { PEER_HOST } from '../counters/contender.ts'
 import { ETCD_READY, etcdMembers } from '../counters/etcd.ts'
@@ -25,15 +25,22 @@ export interface Cluster {
   start(at: number): Promise<void>
 }
 
-/** @param opened ends the nodes and removes their data */
-export function startCluster(row: Row, opened: AsyncDisposableStack): Promise<Cluster> {
-  return row.workload === 'etcd' ? startEtcd(row, opened) : startHalley(row, opened)
+export interface Setup extends Pick<Row, 'workload' | 'nodes' | 'flags' | 'isOpen'> {
+  /** Halley's program. Default: that of this checkout. */
+  readonly launcher?: string | undefined
+  /** Called with the data folder of each of Halley's first nodes, before it starts. */
+  readonly prepare?: (folder: string, at: number) => Promise<void>
 }
 
-async function startHalley(row: Row, opened: AsyncDisposableStack): Promise<Cluster> {
+/** @param opened ends the nodes and removes their data */
+export function startCluster(setup: Setup, opened: AsyncDisposableStack): Promise<Cluster> {
+  return setup.workload === 'etcd' ? startEtcd(setup, opened) : startHalley(setup, opened)
+}
+
+async function startHalley(setup: Setup, opened: AsyncDisposableStack): Promise<Cluster> {
   const processes = opened.adopt(await Processes.create(), (all) => all.close())
-  const flags = [...(row.flags ?? [])]
-  if (!row.isOpen) {
+  const flags = [...(setup.flags ?? [])]
+  if (!setup.isOpen) {
     await writeFile(processes.folderOf('secret'), randomBytes(32).toString('hex'), { mode: 0o600 })
     flags.push('--secret-file', processes.folderOf('secret'))
   }
@@ -42,22 +49,25 @@ async function startHalley(row: Row, opened: AsyncDisposableStack): Promise<Clus
     const listen = members[at]?.addresses[0]?.split('/p2p/')[0] ?? `/ip4/${PEER_HOST}/tcp/0`
     members[at] = await processes.start(`n${at}`, members[0]?.addresses, flags, {
       listen,
+      launcher: setup.launcher ?? LAUNCHER,
       hasAllWorkers: true
     })
   }
+  for (let at = 0; at < setup.nodes; at++) await setup.prepare?.(processes.folderOf(`n${at}`), at)
   await start(0)
-  await Promise.all(Array.from({ length: row.nodes - 1 }, (_, at) => start(at + 1)))
-  for (const { http } of members) await until(() => hasJoined(http), `${http} to join`)
-  if (row.workload === 'class') await deploy(members[0]!.http, 'note', await classCode(NOTE_CLASS))
+  await Promise.all(Array.from({ length: setup.nodes - 1 }, (_, at) => start(at + 1)))
+  const peers = Math.min(MIN_PEERS, setup.nodes - 1)
+  for (const { http } of members) await until(() => hasPeers(http, peers), `${http} to join`)
+  if (setup.workload === 'class') await deploy(members[0]!.http, 'note', await classCode(NOTE_CLASS))
   return { members, start }
 }
 
-async function hasJoined(url: string): Promise<boolean> {
+async function hasPeers(url: string, count: number): Promise<boolean> {
   const { peers } = await ask<{ peers: number }>(`${url}/v1/status`)
-  return peers >= MIN_PEERS
+  return peers >= count
 }
 
-async function startEtcd({ nodes }: Row, opened: AsyncDisposableStack): Promise<Cluster> {
+async function startEtcd({ nodes }: Setup, opened: AsyncDisposableStack): Promise<Cluster> {
   const folder = opened.use(await temporaryFolder())
   const programs = opened.use(new Programs())
   const planned = await etcdMembers({ nodes, rttMs: 0 }, folder.path)

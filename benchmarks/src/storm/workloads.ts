@@ -1,4 +1,4 @@
-// The requests of the suite `storm`, for each kind of data. Every key holds 1 KB.
+// The requests of the suites `storm` and `duel`, for each kind of data.
 
 export interface Request {
   readonly method: 'GET' | 'PUT' | 'POST'
@@ -15,8 +15,6 @@ export interface Workload {
   /** The response to a read contains this text if the key was written. */
   readonly stored: string
 }
-
-const TEXT = 'x'.repeat(1_000)
 
 const OBJECT = `export default {
   count: 0,
@@ -36,22 +34,30 @@ const get = (key: string): Request => ({ method: 'GET', path: `/v1/objects/${key
 const put = (key: string, body: object): Request => ({ method: 'PUT', path: `/v1/objects/${key}`, body })
 const post = (path: string, body: object): Request => ({ method: 'POST', path, body })
 
-export const WORKLOADS: Readonly<Record<'values' | 'objects' | 'class' | 'etcd', Workload>> = {
-  values: { read: get, write: (key) => put(`${key}?set=true`, { value: TEXT }), stored: TEXT },
-  objects: {
-    read: get,
-    write: (key) => ({ ...put(key, { value: 1 }), headers: { 'halley-update': 'true' } }),
-    create: (key) => put(key, { code: OBJECT, value: { text: TEXT } }),
-    stored: TEXT
-  },
-  class: {
-    read: (key) => post(`/v1/classes/note/${key}/read`, []),
-    write: (key) => post(`/v1/classes/note/${key}/write`, [TEXT]),
-    stored: TEXT
-  },
-  etcd: {
-    read: (key) => post('/v3/kv/range', { key: btoa(key) }),
-    write: (key) => post('/v3/kv/put', { key: btoa(key), value: btoa(TEXT) }),
-    stored: btoa(TEXT)
+export type Workloads = Readonly<Record<'values' | 'objects' | 'class' | 'etcd', Workload>>
+
+/** @param bytes what every key holds */
+export function workloadsOf(bytes: number): Workloads {
+  const text = 'x'.repeat(bytes)
+  return {
+    values: { read: get, write: (key) => put(`${key}?set=true`, { value: text }), stored: text },
+    objects: {
+      read: get,
+      write: (key) => ({ ...put(key, { value: 1 }), headers: { 'halley-update': 'true' } }),
+      create: (key) => put(key, { code: OBJECT, value: { text: text } }),
+      stored: text
+    },
+    class: {
+      read: (key) => post(`/v1/classes/note/${key}/read`, []),
+      write: (key) => post(`/v1/classes/note/${key}/write`, [text]),
+      stored: text
+    },
+    etcd: {
+      read: (key) => post('/v3/kv/range', { key: btoa(key) }),
+      write: (key) => post('/v3/kv/put', { key: btoa(key), value: btoa(text) }),
+      stored: btoa(text)
+    }
   }
 }
+
+export const WORKLOADS: Workloads = workloadsOf(1_000)

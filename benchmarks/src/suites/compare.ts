@@ -1,9 +1,8 @@
 // Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's speed drifts by a quarter within seconds,
 // so all versions run at once and are loaded in turn, in short slices. Each round is compared with the baseline's same round.
-import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { checkOut, launcherIn } from '../../../test/upgrade/checkout.ts'
+import { launcherOf } from '../checkout.ts'
 import { type Contender, untilServing } from '../counters/contender.ts'
 import { startHalley } from '../counters/halley.ts'
 import { CASES, type Case, type Load } from '../counters/loads.ts'
@@ -60,13 +59,6 @@ export async function bench(input = 'HEAD,.', isShort = false): Promise<CompareR
     result[title] = lines.map((line, at) => ({ version: versions[at] as string, ...line }))
   }
   return result
-}
-
-/** @param folder where a commit is checked out */
-async function launcherOf(version: string, folder: string): Promise<string> {
-  if (existsSync(resolve(version, 'node_modules'))) return launcherIn(version)
-  await checkOut(version, folder)
-  return launcherIn(folder)
 }
 
 /** Loads one version in slices, and notes the CPU time of a call in each round. */

@@ -10,7 +10,8 @@ export interface HttpConnection extends Disposable {
   ask(
     method: string,
     path: string,
-    body?: object
+    body?: object,
+    headers?: Readonly<Record<string, string>>
   ): Promise<{ readonly status: number; readonly body: string }>
 }
 
@@ -23,7 +24,7 @@ export async function openHttp(url: string): Promise<HttpConnection> {
   socket.on('data', (part: string) => {
     text += part
     const body = text.indexOf('\r\n\r\n') + 4
-    if (body < 4 || text.length < body + Number(/content-length: (\d+)/i.exec(text)?.[1])) return
+    if (body < 4 || !isComplete(text, body)) return
     asked?.resolve({ status: Number(text.slice(9, 12)), body: text.slice(body) })
     text = ''
   })
@@ -34,14 +35,22 @@ export async function openHttp(url: string): Promise<HttpConnection> {
     get isOpen() {
       return socket.writable
     },
-    ask(method, path, body) {
+    ask(method, path, body, headers = {}) {
       if (!socket.writable) return Promise.reject(new Error('the connection was closed'))
       asked = Promise.withResolvers()
       const json = body === undefined ? '' : JSON.stringify(body)
       const about = json && `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(json)}\r\n`
-      socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${about}\r\n${json}`)
+      const others = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+      socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${others.join('')}${about}\r\n${json}`)
       return asked.promise
     },
     [Symbol.dispose]: () => socket.destroy()
   }
+}
+
+/** A chunked body, as etcd sends it for large values, is returned with the marks of its chunks. @param body where the body begins */
+function isComplete(text: string, body: number): boolean {
+  const length = /content-length: (\d+)/i.exec(text)?.[1]
+  if (length !== undefined) return text.length >= body + Number(length)
+  return !/transfer-encoding: chunked/i.test(text) || text.endsWith('\r\n0\r\n\r\n')
 }
