@@ -395,6 +395,7 @@ class Libp2pNetwork implements Network {
           slowLines.onAdmitted(connection, identified.agentVersion)
           upgradeToDirect(connection, identified)
         }
+        this.#links.onAdmitted(connection, identified.agentVersion)
         this.#moves.onAdmitted(connection, identified.agentVersion)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),

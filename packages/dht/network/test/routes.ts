@@ -24,17 +24,17 @@ async function startEnd(options: Tuning): Promise<End> {
   return { network, host: network.libp2p as unknown as Host, events }
 }
 
-async function direct(address: string): Promise<[End, End]> {
-  const listener = await startEnd({ listen: [address] })
-  return [await startEnd({ listen: [], bootstrap: listener.network.addresses() }), listener]
+async function direct(address: string, options: Tuning = {}): Promise<[End, End]> {
+  const listener = await startEnd({ ...options, listen: [address] })
+  return [await startEnd({ ...options, listen: [], bootstrap: listener.network.addresses() }), listener]
 }
 
 /** One end reaches the relay over TCP, and the other over WebSocket. The tests send faster than its rate. */
-async function relayed(): Promise<[End, End]> {
-  const relay = await startEnd({ listen: [TCP, WEBSOCKET], relayBytesPerSecond: 4_000_000 })
+async function relayed(options: Tuning = {}): Promise<[End, End]> {
+  const relay = await startEnd({ ...options, listen: [TCP, WEBSOCKET], relayBytesPerSecond: 4_000_000 })
   const behind = (isWebSocket: boolean) => {
     const bootstrap = relay.network.addresses().filter((one) => one.includes('/ws') === isWebSocket)
-    return startEnd({ listen: [], bootstrap })
+    return startEnd({ ...options, listen: [], bootstrap })
   }
   const [near, far] = [await behind(false), await behind(true)]
   await until(() => far.network.addresses().length > 0, 'an address at the relay')
@@ -43,8 +43,11 @@ async function relayed(): Promise<[End, End]> {
 }
 
 /** The connection that punching ends with. Nodes on loopback do not punch by themselves; `npm run nat` has routers. */
-async function punched(): Promise<[End, End]> {
-  const ends = [await startEnd({ listen: [] }), await startEnd({ listen: [] })] as [End, End]
+async function punched(options: Tuning = {}): Promise<[End, End]> {
+  const ends = [await startEnd({ ...options, listen: [] }), await startEnd({ ...options, listen: [] })] as [
+    End,
+    End
+  ]
   const host = '127.0.0.1'
   const sockets = await Promise.all(ends.map(() => UdpSocket.open(host)))
   const upgrades = ends.map(({ host: libp2p }, at) => {
@@ -67,9 +70,9 @@ async function punched(): Promise<[End, End]> {
 }
 
 /** By name: how to connect, and what the address of such a connection looks like. */
-export const ROUTES: Record<string, readonly [() => Promise<[End, End]>, RegExp]> = {
-  TCP: [() => direct(TCP), /\/tcp\/\d+\/p2p\/\w+$/],
-  WebSocket: [() => direct(WEBSOCKET), /\/ws\/p2p\/\w+$/],
+export const ROUTES: Record<string, readonly [(options?: Tuning) => Promise<[End, End]>, RegExp]> = {
+  TCP: [(options) => direct(TCP, options), /\/tcp\/\d+\/p2p\/\w+$/],
+  WebSocket: [(options) => direct(WEBSOCKET, options), /\/ws\/p2p\/\w+$/],
   'a relay': [relayed, /\/p2p-circuit\//],
   'a punched hole': [punched, /\/udp\//]
 }

@@ -7,6 +7,7 @@ import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } fro
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { isOwnProtocol } from '../protocol.ts'
+import { Bypasses, hasSideChannel } from './bypass.ts'
 import { resetCutOff, resetUnsent, resetUnsentAtPeersGoodbye } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
@@ -34,6 +35,7 @@ interface Multiplexed {
   readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
   /** The transport below the encryption. On a slow line, its bytes arrive seconds before an encrypted message is complete. */
   readonly below: MessageStream
+  readonly bypasses: Bypasses | undefined
 }
 
 /** libp2p does not show what a connection is made of, but gives it the `timeline` of its transport. */
@@ -41,6 +43,9 @@ export const byTimeline = new WeakMap<MessageStream['timeline'], Multiplexed>()
 
 /** The encrypted connections that lead through a relay. */
 export const relayedConnections = new WeakSet<MessageStream>()
+
+/** The connections on which frames wait to be joined. */
+const holdingFrames = new WeakSet<MessageStream>()
 
 /**
  * Relayed streams keep the smallest flow-control window. All the data that their windows allow would queue at a throttled relay, in front of Halley's
@@ -60,7 +65,10 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
       resetUnsentAtPeersGoodbye(created)
       const below = connection instanceof Layer ? connection.below : connection
-      byTimeline.set(connection.timeline, { muxer: created, below })
+      const bypasses = hasSideChannel(connection)
+        ? new Bypasses(connection, () => holdingFrames.has(connection))
+        : undefined
+      byTimeline.set(connection.timeline, { muxer: created, below, bypasses })
       return created
     }
   })
@@ -77,6 +85,7 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
   const flush = (): boolean => {
     const frames = waiting
     waiting = undefined
+    holdingFrames.delete(connection)
     return frames === undefined || send(frames)
   }
   const flushLater = (): void => {
@@ -92,6 +101,7 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
     if (waiting === undefined) {
       if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
+      holdingFrames.add(connection)
       setImmediate(flushLater)
     }
     waiting.append(frame)

@@ -4,16 +4,19 @@
 //
 // The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
 // for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
-import type { Stream } from '@libp2p/interface'
-import { pipe } from 'it-pipe'
+import type { Stream, StreamMessageEvent } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { NetworkError } from '../errors.ts'
+import type { Bypass } from '../libp2p/bypass.ts'
 import { acceptance } from '../libp2p/optimistic.ts'
 
 export const HEADER_BYTES = 4
 
 /** Frames up to this many bytes are copied into one buffer. Larger ones are written without copying. */
 const COPY_BELOW = 8192
+
+/** Its `then` costs less than `queueMicrotask`, which creates an async resource. */
+const SETTLED = Promise.resolve()
 
 /** A frame. A large one may consist of several buffers. */
 export type Frame = Uint8Array | Uint8ArrayList
@@ -35,7 +38,7 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayL
 }
 
 /**
- * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`.
+ * Reads a stream to its end, and calls `onFrame` for each frame. Its bytes and those of its bypass are decoded in the order of their arrival.
  *
  * Resolves when the peer has ended its side and all its frames were delivered.
  * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
@@ -43,17 +46,43 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayL
 export async function readFrames(
   stream: Stream,
   maxFrameBytes: number,
-  onFrame: (frame: Uint8Array) => void
+  onFrame: (frame: Uint8Array) => void,
+  bypass?: Bypass
 ): Promise<void> {
-  const decoder = new FrameDecoder(maxFrameBytes)
-  const receiver = { push: onFrame }
   const accepted = acceptance(stream)
   if (accepted !== undefined) await accepted
-  return pipe(stream, async (messages) => {
-    for await (const message of messages)
+
+  const decoder = new FrameDecoder(maxFrameBytes)
+  const receiver = { push: onFrame }
+  // One queue keeps the order. It is decoded in a microtask, when all listeners of the transport have seen the bytes (../peers/slow-lines.ts).
+  const arrived: StreamMessageEvent['data'][] = []
+  const onMessage = ({ data }: StreamMessageEvent): void => void arrived.push(data)
+  const decodeArrived = (): void => {
+    for (const message of arrived.splice(0))
       for (const chunk of message instanceof Uint8Array ? [message] : message) decoder.push(chunk, receiver)
-    decoder.end()
+  }
+  const decodeBypassed = (): void => {
+    try {
+      decodeArrived()
+    } catch (error) {
+      stream.abort(error as Error)
+    }
+  }
+
+  stream.addEventListener('message', onMessage)
+  bypass?.read((bytes) => {
+    arrived.push(bytes)
+    if (arrived.length === 1) void SETTLED.then(decodeBypassed)
   })
+  try {
+    for await (const _ of stream) {
+      decodeArrived()
+      bypass?.countRead()
+    }
+  } finally {
+    stream.removeEventListener('message', onMessage)
+  }
+  decoder.end()
 }
 
 interface Receiver {
