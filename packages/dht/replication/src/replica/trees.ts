@@ -23,6 +23,8 @@ import {
   type ObjectRecord,
   type OwnerBytes,
   positionOf,
+  REGION_BITS,
+  regionOf,
   whySiblingsStay
 } from '@halley/model'
 import { HashTree } from './hash-tree.ts'
@@ -91,6 +93,14 @@ export class Trees {
   /** The tree of the copies with N = `n`. */
   tree(n: number): HashTree {
     return getOrInsert(this.#trees, n, () => new HashTree())
+  }
+
+  /** False if this node is sure to have no durable copy of the key, because it has none in the key's smallest region. */
+  mayHold(key: Key): boolean {
+    if (!this.ready) return true
+    const region = regionOf(positionOf(key).high >>> (32 - REGION_BITS), REGION_BITS)
+    for (const tree of this.#trees.values()) if (tree.sum(region).count > 0) return true
+    return false
   }
 
   /** The next entries of the scan, in the order of the index. `last`: there are no more. */
