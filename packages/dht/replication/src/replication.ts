@@ -172,8 +172,10 @@ export class Replication {
     })
     const verifier = new EntryVerifier({ isSigned, counts, emit })
     const owned = new OwnedCopies(verifier, replica)
-    const preferences = new PreferenceLists(options, (key, isFull) =>
-      emit({ type: 'locate', key, ...(isFull && { isFull }) })
+    const preferences = new PreferenceLists(
+      options,
+      (key, isFull) => emit({ type: 'locate', key, ...(isFull && { isFull }) }),
+      self
     )
     const rpcs = new Rpcs({
       boot,

@@ -9,8 +9,10 @@ const FULL = Array.from({ length: REPLICAS }, (_, at) => `n${at}`)
 
 function setUp(preferenceLists = 10) {
   const log: string[] = []
-  const preferences = new PreferenceLists({ preferenceLists, preferenceAgeMs: 100 }, (key) =>
-    log.push(`locate ${key}`)
+  const preferences = new PreferenceLists(
+    { preferenceLists, preferenceAgeMs: 100 },
+    (key) => log.push(`locate ${key}`),
+    'A'
   )
   const find = (key: string, now: number): void =>
     preferences.find(key, now, (list) =>
@@ -46,6 +48,23 @@ describe('the cache of preference lists', () => {
     find('k', 104)
     assert.deepEqual(take(), ['k is at n0…'])
   })
+
+  for (const [what, first, second, isRenewed] of [
+    ['the same small network', [...'ABC'], [...'CAB'], true],
+    ['other nodes', [...'ABC'], [...'CAD'], false],
+    ['fewer nodes', [...'ABC'], [...'CA'], false],
+    ['the few nodes that a visiting node knows', [...'BCD'], [...'CDB'], false],
+    ['a part of a large network', FULL.with(0, 'A'), FULL.with(0, 'A'), false]
+  ] as const)
+    it(`a lookup that finds ${what} ${isRenewed ? 'renews' : 'does not renew'} the list of another key`, () => {
+      const { preferences, find, take } = setUp()
+      preferences.located('k', first, 0)
+      preferences.located('other', second, 50)
+      find('k', 150)
+      assert.equal(take().includes('locate k'), !isRenewed)
+      find('k', 151)
+      assert.equal(take().includes('locate k'), isRenewed)
+    })
 
   it('an old list is not used by a caller that wants to know which nodes exist now', () => {
     const { preferences, take } = setUp()
