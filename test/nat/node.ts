@@ -24,6 +24,8 @@ export interface Scope<Kept = object> {
   /** Stays from one call to the next. */
   readonly kept: Kept
   readonly until: typeof until
+  /** For further nodes in the same process. */
+  readonly createNode: typeof createNode
 }
 
 export interface Answer {
@@ -38,7 +40,7 @@ const logged: string[] = []
 const { createNode } = (await import(process.argv[3] ?? 'halley')) as typeof import('halley')
 const options = JSON.parse(process.argv[2] ?? '{}') as CreateNodeOptions
 const node = await createNode({ ...options, log: ({ event }) => logged.push(event) })
-const scope: Scope = { node, kept: {}, until }
+const scope: Scope = { node, kept: {}, until, createNode }
 say({ id: node.id, addresses: node.addresses() })
 
 for await (const line of createInterface({ input: process.stdin })) void answer(JSON.parse(line))

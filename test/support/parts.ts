@@ -31,6 +31,8 @@ export const PART_NAMES = {
     'production-ipv6',
     'lookups',
     'file-drop',
+    'swarm-pair',
+    'swarm-crowd',
     'ip-versions-xor',
     'ip-versions-ring',
     'ip-versions-no-relay',

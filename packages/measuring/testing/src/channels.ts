@@ -120,6 +120,8 @@ export class TestChannels {
 class End implements Channel {
   readonly peer: string
   readonly isDirect = true
+  /** Here the reset of a crash always arrives. */
+  readonly isSilent = false
   /** Sends bytes, or else the end. */
   transmit = (_bytes?: Uint8Array): void => {}
   receive = (_bytes: Uint8Array): void => {}

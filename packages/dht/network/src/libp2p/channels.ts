@@ -1,12 +1,14 @@
 // The streams of swarms (`topics.join`), behind an interface that the test network also implements. To the rest of this package they are streams
 // of the embedding program: they outlast a silence, need the cluster's secret, and are delivered at a stop.
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hangUp } from '../faults.ts'
 import { SWARM_PROTOCOL, streamLimit } from '../protocol.ts'
 import { isOpenAndDirect, parsedPeerId } from './dial.ts'
+import { checkAlive } from './heartbeats.ts'
 import { acceptance } from './optimistic.ts'
-import { carriesProgram } from './stalls.ts'
+import { carriesProgram, isLive, isStalled, onStall } from './stalls.ts'
 import { storedPeer } from './transient-peers.ts'
 
 /** An ordered stream of bytes to an authenticated peer. No method throws: a failure shows as the end of the stream. */
@@ -14,6 +16,8 @@ export interface Channel {
   readonly peer: string
   /** False if it leads through a relay. */
   readonly isDirect: boolean
+  /** Whether the peer has stopped answering, and may yet continue. */
+  readonly isSilent: boolean
   /** To be called once. `onEnd` follows when the peer has closed the channel, or when it is cut. */
   read(onBytes: (bytes: Uint8Array) => void, onEnd: () => void): void
   send(bytes: Uint8Array): void
@@ -26,8 +30,8 @@ export interface Channel {
 
 export interface ChannelListener {
   onChannel(channel: Channel): void
-  /** A direct connection to some peer has opened. */
-  onDirect(): void
+  /** A direct connection to some peer has opened, or a channel has fallen silent. */
+  onChange(): void
 }
 
 export interface Channels {
@@ -41,6 +45,9 @@ export interface Channels {
 const STREAMS = 512
 /** How long a connection stays after its last channel, in case another follows. */
 const LINGER_MS = 5_000
+/** A peer that crashes sends no reset on a punched connection. The node's own heartbeats would take half a minute to notice. */
+const PING_MS = 5_000
+const SILENT_MS = 10_000
 
 /** @param isHome whether the node itself has use for a connection to the peer */
 export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean): Channels {
@@ -66,15 +73,38 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
     return connection
   }
 
+  const watched = new WeakSet<Connection>()
+
+  /** Pings the connection for as long as it has channels. */
+  async function watch(connection: Connection): Promise<void> {
+    watched.add(connection)
+    for (;;) {
+      await pause(PING_MS, undefined, { ref: false })
+      if (!connection.streams.some(({ protocol }) => protocol === SWARM_PROTOCOL)) break
+      if (isLive(connection)) await checkAlive(connection, SILENT_MS)
+    }
+    watched.delete(connection)
+  }
+
+  function watchedChannel(stream: Stream, connection: Connection): Channel {
+    if (!watched.has(connection)) void watch(connection)
+    return channelOf(stream, connection)
+  }
+
   return {
-    async listen({ onChannel, onDirect }) {
-      host.addEventListener('connection:open', ({ detail }) => detail.direct && onDirect())
-      await host.handle(SWARM_PROTOCOL, (...from) => onChannel(channelOf(...from)), streamLimit(STREAMS))
+    async listen({ onChannel, onChange }) {
+      const follow = (connection: Connection): void => onStall(connection, onChange)
+      host.getConnections().forEach(follow)
+      host.addEventListener('connection:open', ({ detail }) => {
+        follow(detail)
+        if (detail.direct) onChange()
+      })
+      await host.handle(SWARM_PROTOCOL, (...from) => onChannel(watchedChannel(...from)), streamLimit(STREAMS))
     },
     async open(id, addresses, signal) {
       const peer = parsedPeerId(id)
       const connection = direct(peer) ?? (await connect(peer, addresses, signal))
-      return channelOf(
+      return watchedChannel(
         await connection.newStream(SWARM_PROTOCOL, { signal, negotiateFully: false }),
         connection
       )
@@ -83,15 +113,18 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
   }
 }
 
-function channelOf(stream: Stream, { remotePeer, direct }: Connection): Channel {
+function channelOf(stream: Stream, connection: Connection): Channel {
   const abort = (): void => stream.abort(new Error('the channel is given up'))
   const readAll = async (onBytes: (bytes: Uint8Array) => void): Promise<void> => {
     await acceptance(stream)
     for await (const chunk of stream) onBytes(chunk.subarray())
   }
   return {
-    peer: remotePeer.toString(),
-    isDirect: direct,
+    peer: connection.remotePeer.toString(),
+    isDirect: connection.direct,
+    get isSilent() {
+      return isStalled(connection)
+    },
     read: (onBytes, onEnd) => void readAll(onBytes).catch(abort).finally(onEnd),
     send(bytes) {
       try {

@@ -103,13 +103,17 @@ export class Queue {
         if (!isTransient(error)) throw error
         // The node's peers may be stopping too, so a stop does not wait for them to return.
         const mayRetry = this.#state === 'open' ? isPatient : retries === 0
-        if (!(OVERLOAD.has(error.code) ? retries < OVERLOAD_RETRIES : mayRetry)) throw error
+        if (!(isOverload(error) ? retries < OVERLOAD_RETRIES : mayRetry)) throw error
       }
       if (retries === 0) void this.#sleep(PATIENCE_MS).then(() => (isPatient = false))
       await this.#sleep(backoffMs(retries, FIRST_PAUSE_MS, LONGEST_PAUSE_MS))
     }
     throw stopped()
   }
+}
+
+export function isOverload(error: Error | undefined): boolean {
+  return error instanceof HalleyError && OVERLOAD.has(error.code)
 }
 
 /** A node that has just started may learn the network's time only after its first request. */

@@ -10,7 +10,7 @@ import { Announcement } from './announcement.ts'
 import { type Contact, decodeContact, OVERDUE_MS, peerOf } from './entries.ts'
 import { Queue } from './queue.ts'
 import type { Swarm, SwarmOptions } from './swarm/api.ts'
-import { pathOf, rootOf, Tree, type TreeParts } from './tree.ts'
+import { type OnShortfall, pathOf, rootOf, Tree, type TreeParts } from './tree.ts'
 
 /** [Peer discovery](../start/dht.md#announce-and-find-peers). A topic is any text, or bytes. */
 export interface Topics {
@@ -142,7 +142,12 @@ export class NodeTopics implements Omit<Topics, 'join'> {
     await this.#queue.run(root, 'call', () => this.#announcementOf(root).withdrawEverywhere())
   }
 
-  async find(topic: string | Uint8Array, options: FindOptions = {}): Promise<TopicPeer[]> {
+  /** @param onShortfall for swarms, which take the peers of a search that has partly failed */
+  async find(
+    topic: string | Uint8Array,
+    options: FindOptions = {},
+    onShortfall?: OnShortfall
+  ): Promise<TopicPeer[]> {
     const { limit = 20, includeSelf = false, signal } = options
     warn(optionWarnings('topics.find', options, FIND_OPTIONS))
     if (!(limit >= 1 && Math.floor(limit) === limit))
@@ -150,7 +155,7 @@ export class NodeTopics implements Omit<Topics, 'join'> {
     const { key, idOf, coordinates } = this.#parts
     const path = await pathOf(rootOf(topic), key, coordinates())
     // One of the entries may be this node's.
-    const entries = await untilAborted(this.#tree.collect(path, limit + 1, signal), signal)
+    const entries = await untilAborted(this.#tree.collect(path, limit + 1, signal, onShortfall), signal)
     const [self, here, now] = [peerOf(key), coordinates(), this.#parts.now()]
     const peers = entries.flatMap(({ peer, at, body }): TopicPeer[] => {
       const contact = decodeContact(body)

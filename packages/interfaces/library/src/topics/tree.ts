@@ -74,6 +74,12 @@ export interface TreeParts {
 /** A bucket has refused the time of an entry: a clock is wrong, or the bucket has a later entry of the peer. */
 export class Untimely extends HalleyError {}
 
+export type OnShortfall = (error: Error) => void
+
+function rethrow(error: Error): never {
+  throw error
+}
+
 export class Tree {
   readonly #parts: TreeParts
 
@@ -140,9 +146,14 @@ export class Tree {
 
   /**
    * Reads the buckets on a path, and then those nearest to its end, until it has `wanted` announcements that are not overdue.
-   * @throws the error of a bucket that could not be read, if the others have too few
+   * @param onShortfall gets the error of a bucket that could not be read, if the others have too few. By default, that is thrown
    */
-  async collect(path: readonly string[], wanted: number, signal?: AbortSignal): Promise<Entry[]> {
+  async collect(
+    path: readonly string[],
+    wanted: number,
+    signal?: AbortSignal,
+    onShortfall: OnShortfall = rethrow
+  ): Promise<Entry[]> {
     const latest = new Map<string, Entry>()
     const errors: unknown[] = []
     const unread: string[] = []
@@ -164,7 +175,7 @@ export class Tree {
       reads += DIGITS.length
     )
       await Promise.all(unread.splice(-DIGITS.length).map(visit))
-    if (errors.length > 0 && announced().length < wanted) throw errors[0]
+    if (errors.length > 0 && announced().length < wanted) onShortfall(errors[0] as Error)
     return announced()
   }
 }

@@ -24,7 +24,7 @@ const SLOW_DIAL_MS = 1_000
 /** A socket that has lasted this long resets the backoff. */
 const STABLE_MS = 30_000
 
-/** Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended its socket on purpose. */
+/** Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended its socket on purpose, or nodes are overloaded. */
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = { alone: 5_000, usually: 30_000 }
 
@@ -58,9 +58,9 @@ export class Peers {
     this.#target = policy.accept ? Math.ceil(policy.maxPeers / 2) : policy.maxPeers
   }
 
-  /** Takes the result of a search. */
-  found(results: readonly TopicPeer[], now: number): void {
-    for (const peer of this.#peers.values()) peer.found = undefined
+  /** Takes the result of a search. Only one that is complete shows that a peer has gone. */
+  found(results: readonly TopicPeer[], isComplete: boolean, now: number): void {
+    if (isComplete) for (const peer of this.#peers.values()) peer.found = undefined
     for (const found of results) {
       const peer = this.#peer(found.id)
       const announcedAt = now - found.ageMs
@@ -134,6 +134,14 @@ export class Peers {
   pauseMs(retries: number, isPatient = false): number {
     const longestMs = LONGEST_PAUSE_MS[isPatient || this.#in('open').length > 0 ? 'usually' : 'alone']
     return Math.round((backoffMs(retries, FIRST_PAUSE_MS, longestMs) * (1 + this.#random())) / 2)
+  }
+
+  /** A search of a large topic is costly, and a node that has enough sockets needs it only for rule 2. */
+  searchPauseMs(searches: number, isPatient: boolean): number {
+    return this.pauseMs(
+      this.#in('open').length < this.#target ? searches : Number.POSITIVE_INFINITY,
+      isPatient
+    )
   }
 
   /** Whether a peer is being dialled for the first time. */

@@ -101,6 +101,10 @@ export class Socket extends Duplex implements SwarmSocket {
 
   // ── for the swarm ──
 
+  get isSilent(): boolean {
+    return this.#out.channel.isSilent
+  }
+
   /** Takes the channel to which the socket moves. */
   move(wire: Wire, isDialler: boolean): void {
     if (this.#over !== undefined || this.#out !== this.#in) return wire.abort()
@@ -113,7 +117,7 @@ export class Socket extends Duplex implements SwarmSocket {
   leave(): void {
     const close = (): void => {
       this.#sayBye(LEFT, 'this node has left the topic')
-      if (this.#hasPeerEnded) this.#closeWhenRead()
+      if (this.#hasPeerEnded && !this.readableEnded) this.prependOnceListener('end', () => this.destroy())
       else this.destroy()
     }
     this.#limitClosing()

@@ -1,6 +1,7 @@
 // One joined topic: announces, searches, dials and accepts as peers.ts decides, and hands the sockets to the program.
 import { EventEmitter } from 'node:events'
 import type { Channels } from '@halley/network'
+import { isOverload } from '../queue.ts'
 import type { NodeTopics, TopicPeer } from '../topics.ts'
 import type { Swarm, SwarmEvents, SwarmPeer } from './api.ts'
 import { type Greeting, type Role, readGreeting, type Secret, type Stamp, sendGreeting } from './greeting.ts'
@@ -34,7 +35,7 @@ interface Link {
   readonly stamp: Stamp
   /** The count of this node's greeting, if it has dialled. */
   readonly dialled: number | undefined
-  isMoving: boolean
+  wasSilent: boolean
 }
 
 /** A search reads this many peers of a large topic in any case. */
@@ -140,18 +141,29 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (!dial || this.#hasLeft) return
     const wasAnnounced = this.#isAnnounced
     const options = { limit: Math.max(SEARCH_LIMIT, maxPeers), signal: this.#leaving.signal }
-    try {
-      this.#peers.found(await this.#parts.topics.find(secret.topic, options), this.#parts.now())
-      this.#hasSearched ||= wasAnnounced
-    } catch (error) {
-      this.#failed(error as Error)
+    let failure: Error | undefined
+    const note = (error: Error): void => {
+      failure = error
     }
-    this.#searchLater()
+    const found = await this.#parts.topics.find(secret.topic, options, note).catch(note)
+    this.#peers.found(found ?? [], failure === undefined, this.#parts.now())
+    if (failure !== undefined) this.#failed(failure)
+    // If a silent peer has restarted, a new connection ends the old one at once. If it has not, its socket stays.
+    for (const { id, multiaddrs } of found ?? [])
+      if (this.#links.get(id)?.socket.isSilent) void this.#dialAgain(id, multiaddrs, (wire) => wire.abort())
+    this.#hasSearched ||= wasAnnounced
+    this.#searchLater(isOverload(failure))
     this.update()
   }
 
-  #searchLater(): void {
-    this.#schedule('search', this.#peers.pauseMs(this.#searches++), () => this.#search())
+  /** A peer that has gone may come back at other addresses, or with another id. */
+  #searchSoon(): void {
+    this.#searches = 0
+    this.#searchLater(false)
+  }
+
+  #searchLater(isPatient: boolean): void {
+    this.#schedule('search', this.#peers.searchPauseMs(this.#searches++, isPatient), () => this.#search())
   }
 
   #schedule(timer: 'announce' | 'search' | 'dial', ms: number, then: () => unknown): void {
@@ -177,7 +189,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (this.#hasLeft) return
     const now = this.#parts.now()
     for (const peer of this.#peers.startDials(now)) void this.#dial(peer)
-    for (const [id, link] of this.#links) void this.#moveToDirect(id, link)
+    for (const [id, link] of this.#links) this.#tend(id, link)
     this.#schedule('dial', this.#peers.nextDialAt(now) - now, () => this.update())
     // The events of the new sockets come first.
     if (this.#isAnnounced && this.#hasSearched && !this.#peers.isTrying) process.nextTick(this.#ready.resolve)
@@ -237,20 +249,30 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     sendGreeting(wire, { topic: secret.topic, proof, isOnRing, session: this.#session, ...said })
   }
 
-  /** The dialler moves the socket. If that fails, it tries again at the next update. */
-  async #moveToDirect(id: string, link: Link): Promise<void> {
-    const { socket, dialled } = link
-    if (dialled === undefined || socket.isDirect || link.isMoving || !this.#parts.channels.hasDirect(id))
-      return
-    link.isMoving = true
-    const [dial, key] = [new AbortController(), `move ${id} ${dialled}`]
+  #tend(id: string, link: Link): void {
+    const { socket, dialled, wasSilent } = link
+    link.wasSilent = socket.isSilent
+    if (socket.isSilent && !wasSilent) this.#searchSoon()
+    // The dialler moves the socket. If that fails, it tries again at the next update.
+    if (dialled === undefined || socket.isDirect || !this.#parts.channels.hasDirect(id)) return
+    void this.#dialAgain(id, [], async (wire, signal) => {
+      if (await this.#greet(wire, { count: dialled, moves: dialled }, signal)) socket.move(wire, true)
+    })
+  }
+
+  /** Opens a further channel to a peer that has a socket, one at a time. */
+  async #dialAgain(
+    id: string,
+    addresses: TopicPeer['multiaddrs'],
+    use: (wire: Wire, signal: AbortSignal) => unknown
+  ): Promise<void> {
+    const [dial, key] = [new AbortController(), `${id} again`]
+    if (this.#dials.has(key) || this.#hasLeft) return
     this.#dials.set(key, dial)
-    const wire = await this.#connect(id, [], dial)
-    if (this.#hasLeft) return wire?.abort()
-    if (wire && (await this.#greet(wire, { count: dialled, moves: dialled }, dial.signal)))
-      socket.move(wire, true)
+    const wire = await this.#connect(id, addresses, dial)
+    if (this.#hasLeft) wire?.abort()
+    else if (wire !== undefined) await use(wire, dial.signal)
     this.#dials.delete(key)
-    link.isMoving = false
   }
 
   #refuses(id: string): boolean {
@@ -294,7 +316,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     const { after, now } = this.#parts
     const id = wire.channel.peer
     const socket = new Socket(wire, { after, now, onOver: (isOnPurpose) => this.#onOver(id, isOnPurpose) })
-    this.#links.set(id, { socket, stamp: greeting, dialled, isMoving: false })
+    this.#links.set(id, { socket, stamp: greeting, dialled, wasSilent: false })
     this.#unreleased.add(socket)
     void socket.released.then(() => this.#unreleased.delete(socket))
     const spare = this.#peers.opened(id, greeting.isOnRing, now()).map((one) => this.#links.get(one) as Link)
@@ -318,11 +340,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #onOver(id: string, isOnPurpose: boolean): void {
     this.#links.delete(id)
     this.#peers.ended(id, this.#parts.now(), isOnPurpose)
-    // The peer may come back at other addresses, or with another id.
-    if (!isOnPurpose || this.#links.size === 0) {
-      this.#searches = 0
-      this.#searchLater()
-    }
+    if (!isOnPurpose || this.#links.size === 0) this.#searchSoon()
     queueMicrotask(() => this.update())
   }
 }

@@ -30,7 +30,7 @@ export class Swarms {
     this.#parts = parts
     this.#listening = parts.channels.listen({
       onChannel: (channel) => void this.#accept(channel),
-      onDirect: () => {
+      onChange: () => {
         for (const swarm of this.#joined.values()) swarm.update()
       }
     })
