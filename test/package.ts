@@ -93,6 +93,7 @@ try {
   checkManual(oldest, home)
   checkLintThread(oldest, home)
   checkStart(oldest, home)
+  checkSharedLibraries(oldest, home)
   checkBundles(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)
@@ -223,7 +224,7 @@ function checkStart(terminal: Terminal, home: string): void {
     const { createNode } = await import('${manifest.name}')
     await (await createNode({ visitor: true })).stop()`
   const urls = terminal.run(home, 'node', '--input-type=module', '--eval', program).trim().split('\n')
-  assert.ok(urls.length < 200, `a visiting node loads ${urls.length} modules, which makes its start slow`)
+  assert.ok(urls.length < 120, `a visiting node loads ${urls.length} modules, which makes its start slow`)
   const loaded = urls.map((url) => readFileSync(new URL(url), 'utf8')).join()
   const chunks = globSync(join(home, INSTALLED, 'dist/{chunks,packages,sandbox}/**/*.js'))
   const all = chunks.map((path) => readFileSync(path, 'utf8')).join()
@@ -232,6 +233,27 @@ function checkStart(terminal: Terminal, home: string): void {
     assert.ok(name.test(all), `no chunk has ${name}`)
     assert.ok(!name.test(loaded), `a visiting node loads ${name}`)
   }
+}
+
+/** The node has its own copy of libp2p, but a program's modules still recognise its errors and chunks, and can add formats of addresses. */
+function checkSharedLibraries(terminal: Terminal, home: string): void {
+  const program = `import { UnsupportedProtocolError } from '@libp2p/interface'
+    import { multiaddr, registry } from '@multiformats/multiaddr'
+    import { createNode } from '${manifest.name}'
+    import { Uint8ArrayList } from 'uint8arraylist'
+    registry.addProtocol({ code: 2059, name: 'pigeon' })
+    const dialFilter = (addresses) => addresses.filter((address) => String(address).includes('/pigeon'))
+    const pigeons = () => ({ [Symbol.toStringTag]: 'pigeons', dialFilter, listenFilter: () => [] })
+    const ann = await createNode({ transports: [pigeons], announce: ['/ip4/127.0.0.1/tcp/1/pigeon'] })
+    const [ben, cat] = [await createNode(), await createNode()]
+    const connection = await ben.libp2p.dial(multiaddr(cat.addresses()[0]))
+    const refusal = await connection.newStream('/none/1').catch((error) => error)
+    const stream = await connection.newStream('/ipfs/ping/1.0.0')
+    const hasSameLists = stream.readBuffer instanceof Uint8ArrayList
+    console.log(ann.addresses()[0].includes('/pigeon'), refusal instanceof UnsupportedProtocolError, hasSameLists)
+    stream.abort(new Error('done'))
+    await Promise.all([ann, ben, cat].map((node) => node.stop()))`
+  assert.equal(terminal.run(home, 'node', '--input-type=module', '--eval', program), 'true true true\n')
 }
 
 /** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */

@@ -9,6 +9,7 @@ export {
 } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'
+export { useProgramsAddressFormats } from './libp2p/address-formats.ts'
 export type { Channel, ChannelListener, Channels } from './libp2p/channels.ts'
 export type {
   NodeLibp2p,

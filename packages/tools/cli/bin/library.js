@@ -8,7 +8,7 @@
 import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { embedGuestCode } from '../../console/bin/build.js'
 import { saveLicences } from './licences.js'
@@ -19,10 +19,9 @@ const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const NATIVE = ['esbuild', 'lmdb', 'udx-native']
 
 /**
- * A program's libp2p services need the node's own copy of these, for `instanceof` and for the registry of address formats. All other libraries
- * of libp2p recognise the objects of a second copy.
+ * A program's libp2p services need the node's own copy of these, for `instanceof`. The other libraries of libp2p recognise the objects of a second copy.
  */
-const SHARED = /^(?:@libp2p\/interface|@multiformats\/multiaddr|uint8arraylist)$/
+const SHARED = /^(?:@libp2p\/interface|uint8arraylist)$/
 
 const TEXT_BESIDE = /readFileSync\(new URL\('([^']+)', import\.meta\.url\), 'utf8'\)/
 const THREAD_BESIDE = /new Worker\(new URL\('([^']+)', import\.meta\.url\), \{/
@@ -64,6 +63,10 @@ export async function bundleLibrary(entries, dist, interpreter) {
     plugins: [
       { name: 'shared', setup: leaveShared },
       { name: 'built-ins', setup: requireBuiltIns },
+      {
+        name: 'prefixes',
+        setup: (bundler) => bundler.onLoad({ filter: /generated-prefix-list\.js$/ }, asJson)
+      },
       { name: 'guest-code', setup: embedGuestCode },
       { name: 'interpreter', setup: (bundler) => embedInterpreter(bundler, interpreter) },
       { name: 'files', setup: (bundler) => bundler.onLoad({ filter: /\.ts$/ }, withFilesBeside) }
@@ -74,6 +77,10 @@ export async function bundleLibrary(entries, dist, interpreter) {
 
 /** Leaves the SHARED libraries outside. A module that needs another version of one, which is then installed beside it, gets that bundled. @param {import('esbuild').PluginBuild} bundler */
 function leaveShared(bundler) {
+  // For packages/dht/network/src/libp2p/address-formats.ts.
+  bundler.onResolve({ filter: /^@multiformats\/multiaddr$/ }, ({ path, kind }) =>
+    kind === 'dynamic-import' ? { path, external: true } : undefined
+  )
   bundler.onResolve({ filter: SHARED }, async ({ path, resolveDir, kind, pluginData }) => {
     if (pluginData === SHARED) return undefined
     /** @param {string} folder */
@@ -93,6 +100,12 @@ function requireBuiltIns(bundler) {
   bundler.onLoad({ filter: /./, namespace: 'built-in' }, ({ path }) => ({
     contents: `module.exports = process.getBuiltinModule(${JSON.stringify(path)})`
   }))
+}
+
+/** kad-dht has a table of 32,768 numbers, which takes 2 MB less to parse as JSON than as code. @param {{ path: string }} module */
+async function asJson({ path }) {
+  const { default: table } = await import(pathToFileURL(path).href)
+  return { contents: `export default JSON.parse('${JSON.stringify(table)}')` }
 }
 
 /** @param {import('esbuild').PluginBuild} bundler @param {Uint8Array} interpreter */

@@ -29,7 +29,12 @@ import {
   sha256,
   showDuration
 } from '@halley/model'
-import { createLibp2pNetwork, type Libp2pNetworkOptions, type Network } from '@halley/network'
+import {
+  createLibp2pNetwork,
+  type Libp2pNetworkOptions,
+  type Network,
+  useProgramsAddressFormats
+} from '@halley/network'
 import { lacksDescriptors } from '@halley/network/machine'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
@@ -76,6 +81,7 @@ import { type CreateNodeOptions, isConfined, trustOf, withAddressLists } from '.
 export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNode> {
   const closers: Closers = []
   try {
+    if ((options.transports ?? options.services) !== undefined) await useProgramsAddressFormats()
     return await assemble(withAddressLists(options), closers)
   } catch (error) {
     await closeAll(closers)
