@@ -243,7 +243,8 @@ function checkSharedLibraries(terminal: Terminal, home: string): void {
     import { Uint8ArrayList } from 'uint8arraylist'
     registry.addProtocol({ code: 2059, name: 'pigeon' })
     const dialFilter = (addresses) => addresses.filter((address) => String(address).includes('/pigeon'))
-    const pigeons = () => ({ [Symbol.toStringTag]: 'pigeons', dialFilter, listenFilter: () => [] })
+    const unused = { dial() {}, createListener() {}, listenFilter: () => [] }
+    const pigeons = () => ({ ...unused, [Symbol.toStringTag]: 'pigeons', dialFilter })
     const ann = await createNode({ transports: [pigeons], announce: ['/ip4/127.0.0.1/tcp/1/pigeon'] })
     const [ben, cat] = [await createNode(), await createNode()]
     const connection = await ben.libp2p.dial(multiaddr(cat.addresses()[0]))
