@@ -229,7 +229,7 @@ function checkStart(terminal: Terminal, home: string): void {
   const chunks = globSync(join(home, INSTALLED, 'dist/{chunks,packages,sandbox}/**/*.js'))
   const all = chunks.map((path) => readFileSync(path, 'utf8')).join()
   // Of Raft, the sandbox, and the compiler's parser.
-  for (const name of [/\bvar Raft=/, /\bvar Machine=/, /BABEL_PARSER_SYNTAX_ERROR/]) {
+  for (const name of [/\bvar Raft=/, /\bvar Machine=/, /UnexpectedReservedWord/]) {
     assert.ok(name.test(all), `no chunk has ${name}`)
     assert.ok(!name.test(loaded), `a visiting node loads ${name}`)
   }
