@@ -1,6 +1,6 @@
 // The console in a browser, used as people use it, against three real nodes.
 //
-//   SCREENSHOTS=docs/images node --test packages/tools/console/test/console.test.ts      renews the picture of docs/operate/console.md
+//   SCREENSHOTS=docs/images node --test packages/tools/console/test/console.test.ts      renews the picture of docs/operate/operating.md
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -13,7 +13,7 @@ const FOLDER = new URL('../../../../tools/console/dist/', import.meta.url)
 const UNBUILT = 'the node runs from its sources, where the console is not built'
 
 const PAGE: RouteDescription = {
-  does: 'Serves the [console](../operate/console.md), a web page.',
+  does: 'Serves the [console](../operate/operating.md#the-console), a web page.',
   right: 'none',
   isForAllPages: true,
   statuses: { 200: 'the page', 404: UNBUILT }
