@@ -149,7 +149,10 @@ it('a peer that does not read makes the queue refuse frames, and then gets all o
   let bytes = 0
   for (; writer.send(8_000); await nextTurn()) {
     bytes += 8_000
-    assert.ok(bytes < 2 ** 26, 'the frames pile up below the link')
+    assert.ok(
+      bytes < 2 ** 26 && writer.below.writeBufferLength < 2 ** 18,
+      'the frames pile up below the link'
+    )
   }
   reader.below.resume()
   await writer.delivered()
