@@ -61,6 +61,13 @@ test('round trips: a row with a spreadsheet error for a host is skipped with a w
   }
 })
 
+test('round trips: the warning names the first row with an error, and a short comment is no row', (t) => {
+  const read = told(t, readMatrix)
+  const { line, warnings } = read(['from,to,rtt', 'a,#REF!,9', '# since,2024', '#REF!,a,9', ...PAIRS])
+  assert.match(line, /2 rows skipped$/)
+  assert.match(warnings, /\(2, the first in line 2\)\.$/)
+})
+
 test('a trace: the line counts sessions, nodes and skipped rows, and many sessions of no length are a warning', (t) => {
   const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
   const sessions = Array.from({ length: 9 }, (_, at) => `n${at % 3},${at},${at + 1}`)
@@ -72,6 +79,7 @@ test('a trace: the line counts sessions, nodes and skipped rows, and many sessio
   })
   const { line, warnings } = read([...rows, 'y,2,2', '#REF!,1,2'])
   assert.match(line, /3 rows skipped/)
+  assert.match(read(['note,node,start,end', 'x,a,0,1', 'x,b,0,2', '# x,c,0,3']).line, / 1 row skipped/)
   assert.match(warnings, /2 of the 11 sessions are skipped/)
   assert.match(read([...rows, '#N/A,1,2']).warnings, /rows that begin with a spreadsheet error are skipped/)
 })
