@@ -76,6 +76,21 @@ it('a node that others can dial leaves a busy peer alone for a minute', async (t
   assert.deepEqual([before > 0, asked()], [true, before])
 })
 
+it('a peer that has dialled a name confirms the port of that connection, and dials no other', async (t) => {
+  const first = await startNode(new Recorder())
+  const port = Number(first.addresses()[0]!.split('/')[4])
+  const peer = await startNode(new Recorder(), { listen: [], bootstrap: [`/dns4/localhost/tcp/${port}`] })
+  await until(() => peer.peers().some(({ connected }) => connected), 'the meeting')
+  const dial = t.mock.method(peer.libp2p, 'dial')
+  const ask = (port: number, isWebSocket = false) =>
+    new DialBack().ask(first.libp2p.getConnections()[0]!, { port, isWebSocket })
+  const { at, isOpen } = await ask(port)
+  assert.deepEqual([at, isOpen], [`/ip4/127.0.0.1/tcp/${port}`, true])
+  await assert.rejects(ask(port % 1_000 || 1), /refuses/)
+  await assert.rejects(ask(port, true), /refuses/)
+  assert.ok(dial.mock.calls.every((call) => !call.arguments[1]?.force))
+})
+
 describe('a node awaits an address', () => {
   const own = '/ip4/127.0.0.1/tcp/1'
   const foreign = '/ip4/203.0.113.5/tcp/1'

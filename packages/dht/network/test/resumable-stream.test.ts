@@ -72,3 +72,22 @@ it('a reset is no gap, and nor is a count of bytes that were never written', {
   liar.streams[1]!.write(Buffer.from([0, 0, 0, 0, 0, 1]))
   await once(honest.stream, 'close')
 })
+
+it('a count may arrive in pieces, and may not ask for bytes that were acknowledged', {
+  timeout: 60_000
+}, async (t) => {
+  const [, patient] = await pair(t)
+  for (const piece of [
+    [0, 0],
+    [0, 0, 0],
+    [0, ...Buffer.from('late')]
+  ])
+    patient.streams[1]!.emit('data', Buffer.from(piece))
+  assert.equal(patient.heard.text, 'late')
+
+  const [liar, honest] = await pair(t)
+  honest.stream.write(Buffer.from('a'))
+  await honest.streams[0]!.flush()
+  liar.streams[1]!.write(Buffer.alloc(6))
+  await once(honest.stream, 'close')
+})

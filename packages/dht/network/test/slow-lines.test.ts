@@ -6,6 +6,7 @@ import { LEVELS } from '@halley/model'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { until } from '../../../../test/support/wait.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
+import { SlowLines } from '../src/peers/slow-lines.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
@@ -42,6 +43,19 @@ async function overSlowLine(nearLevel: number) {
   })()
   return { near, far, atNear, atFar }
 }
+
+it('a long frame that arrives within a quarter of a second is no delay', (t) => {
+  const [below, timeline, onSlow] = [new EventTarget(), {}, t.mock.fn()]
+  byTimeline.set(timeline as never, { below } as never)
+  const lines = new SlowLines(new EventTarget() as never, { send() {}, onSlow })
+  lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline } as never)
+  const began = performance.now()
+  for (let piece = 0; piece < 3; piece++)
+    below.dispatchEvent(Object.assign(new Event('message'), { data: new Uint8Array(60_000) }))
+  // A busy machine may have paused this loop.
+  assert.ok(onSlow.mock.callCount() <= (performance.now() - began) / 250)
+  assert.equal(lines.takes('stranger', new Uint8Array(0)), false)
+})
 
 describe('on a slow line', { timeout: 120_000 }, () => {
   afterEach(stopAll)

@@ -37,6 +37,20 @@ async function inGap() {
   return { near, far, atNear, atFar, connection, farEnd, writer, reader, line }
 }
 
+it('a silent connection with only the streams of Halley is closed at once', {
+  timeout: 120_000
+}, async (t) => {
+  t.after(stopAll)
+  const atFar = new Recorder()
+  const far = await startNode(atFar)
+  const near = await startNode(new Recorder(), { listen: [], bootstrap: far.addresses() })
+  near.send(far.self, bytes('before'))
+  await atFar.until('the first frame', () => atFar.frames.length === 1)
+  const connection = near.libp2p.getConnections()[0]!
+  byTimeline.get(far.libp2p.getConnections()[0]!.timeline)!.below.pause()
+  assert.deepEqual([await checkAlive(connection, 100), isStalled(connection)], [false, false])
+})
+
 describe("a silent connection with a program's stream", { timeout: 120_000 }, () => {
   afterEach(stopAll)
 
@@ -52,6 +66,15 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     line.resume()
     await until(() => !isStalled(connection) && !isStalled(farEnd), 'the answers')
     assert.deepEqual([reader.readBufferLength, writer.status], [4, 'open'])
+  })
+
+  it('is passed over by dials, which share one new connection unless they are forced', async () => {
+    const { near, far, connection } = await inGap()
+    void checkAlive(connection, 100)
+    await until(() => isStalled(connection), 'the stall')
+    const dial = (force = false) => near.libp2p.dial(far.libp2p.peerId, { force })
+    const [one, other] = await Promise.all([dial(), dial()])
+    assert.deepEqual([one === connection, one === other, (await dial(true)) === one], [false, true, false])
   })
 
   it('makes its peer count as connected again when it answers', async (t) => {

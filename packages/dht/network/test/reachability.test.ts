@@ -1,0 +1,135 @@
+// The rules for each IP version, with scripted peers. Nothing is sent. `npm run nat -- rented-servers` has real ones.
+import assert from 'node:assert/strict'
+import { it, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { multiaddr } from '@multiformats/multiaddr'
+import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../src/protocol.ts'
+import { familyOf, OwnNetworks } from '../src/reach/own-networks.ts'
+import { Reachability } from '../src/reach/reachability.ts'
+
+const at = (version: 4 | 6, host: number, port = 4001): string =>
+  version === 4 ? `/ip4/12.${host}.0.2/tcp/${port}` : `/ip6/2d00:${host}::2/tcp/${port}`
+const [OWN_4, OWN_6, LOOPBACK] = [at(4, 1), at(6, 1), '/ip4/127.0.0.1/tcp/4001']
+
+/** A server that listens on wildcards, so that libp2p advertises only its loopback address. @param open where a dial-back succeeds */
+function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], announced: string[] = []) {
+  t.mock.method(OwnNetworks.prototype, 'isOwn', (ip: string) =>
+    /^(12\.1\.0\.2|2d00:1::2|127\.0\.0\.1)$/.test(ip)
+  )
+  t.mock.method(OwnNetworks.prototype, 'isNear', (ip: string) => /^(127|192)\./.test(ip))
+  const asked: string[] = []
+  const dialled: string[] = []
+  const pushes = t.mock.fn()
+  const host = {
+    peerId: '12D3KooWNpALJ2ssHph3tbxR3mXLhRGz6rpE4tcp81QNfziqyckV',
+    addEventListener() {},
+    getMultiaddrs: () => reachability.announce([multiaddr(LOOPBACK)]),
+    dial: (address: unknown) => Promise.reject(dialled.push(String(address).replace(/\/p2p.*/, ''))),
+    services: { push: { push: pushes } }
+  }
+  const ask = async ({ remoteAddr }: { remoteAddr: unknown }, { port }: { port: number }) => {
+    asked.push(String(remoteAddr))
+    const tried = at(familyOf(String(remoteAddr)) === 'IPv4' ? 4 : 6, 1, port)
+    return { at: tried, isOpen: open.includes(tried) }
+  }
+  const reachability: Reachability = new Reachability(host as never, { ask } as never, announced, {
+    listening: () => [LOOPBACK, ...listening].map((one) => multiaddr(one)),
+    isVisitor: () => false
+  })
+  t.after(() => reachability.stop())
+  let peers = 0
+  const meet = async (address: string, direction = 'outbound', others: string[] = []) => {
+    const remotePeer = `${host.peerId.slice(0, -1)}${'abcdefgh'[peers++]}`
+    const connection = { direct: true, direction, remoteAddr: multiaddr(address), remotePeer }
+    reachability.onAdmitted(Object.assign(new EventTarget(), connection) as never, {
+      protocols: [DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL],
+      listenAddrs: others.map((one) => multiaddr(one))
+    })
+    await setImmediate()
+  }
+  const withoutIds = (all: readonly unknown[]) =>
+    all.map((one) => String(one).replace(/\/p2p.*/, '')).slice(1)
+  const advertised = () => withoutIds(host.getMultiaddrs())
+  const listed = () => withoutIds(reachability.addresses)
+  return { reachability, meet, advertised, listed, asked, dialled, pushes }
+}
+
+it('each version has its own verdict, and only a proved address is advertised', async (t) => {
+  const { reachability, meet, advertised, listed, pushes } = server(t, [OWN_6])
+  assert.deepEqual([advertised(), listed(), reachability.invitations], [[], [OWN_4, OWN_6], [OWN_4, OWN_6]])
+  await meet(at(4, 2))
+  assert.deepEqual(reachability.view.byIpVersion, { IPv4: 'no', IPv6: 'unknown' })
+  assert.deepEqual([reachability.isClosed, listed(), pushes.mock.callCount()], [true, [], 0])
+  await meet(at(6, 2))
+  assert.deepEqual(reachability.view, {
+    reachable: 'yes',
+    byIpVersion: { IPv4: 'no', IPv6: 'yes' },
+    at: OWN_6,
+    relays: []
+  })
+  assert.deepEqual([advertised(), listed(), pushes.mock.callCount()], [[OWN_6], [OWN_6], 1])
+  assert.deepEqual(reachability.directAddresses().length, 2)
+})
+
+it("a proof counts for the machine's other ports at that address", async (t) => {
+  const webSocket = `${at(4, 1, 4002)}/ws`
+  const { meet, advertised } = server(t, [OWN_4], [webSocket, OWN_4, OWN_6])
+  await meet(at(4, 2))
+  assert.deepEqual(advertised(), [webSocket, OWN_4])
+})
+
+it('each version is tested at its own port, by three peers', async (t) => {
+  const listening = [OWN_4, at(6, 1, 4006)]
+  const { meet, advertised, asked } = server(t, listening, listening)
+  for (const host of [2, 3, 4, 5]) await meet(at(4, host))
+  await meet(at(6, 2))
+  assert.deepEqual([advertised(), asked], [listening, [at(4, 2), at(4, 3), at(4, 4), at(6, 2)]])
+})
+
+it('a peer that has connected by itself is asked once for the address', async (t) => {
+  const { meet, advertised, asked } = server(t, [OWN_4])
+  for (const host of [2, 3]) await meet(at(4, host), 'inbound')
+  assert.deepEqual([advertised(), asked], [[OWN_4], [at(4, 2)]])
+})
+
+it('a neighbour counts only until there is a peer in another network', async (t) => {
+  const { reachability, meet } = server(t, [])
+  await meet('/ip4/192.168.1.2/tcp/4001', 'inbound')
+  assert.equal(reachability.isOpen, true)
+  await meet(at(4, 2))
+  assert.equal(reachability.isOpen, false)
+})
+
+it('a node dials up to three peers in a version in which it listens and has none', async (t) => {
+  const dialsOf = async (listening: string[], announced?: string[]) => {
+    const { meet, dialled } = server(t, [OWN_4], listening, announced)
+    for (const host of [2, 3, 4, 5])
+      await meet(at(4, host), 'outbound', ['/ip6/fd00::1/tcp/4001', at(6, host)])
+    return dialled
+  }
+  assert.deepEqual(await dialsOf([OWN_4, OWN_6]), [at(6, 2), at(6, 3), at(6, 4)])
+  assert.deepEqual(await dialsOf([OWN_4, '/ip6/::1/tcp/4001']), [])
+  assert.deepEqual(await dialsOf([OWN_4, OWN_6], [OWN_4]), [])
+})
+
+it('peers in other networks are observers in each version that they have', async (t) => {
+  const { reachability, meet } = server(t, [])
+  await meet('/ip4/192.168.1.2/tcp/4001')
+  await meet(at(4, 3), 'inbound')
+  await meet(at(4, 2), 'outbound', [at(6, 2)])
+  assert.deepEqual(
+    reachability.observers.map(({ host }) => host),
+    ['12.2.0.2', '2d00:2::2']
+  )
+})
+
+it('an address that the machine keeps is advertised until a new test has failed', async (t) => {
+  const open = [OWN_4]
+  const { reachability, meet, advertised } = server(t, open)
+  await meet(at(4, 2))
+  open.pop()
+  reachability.moved()
+  assert.deepEqual(advertised(), [OWN_4])
+  await setImmediate()
+  assert.deepEqual(advertised(), [])
+})
