@@ -57,7 +57,10 @@ export const node: Prepare = async (session, peers) => {
     const { random } = turn
     links.set(host, wire)
     for (;;) {
-      const question = decodeMessage(await wire.readFrame(Number.POSITIVE_INFINITY))
+      const frame = await wire.readFrame(Number.POSITIVE_INFINITY)
+      // A receipt says only that the node is waiting for the end of a frame.
+      if (frame.length === 0) continue
+      const question = decodeMessage(frame)
       turn.reached(question.type)
       if (question.type === 'ordered') groups.hear(turn, question.body)
       heard[heard.length < REPLAYED ? heard.length : random.below(REPLAYED)] = question

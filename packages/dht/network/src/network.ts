@@ -348,7 +348,7 @@ class Libp2pNetwork implements Network {
       mayPart: (peer) =>
         cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.dependsOn(peer)
     })
-    const slowLines: SlowLines = new SlowLines(host, {
+    const slowLines: SlowLines = new SlowLines(host, agent, {
       send: (peer, frame) => this.#links.send(peer, frame),
       onSlow: (peer) => {
         this.#silence.heard(peer)

@@ -47,14 +47,17 @@ async function overSlowLine(nearLevel: number) {
 it('a long frame that arrives within a quarter of a second is no delay', (t) => {
   const [below, timeline, onSlow] = [new EventTarget(), {}, t.mock.fn()]
   byTimeline.set(timeline as never, { below } as never)
-  const lines = new SlowLines(new EventTarget() as never, { send() {}, onSlow })
+  const lines = new SlowLines(new EventTarget() as never, `halley/test forms/${LEVELS.release09}`, {
+    send() {},
+    onSlow
+  })
   lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline } as never)
   const began = performance.now()
   for (let piece = 0; piece < 3; piece++)
     below.dispatchEvent(Object.assign(new Event('message'), { data: new Uint8Array(60_000) }))
   // A busy machine may have paused this loop.
   assert.ok(onSlow.mock.callCount() <= (performance.now() - began) / 250)
-  assert.equal(lines.takes('stranger', new Uint8Array(0)), false)
+  assert.equal(lines.takes('not admitted yet', new Uint8Array(0)), true)
 })
 
 describe('on a slow line', { timeout: 120_000 }, () => {

@@ -31,9 +31,12 @@ interface Arrivals {
 
 export class SlowLines {
   readonly #parent: SlowLinesParent
+  readonly #takesReceipts: boolean
   readonly #peers = new Map<NodeId, Arrivals>()
 
-  constructor(host: Pick<Libp2p, 'addEventListener'>, parent: SlowLinesParent) {
+  /** @param agent this node's, which tells its peers whether to send receipts. One may come before its sender is admitted here. */
+  constructor(host: Pick<Libp2p, 'addEventListener'>, agent: string, parent: SlowLinesParent) {
+    this.#takesReceipts = takesReceipts(agent)
     this.#parent = parent
     host.addEventListener('peer:disconnect', ({ detail }) => this.#peers.delete(detail.toString()))
   }
@@ -42,8 +45,7 @@ export class SlowLines {
   onAdmitted(connection: Connection, agent = ''): void {
     if (connection.status !== 'open') return
     const peer = connection.remotePeer.toString()
-    const takesReceipts = parsePeerVersion(agent).forms >= LEVELS.release09
-    this.#peers.set(peer, { takesReceipts, bytes: 0, firstMs: 0, lastMs: 0 })
+    this.#peers.set(peer, { takesReceipts: takesReceipts(agent), bytes: 0, firstMs: 0, lastMs: 0 })
     onBytesOf(connection, ({ data }) => this.#onBytes(peer, data.byteLength))
   }
 
@@ -51,7 +53,7 @@ export class SlowLines {
   takes(peer: NodeId, frame: Uint8Array): boolean {
     const arrivals = this.#peers.get(peer)
     if (arrivals !== undefined) arrivals.bytes = 0
-    const isReceipt = frame.length === 0 && arrivals?.takesReceipts === true
+    const isReceipt = frame.length === 0 && this.#takesReceipts
     if (isReceipt) this.#parent.onSlow(peer)
     return isReceipt
   }
@@ -69,4 +71,8 @@ export class SlowLines {
     this.#parent.onSlow(peer)
     if (arrivals.takesReceipts) this.#parent.send(peer, EMPTY)
   }
+}
+
+function takesReceipts(agent: string): boolean {
+  return parsePeerVersion(agent).forms >= LEVELS.release09
 }
