@@ -18,6 +18,8 @@
 // A "derived" version is one that no client has asked for, such as that of a tick. It must not undo a client's concurrent write, so lineage.ts has
 // further rules that remove it. Which merge removes it may depend on their order. But once one replica has removed it, all do, so they converge.
 
+import { CRDT_MARK } from '../crdt/declaration.ts'
+import { seal, splitState } from '../crdt/stored.ts'
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
@@ -25,7 +27,7 @@ import type { Millis } from '../time.ts'
 import { whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
-import { type Basis, creationTimeOf, HISTORY, type History, nextHistory } from './history.ts'
+import { type Basis, creationTimeOf, HISTORY, type History, historyOf, nextHistory } from './history.ts'
 import {
   cancelledOut,
   LINEAGE,
@@ -263,7 +265,7 @@ export function applyEdits(
     context = withDot(context, dot)
     touched.add(actor)
     const { lineage: _lineage, history: _history, createdAt: _createdAt, ...content } = edit.content
-    const version = withHistory({ ...content, dot }, edit)
+    const version = withSeal(withHistory({ ...content, dot }, edit), [...kept, ...edited])
     edited = [...edited, withLineage(version, edit, parents, seen)]
   }
 
@@ -284,6 +286,25 @@ function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
   if (basis === undefined || history === undefined) return version
   const createdAt = creationTimeOf(basis.version)
   return createdAt === undefined ? { ...version, history } : { ...version, history, createdAt }
+}
+
+/** Tells the fields that merge by themselves which write has changed them (../crdt/stored.ts). */
+function withSeal(version: Sibling, others: readonly Sibling[]): Sibling {
+  if (!hasCrdtFields(version)) return version
+  const { actor, counter } = version.dot
+  const seen = historyOf(version).ancestors.find((range) => range.actor === actor && range.last === counter)
+  const state = seal(version.state, actor, seen?.first ?? counter, !others.some(hasCrdtFields))
+  return { ...version, state }
+}
+
+/** False for a tombstone, even if it has kept such code. */
+export function hasCrdtFields({ code, state }: Pick<Content, 'code' | 'state'>): boolean {
+  return state.length > 0 && code?.handlers.includes(CRDT_MARK) === true
+}
+
+/** The state of a version as handlers and clients see it. */
+export function plainStateOf(version: Pick<Content, 'code' | 'state'>): Uint8Array {
+  return hasCrdtFields(version) ? splitState(version.state).plain : version.state
 }
 
 function withLineage(

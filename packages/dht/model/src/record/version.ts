@@ -66,9 +66,14 @@ function derived(database: Actor, text: string): Actor {
   return sha256(text).slice(0, OWN_DIGITS) + database.slice(OWN_DIGITS)
 }
 
+/** The digits that all names of the actor's database have. */
+export function databaseOf(actor: Actor): string {
+  return actor.slice(OWN_DIGITS)
+}
+
 /** Whether both are names of one database. For one pair of databases in 16 million, this is true by chance. */
 export function sameDatabase(a: Actor, b: Actor): boolean {
-  return a.endsWith(b.slice(OWN_DIGITS))
+  return a.endsWith(databaseOf(b))
 }
 
 /** Whether `vector` knows the event `dot`. */

@@ -1,0 +1,218 @@
+// Records what a handler has done to a state in that state's tree (tree.ts). Handlers work on plain data, so their writes are found by comparing the new state
+// with the tree. The sandbox adds the writes that have left no difference, such as adding an element that a set has already.
+//
+// A write inside an entry of a map also renews the entry, and repeats the values of its `latest` fields with their old ranks. So if the entry is removed
+// concurrently, it survives with those values. Its counters, sets and maps keep only what the removal has not seen.
+import { ModelError } from '../errors.ts'
+import type { Millis } from '../time.ts'
+import type { Value } from '../values/collections.ts'
+import { asRemoved, isTombstone, sumOf, withIncrement } from './counter.ts'
+import {
+  type Declaration,
+  type EntryKey,
+  entriesOf,
+  idOf,
+  isContainer,
+  isKey,
+  type Part,
+  typeOfEntry,
+  UNDECLARED
+} from './declaration.ts'
+import {
+  areEqualParts,
+  baseOf,
+  isEmpty,
+  isPresent,
+  type Mark,
+  MOST_MARKS,
+  NO_MARKS,
+  newNode,
+  type Tree,
+  type TreeNode,
+  valueOfNode
+} from './tree.ts'
+import type { Write } from './writers.ts'
+
+/** The entries that a handler has assigned, added or set: for each container, the path to it and the keys. */
+export type Written = readonly (readonly [path: readonly Value[], keys: readonly Value[]])[]
+
+/** The object's code shares its heap with the script that reports them, and so can forge the report. */
+export function isWritten(value: unknown): value is Written {
+  const isPair = (pair: unknown): boolean =>
+    Array.isArray(pair) && pair.length === 2 && pair.every(Array.isArray)
+  return Array.isArray(value) && value.every(isPair)
+}
+
+/**
+ * - `write`: a client or a timer has changed the state.
+ * - `creation`: the same, for the object's first state. Its undeclared fields count as initial values.
+ * - `baseline`: the differences are no operations, but data that the object is given, such as by an upgrade. Both sides of a partition may be given the same
+ *   data, so it must not add up, beat an assignment, or keep an entry from being removed.
+ */
+export type ChangeKind = 'write' | 'creation' | 'baseline'
+
+/** Changes the tree so that it has the state, which fits its declaration. Returns whether there was anything to record. */
+export function recordChanges(
+  tree: Tree,
+  state: Value,
+  write: Write,
+  kind: ChangeKind,
+  written: Written = []
+): boolean {
+  const recorder = new Recorder(write, kind, tree.root)
+  const place = { written: writtenTree(written), isInMap: false, writes: [write] }
+  recorder.entries(tree.root, tree.declaration, state, place)
+  return recorder.hasChanged
+}
+
+interface WrittenNode {
+  isWritten: boolean
+  readonly entries: Map<string, WrittenNode>
+}
+
+function writtenTree(written: Written): WrittenNode {
+  const root: WrittenNode = { isWritten: false, entries: new Map() }
+  const entryOf = ({ entries }: WrittenNode, key: EntryKey): WrittenNode => {
+    const entry = entries.get(idOf(key)) ?? { isWritten: false, entries: new Map() }
+    entries.set(idOf(key), entry)
+    return entry
+  }
+  for (const [path, keys] of written) {
+    const container = path.filter(isKey).reduce(entryOf, root)
+    for (const key of keys.filter(isKey)) entryOf(container, key).isWritten = true
+  }
+  return root
+}
+
+/** Where in the state a node is. */
+interface Place {
+  readonly written: WrittenNode | undefined
+  /** Whether it can be removed with the entry of a map. */
+  readonly isInMap: boolean
+  /** The writes that its new marks stand for. A baseline borrows those of the entry that it changes, and so goes when that entry is removed. */
+  readonly writes: readonly Write[]
+}
+
+function marksOf(writes: readonly Write[], rank: Millis, value: Part): Mark[] {
+  return writes.map(({ line, at }) => ({ line, at, rank, value }))
+}
+
+class Recorder {
+  hasChanged = false
+  readonly #write: Write
+  readonly #kind: ChangeKind
+  readonly #root: TreeNode
+
+  constructor(write: Write, kind: ChangeKind, root: TreeNode) {
+    this.#write = write
+    this.#kind = kind
+    this.#root = root
+  }
+
+  /** Records the entries of a container. Returns whether any was written; removals do not count. */
+  entries(node: TreeNode, container: Declaration, value: Part, place: Place): boolean {
+    const before = node.entries ?? new Map<string, TreeNode>()
+    const after = new Map<string, TreeNode>()
+    let hasWritten = false
+    const record = (key: EntryKey, part: Part): void => {
+      const id = idOf(key)
+      const entry = before.get(id) ?? newNode(key)
+      const written = place.written?.entries.get(id)
+      const isUntouchedElement = container.type === 'set' && written === undefined && entry.marks.length > 0
+      if (!isUntouchedElement) {
+        const isInMap = place.isInMap || container.type === 'map'
+        const writes = this.#kind === 'baseline' && isInMap ? writesOf(entry, place) : place.writes
+        if (this.#entry(entry, node, container, part, { written, isInMap, writes })) hasWritten = true
+      }
+      if (!isEmpty(entry)) after.set(id, entry)
+      else before.delete(id)
+    }
+    for (const [key, part] of entriesOf(value)) record(key, part)
+    // Only a `latest` field can be missing. That is its value, because without a mark it would be its initial value again.
+    if (container.type === 'record')
+      for (const name of Object.keys(container.fields))
+        if (!Object.hasOwn(value as object, name)) record(name, undefined)
+    for (const [id, entry] of before) {
+      if (after.has(id)) continue
+      this.#remove(entry)
+      if (!isEmpty(entry)) after.set(id, entry)
+    }
+    node.entries = after
+    this.hasChanged ||= hasWritten
+    return hasWritten
+  }
+
+  #entry(node: TreeNode, parent: TreeNode, container: Declaration, value: Part, place: Place): boolean {
+    const declaration = typeOfEntry(container, node.key)
+    // A field is there by its declaration. Any other entry is there only because it was written.
+    const isField = container.type === 'record' && declaration !== UNDECLARED
+    const isWritten = place.written?.isWritten === true || (!isField && !isPresent(node))
+    if (declaration.type === 'counter')
+      return this.#count(node, declaration.initial, value as number, isWritten, place)
+    if (!isContainer(declaration)) {
+      const isInitial = this.#kind === 'creation' && parent === this.#root && !isField
+      return this.#assign(node, declaration, value, isWritten, isInitial ? 0 : this.#write.at, place)
+    }
+    const hasWrittenInside = container.type !== 'set' && this.entries(node, declaration, value, place)
+    if (isField || !(isWritten || (hasWrittenInside && this.#kind !== 'baseline'))) return hasWrittenInside
+    node.marks = marksOf(place.writes, 0, undefined)
+    this.#repeatFields(node, declaration)
+    return true
+  }
+
+  #count(node: TreeNode, initial: number, value: number, isWritten: boolean, place: Place): boolean {
+    const base = baseOf(node, initial)
+    const difference = value - (base + sumOf(node.spans))
+    if (difference === 0 && !isWritten) return false
+    if (this.#kind === 'baseline') node.marks = marksOf(place.writes, 0, base + difference)
+    else node.spans = withIncrement(node.spans, this.#write, difference)
+    const parts = [difference, baseOf(node, initial), ...node.spans.map(({ sum }) => sum)]
+    if (parts.every(Number.isSafeInteger)) return true
+    throw new ModelError(
+      'VALUE_INVALID',
+      'the changes of a crdt.counter() add up to more than a safe integer'
+    )
+  }
+
+  #assign(
+    node: TreeNode,
+    declaration: Declaration,
+    value: Part,
+    isWritten: boolean,
+    rank: Millis,
+    place: Place
+  ): boolean {
+    if (!isWritten && areEqualParts(valueOfNode(node, declaration), value)) return false
+    const [winner] = node.marks
+    if (this.#kind !== 'baseline') node.marks = marksOf(place.writes, rank, value)
+    else node.marks = winner === undefined ? marksOf(place.writes, 0, value) : [{ ...winner, value }]
+    return true
+  }
+
+  #repeatFields(node: TreeNode, declaration: Declaration): void {
+    if (declaration.type !== 'record' || this.#kind === 'baseline') return
+    for (const entry of node.entries?.values() ?? []) {
+      const field = typeOfEntry(declaration, entry.key)
+      const [winner] = entry.marks
+      if (field.type === 'record') this.#repeatFields(entry, field)
+      else if (field.type === 'latest' && winner !== undefined)
+        entry.marks = marksOf([this.#write], winner.rank, winner.value)
+    }
+  }
+
+  #remove(node: TreeNode): void {
+    this.hasChanged ||= isPresent(node)
+    node.marks = NO_MARKS
+    node.spans = asRemoved(node.spans, this.#write)
+    for (const [id, entry] of node.entries ?? []) {
+      this.#remove(entry)
+      if (isEmpty(entry)) node.entries?.delete(id)
+    }
+  }
+}
+
+/** The writes that keep a node in the state. A new one has those of its place. */
+function writesOf({ marks, spans }: TreeNode, place: Place): readonly Write[] {
+  const own = marks.length > 0 ? marks : spans.filter((span) => !isTombstone(span))
+  return own.length > 0 ? own.slice(0, MOST_MARKS) : place.writes
+}

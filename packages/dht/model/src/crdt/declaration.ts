@@ -1,0 +1,200 @@
+// The types that an author gives to the fields of an object with `crdt.counter()` and its relatives (docs/build/objects/crdt.md), and the values that
+// each type takes. The sandbox reports the declaration (sandbox/src/guest/crdt), and every version of the object stores it (stored.ts).
+import { ModelError } from '../errors.ts'
+import type { Failure } from '../failure.ts'
+import { boxedCollection, contentOf, type Value } from '../values/collections.ts'
+import { isPlainObject, timeOfDate } from '../values/value.ts'
+
+/** The code of an object with such fields has this among its handlers. */
+export const CRDT_MARK = 'on(crdt)'
+
+export const CRDT_TOO_NEW: Failure = {
+  code: 'CODE_INVALID',
+  message:
+    'the code has crdt fields, but a node that would have to run it has a release before 0.9.0, which lacks them. Upgrade all nodes first; "halley status" shows their versions'
+}
+
+export type Declaration =
+  | { readonly type: 'counter'; readonly initial: number }
+  | { readonly type: 'latest' | 'max' | 'min'; readonly initial?: Value }
+  | { readonly type: 'set' }
+  | { readonly type: 'map'; readonly of: Declaration }
+  | RecordDeclaration
+
+/** A plain object, such as the state itself. */
+export type RecordDeclaration = {
+  readonly type: 'record'
+  readonly fields: { readonly [name: string]: Declaration }
+}
+
+/** An element of a set, a key of a map, or the name of a property. */
+export type EntryKey = string | number | bigint | boolean | null
+
+/** A part of a state. A property may be absent. */
+export type Part = Value | undefined
+
+/** The type of the elements of a set, which have only a key. */
+export const ELEMENT: Declaration = { type: 'record', fields: {} }
+
+/** The type of the properties that a record does not declare. */
+export const UNDECLARED: Declaration = { type: 'latest' }
+
+const DEPTH = 16
+
+/** Whether the value is the declaration of a state. Authors and peers can send anything. */
+export function isDeclaration(value: unknown): value is RecordDeclaration {
+  return isType(value, 0) && (value as Declaration).type === 'record'
+}
+
+function isType(value: unknown, depth: number): boolean {
+  if (!isPlainObject(value) || depth > DEPTH) return false
+  switch (value.type) {
+    case 'counter':
+      return Number.isSafeInteger(value.initial)
+    case 'max':
+    case 'min':
+      return isComparable(value.initial)
+    case 'latest':
+    case 'set':
+      return true
+    case 'map':
+      return isType(value.of, depth + 1)
+    case 'record':
+      return isPlainObject(value.fields) && Object.values(value.fields).every((one) => isType(one, depth + 1))
+    default:
+      return false
+  }
+}
+
+type Container = Extract<Declaration, { readonly type: 'set' | 'map' | 'record' }>
+
+export function isContainer(declaration: Declaration): declaration is Container {
+  const { type } = declaration
+  return type === 'set' || type === 'map' || type === 'record'
+}
+
+/** The type of a container's entry. */
+export function typeOfEntry(container: Declaration, key: EntryKey): Declaration {
+  if (container.type === 'map') return container.of
+  if (container.type !== 'record') return ELEMENT
+  const isDeclared = typeof key === 'string' && Object.hasOwn(container.fields, key)
+  return isDeclared ? (container.fields[key] as Declaration) : UNDECLARED
+}
+
+/** The entries of a container's value, in order. Those of a set have no value. */
+export function entriesOf(value: Part): (readonly [EntryKey, Part?])[] {
+  if (value instanceof Map) return contentOf(value) as [EntryKey, Value][]
+  if (value instanceof Set) return contentOf(value).map((key) => [key as EntryKey])
+  return isPlainObject(value) ? (Object.entries(value) as [string, Value][]) : []
+}
+
+/** The inverse of `entriesOf`. The keys are distinct. */
+export function containerOf({ type }: Declaration, entries: readonly (readonly [EntryKey, Part?])[]): Value {
+  if (type === 'record') return Object.fromEntries(entries) as Value
+  const items = type === 'map' ? entries.flat() : entries.map(([key]) => key)
+  return boxedCollection(items as Value[], type === 'map') as Value
+}
+
+export function initialOf(declaration: Declaration): Part {
+  if (!isContainer(declaration)) return declaration.initial
+  const fields = declaration.type === 'record' ? Object.entries(declaration.fields) : []
+  return containerOf(
+    declaration,
+    fields.map(([name, field]) => [name, initialOf(field)])
+  )
+}
+
+/**
+ * The value in the form of its type, for data that a client or earlier code has made: an array becomes a Set, a plain object a Map, and a missing field
+ * gets its initial value. Anything else stays as it is, for `checkParts` to refuse.
+ */
+export function converted(declaration: Declaration, value: Part): Part {
+  if (value === undefined) return initialOf(declaration)
+  if (declaration.type === 'set' && Array.isArray(value) && value.every(isKey)) {
+    const distinct = new Map(value.map((key: EntryKey) => [idOf(key), [key] as const]))
+    return containerOf(declaration, [...distinct.values()])
+  }
+  const isMap = declaration.type === 'map' && (value instanceof Map || isPlainObject(value))
+  const isRecord = declaration.type === 'record' && isPlainObject(value)
+  if (!isMap && !isRecord) return value
+  const missing = isRecord
+    ? Object.keys(declaration.fields).filter((name) => !Object.hasOwn(value, name))
+    : []
+  const entries = [...entriesOf(value), ...missing.map((name) => [name, undefined] as const)]
+  return containerOf(
+    declaration,
+    entries.map(([key, part]) => [key, converted(typeOfEntry(declaration, key), part)])
+  )
+}
+
+/** @throws ModelError VALUE_INVALID if a part of the state does not fit its type */
+export function checkParts(declaration: RecordDeclaration, state: Value): void {
+  const problem = problemIn(declaration, state)
+  if (problem !== undefined) throw new ModelError('VALUE_INVALID', `the state${problem}`)
+}
+
+export function fits(declaration: Declaration, value: Part): boolean {
+  return problemIn(declaration, value) === undefined
+}
+
+/** The path to a part that does not fit its type, followed by the reason. */
+function problemIn(declaration: Declaration, value: Part): string | undefined {
+  const wrong = (needed: string): string =>
+    ` is ${describe(value)}, but a crdt.${declaration.type}() holds ${needed}`
+  switch (declaration.type) {
+    case 'latest':
+      return undefined
+    case 'counter':
+      return Number.isSafeInteger(value) ? undefined : wrong('a safe integer')
+    case 'max':
+    case 'min':
+      return isComparable(value) ? undefined : wrong('a number, a Date or null')
+    case 'set':
+      if (!(value instanceof Set)) return wrong('a Set')
+      return contentOf(value).every(isKey) ? undefined : ` has an element ${NOT_A_KEY}`
+    case 'map':
+      if (!(value instanceof Map)) return wrong('a Map')
+      return problemInEntries(declaration, entriesOf(value))
+    case 'record': {
+      if (!isPlainObject(value)) return ` is ${describe(value)}, but it is declared as a plain object`
+      const own = (name: string): Part => (Object.hasOwn(value, name) ? (value[name] as Value) : undefined)
+      const fields = Object.keys(declaration.fields).map((name) => [name, own(name)] as const)
+      return problemInEntries(declaration, fields)
+    }
+  }
+}
+
+function problemInEntries(container: Declaration, entries: ReturnType<typeof entriesOf>): string | undefined {
+  for (const [key, part] of entries) {
+    if (!isKey(key)) return ` has a key ${NOT_A_KEY}`
+    const problem = problemIn(typeOfEntry(container, key), part)
+    if (problem === undefined) continue
+    // A key may be data that the object hides from its clients.
+    return (container.type === 'record' ? `.${key}` : '.get(…)') + problem
+  }
+  return undefined
+}
+
+const NOT_A_KEY = 'that is an object, which no later call could find. Use a string or a number as its id'
+
+function describe(value: Part): string {
+  if (value === undefined) return 'missing'
+  if (typeof value === 'number') return Number.isInteger(value) ? 'a whole number' : 'a fraction'
+  if (typeof value !== 'object') return `a ${typeof value}`
+  if (value === null) return 'null'
+  if (Array.isArray(value)) return 'an array'
+  return isPlainObject(value) ? 'a plain object' : `a ${value.constructor.name}`
+}
+
+export function isKey(value: unknown): value is EntryKey {
+  return value === null || (typeof value !== 'object' && value !== undefined)
+}
+
+function isComparable(value: unknown): boolean {
+  return value === null || Number.isFinite(value) || timeOfDate(value) !== undefined
+}
+
+/** A text that stands for the key in a Map of the node. An author's numbers must not be keys there, because they could be chosen to collide. */
+export function idOf(key: EntryKey): string {
+  return typeof key === 'string' && key.charCodeAt(0) !== 0 ? key : `\0${typeof key} ${key}`
+}

@@ -1,0 +1,181 @@
+// The operations on the states of an object whose fields merge by themselves. Each takes and returns encoded states. A "plain" state is one without its
+// bookkeeping (stored.ts), as handlers see it.
+import { ModelError, unlessInvalid } from '../errors.ts'
+import { sha256 } from '../key.ts'
+import type { Millis } from '../time.ts'
+import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject, type Value } from '../values/value.ts'
+import { areSameBytes } from '../wire/bytes.ts'
+import { WireError } from '../wire/reader.ts'
+import { type ChangeKind, recordChanges, type Written } from './changes.ts'
+import { declarationIn, decodeTree, encodeTree, type OpenTree, openWrite } from './codec.ts'
+import { checkParts, converted, fits, type RecordDeclaration } from './declaration.ts'
+import { retyped } from './retyping.ts'
+import { ACTOR_DIGITS, BOOKKEEPING_FIELD, splitState, withBookkeeping } from './stored.ts'
+import { areEqualParts, mergeTrees, newNode, stateOfTree, type Tree } from './tree.ts'
+import { soleWrite, type Write, Writers } from './writers.ts'
+
+/** A stored state, and when a client last wrote it. */
+export interface Dated {
+  readonly state: EncodedValue
+  readonly writtenAt: Millis
+}
+
+function decode(plain: EncodedValue): Value {
+  return decodeBoxed(plain, 'the state')
+}
+
+function encode(state: Value): EncodedValue {
+  return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+}
+
+/** Undefined for bytes that a peer has forged, or whose state was edited in an export. */
+function unlessMalformed<T>(read: () => T): T | undefined {
+  try {
+    return unlessInvalid(read)
+  } catch (error) {
+    if (error instanceof WireError) return undefined
+    throw error
+  }
+}
+
+export function declarationOfState(state: EncodedValue): RecordDeclaration | undefined {
+  const { bookkeeping } = splitState(state)
+  return bookkeeping && unlessMalformed(() => declarationIn(bookkeeping))
+}
+
+function emptyTree(declaration: RecordDeclaration): Tree {
+  return { declaration, writers: new Writers(), root: newNode(null) }
+}
+
+function storedTree(state: EncodedValue): OpenTree | undefined {
+  const { plain, bookkeeping } = splitState(state)
+  return bookkeeping && unlessMalformed(() => decodeTree(bookkeeping, decode(plain)))
+}
+
+/** The tree of a stored state. If that has none with this declaration, its data is adopted. @throws ModelError VALUE_INVALID */
+function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
+  const stored = storedTree(version.state)
+  if (stored !== undefined && areEqualParts(stored.declaration, declaration)) return stored
+  const tree = emptyTree(declaration)
+  const data = conformed(declaration, decode(splitState(version.state).plain))
+  recordDerived(tree, data, 'baseline', version)
+  return tree
+}
+
+/**
+ * Records a change that no client has asked for. Several nodes may make the same one, which must count once. So its line is named after the state that it
+ * began with, and not after a dot.
+ */
+function recordDerived(tree: Tree, state: Value, kind: ChangeKind, from: Dated): void {
+  const at = Math.max(Math.floor(from.writtenAt), tree.writers.latest + 1)
+  const actor = sha256(Buffer.concat([from.state, encode(state)])).slice(0, ACTOR_DIGITS)
+  const write = soleWrite(actor, at)
+  if (recordChanges(tree, state, write, kind)) tree.writers.adopt(write.line)
+}
+
+function nextWrite({ open, writers }: OpenTree, now: Millis): Write {
+  return open ?? openWrite(Math.max(Math.floor(now), writers.latest + 1))
+}
+
+function conformed(declaration: RecordDeclaration, state: Value): Value {
+  // Earlier code may have kept the bookkeeping as an ordinary property, if a release without these types has deployed it.
+  const { [BOOKKEEPING_FIELD]: _, ...data } = isPlainObject(state) ? state : {}
+  const result = converted(declaration, isPlainObject(state) ? (data as Value) : state) as Value
+  checkParts(declaration, result)
+  return result
+}
+
+/** A new or an upgraded plain state, with its parts in the forms of their types. @throws ModelError VALUE_INVALID */
+export function conformedState(declaration: RecordDeclaration, plain: EncodedValue): EncodedValue {
+  return encode(conformed(declaration, decode(plain)))
+}
+
+function checked(declaration: RecordDeclaration, plain: EncodedValue): Value {
+  const state = decode(plain)
+  checkParts(declaration, state)
+  if (!Object.hasOwn(state as object, BOOKKEEPING_FIELD)) return state
+  throw new ModelError(
+    'VALUE_INVALID',
+    `the name ${BOOKKEEPING_FIELD} is reserved in an object with crdt fields`
+  )
+}
+
+/**
+ * The first state of an object.
+ * @param given the properties that the client has set. They are initial values, so two clients that create the object with the same count do not double it
+ * @throws ModelError VALUE_INVALID
+ */
+export function createdState(
+  declaration: RecordDeclaration,
+  plain: EncodedValue,
+  given: EncodedValue | undefined,
+  now: Millis
+): EncodedValue {
+  const tree = emptyTree(declaration)
+  const open = nextWrite(tree, now)
+  const initial = given && converted(declaration, decode(given))
+  if (initial !== undefined && fits(declaration, initial)) recordChanges(tree, initial, open, 'baseline')
+  const state = checked(declaration, plain)
+  recordChanges(tree, state, open, 'creation')
+  return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
+}
+
+/** The state after a handler has made `plain` of it. It is the same array if there is nothing to record. @throws ModelError VALUE_INVALID */
+export function writtenState(
+  declaration: RecordDeclaration,
+  before: Dated,
+  plain: EncodedValue,
+  written: Written | undefined,
+  now: Millis
+): EncodedValue {
+  const tree = treeOf(before, declaration)
+  const open = nextWrite(tree, now)
+  const state = checked(declaration, plain)
+  const hasChanged = recordChanges(tree, state, open, 'write', written)
+  // A handler may only have changed the order of some entries.
+  if (!hasChanged && areSameBytes(plain, splitState(before.state).plain)) return before.state
+  return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
+}
+
+/** The state after an onMerge has made `plain` of it. @throws ModelError VALUE_INVALID */
+export function adjustedState(
+  declaration: RecordDeclaration,
+  merged: Dated,
+  plain: EncodedValue
+): EncodedValue {
+  const tree = treeOf(merged, declaration)
+  const state = checked(declaration, plain)
+  recordDerived(tree, state, 'write', merged)
+  return withBookkeeping(plain, encodeTree(tree, state))
+}
+
+/**
+ * The state after an upgrade has made `plain` of it. The fields that keep their types keep their writes.
+ * @param isDeclared whether the former code had such fields. Otherwise anybody may have written what looks like bookkeeping
+ * @throws ModelError VALUE_INVALID
+ */
+export function upgradedState(
+  declaration: RecordDeclaration,
+  before: Dated,
+  isDeclared: boolean,
+  plain: EncodedValue
+): EncodedValue {
+  const state = checked(declaration, plain)
+  const stored = isDeclared ? storedTree(before.state) : undefined
+  const tree = stored === undefined ? emptyTree(declaration) : retyped(closed(stored), declaration, state)
+  recordDerived(tree, state, 'baseline', before)
+  return withBookkeeping(plain, encodeTree(tree, state))
+}
+
+/** The state with the writes of all versions. @throws ModelError VALUE_INVALID */
+export function mergedState(declaration: RecordDeclaration, versions: readonly Dated[]): EncodedValue {
+  const tree = versions.map((version) => closed(treeOf(version, declaration))).reduce(mergeTrees)
+  const state = stateOfTree(tree)
+  return withBookkeeping(encode(state), encodeTree(tree, state))
+}
+
+/** A stored version has no write without a dot, unless a peer has forged it. */
+function closed({ open, ...tree }: OpenTree): Tree {
+  if (open !== undefined) tree.writers.adopt(open.line)
+  return tree
+}

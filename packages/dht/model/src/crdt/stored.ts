@@ -1,0 +1,125 @@
+// How a version stores the tree of its state (tree.ts): as bytes in one more property of that state, its bookkeeping. So replication, the rules of
+// ../record/reconcile.ts, backups and exports need not know of it, and two states that different writes have made never count as equal.
+//
+//   bookkeeping   MAGIC · seal · actor (8 bytes) · first (6 bytes) · the tree (codec.ts)
+//
+// A handler's changes are recorded before their version has a dot. So they are stored as "the last write", and `seal` fills in the header once the dot is
+// known. Whoever reads the tree next adds that write to its line.
+import { unlessInvalid } from '../errors.ts'
+import { PLAIN_VALUE_BYTES } from '../limits.ts'
+import type { Actor } from '../record/version.ts'
+import { MAJOR } from '../values/cbor.ts'
+import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject } from '../values/value.ts'
+import { areSameRuns } from '../wire/bytes.ts'
+
+export const BOOKKEEPING_FIELD = '#halley:crdt'
+
+/** The last byte is the version of the format. */
+export const MAGIC = Uint8Array.of(0xc4, 0xd7, 1)
+
+export const SEAL = { noLastWrite: 0, open: 1, besideSiblings: 2, alone: 3 } as const
+
+export const ACTOR_DIGITS = 16
+export const COUNTER_BYTES = 6
+
+const NAME = encodeValue(BOOKKEEPING_FIELD)
+
+/** A state as handlers see it, and its bookkeeping. */
+export interface Split {
+  readonly plain: EncodedValue
+  readonly bookkeeping: Uint8Array | undefined
+}
+
+/** An event needs the same state several times, and tells states apart by their identity. */
+const splits = new WeakMap<EncodedValue, Split>()
+
+export function splitState(state: EncodedValue): Split {
+  const split = splits.get(state) ?? splitAtFront(state) ?? splitAnywhere(state)
+  splits.set(state, split)
+  return split
+}
+
+function splitAtFront(state: EncodedValue): Split | undefined {
+  const found = bookkeepingIn(state)
+  if (found === undefined) return undefined
+  const plain = joined([headOf(MAJOR.map, found.properties - 1), state.subarray(found.end)])
+  return { plain, bookkeeping: state.subarray(found.start, found.end) }
+}
+
+/** JavaScript puts names that are numbers first, so the bookkeeping may have moved in an export. */
+function splitAnywhere(state: EncodedValue): Split {
+  const value = unlessInvalid(() => decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES))
+  if (!isPlainObject(value)) return { plain: state, bookkeeping: undefined }
+  const { [BOOKKEEPING_FIELD]: bookkeeping, ...plain } = value
+  if (!isBookkeeping(bookkeeping)) return { plain: state, bookkeeping: undefined }
+  return { plain: encodeValue(plain, 'the state', PLAIN_VALUE_BYTES), bookkeeping }
+}
+
+export function isBookkeeping(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array && areSameRuns(MAGIC, 0, MAGIC.length, value, 0)
+}
+
+/** @param plain an encoded plain object without BOOKKEEPING_FIELD */
+export function withBookkeeping(plain: EncodedValue, bookkeeping: Uint8Array): EncodedValue {
+  const { argument: properties, end } = readHead(plain, 0)
+  const field = [NAME, headOf(MAJOR.bytes, bookkeeping.length), bookkeeping]
+  return joined([headOf(MAJOR.map, properties + 1), ...field, plain.subarray(end)])
+}
+
+/**
+ * The state with the name of its last write, if that is missing.
+ * @param first the write has seen all dots of its actor from this counter on
+ * @param isAlone the record has no other version with bookkeeping
+ */
+export function seal(state: EncodedValue, actor: Actor, first: number, isAlone: boolean): EncodedValue {
+  const found = bookkeepingIn(state)
+  const at = (found?.start ?? 0) + MAGIC.length
+  if (found === undefined || state[at] !== SEAL.open || at + HEADER_BYTES > found.end) return state
+  const sealed = new Uint8Array(state)
+  const header = Buffer.from(sealed.buffer, at, HEADER_BYTES)
+  header[0] = isAlone ? SEAL.alone : SEAL.besideSiblings
+  header.write(actor, 1, 'hex')
+  header.writeUIntBE(first, 1 + ACTOR_DIGITS / 2, COUNTER_BYTES)
+  return sealed
+}
+
+const HEADER_BYTES = 1 + ACTOR_DIGITS / 2 + COUNTER_BYTES
+
+/** Where the bookkeeping is, if it is the first property. */
+function bookkeepingIn(state: EncodedValue): { properties: number; start: number; end: number } | undefined {
+  const map = readHead(state, 0)
+  if (map.major !== MAJOR.map || map.argument === 0 || !areSameRuns(NAME, 0, NAME.length, state, map.end))
+    return undefined
+  const { major, argument: length, end: start } = readHead(state, map.end + NAME.length)
+  const end = start + length
+  if (major !== MAJOR.bytes || end > state.length || !isBookkeeping(state.subarray(start, end)))
+    return undefined
+  return { properties: map.argument, start, end }
+}
+
+/** Reads the head of a CBOR item (../values/cbor.ts). */
+function readHead(bytes: Uint8Array, at: number): { major: number; argument: number; end: number } {
+  const first = bytes[at] ?? 0
+  const low = first & 0x1f
+  const end = at + 1 + (low < 24 ? 0 : 1 << (low & 3))
+  let argument = low < 24 ? low : 0
+  for (let index = at + 1; index < end; index++) argument = 256 * argument + (bytes[index] ?? 0)
+  return { major: first >> 5, argument, end }
+}
+
+/** The head of an item is that of an unsigned number, with another major type. */
+function headOf(major: number, argument: number): Uint8Array {
+  const head = encodeValue(argument)
+  head[0] = (head[0] as number) | (major << 5)
+  return head
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
+}

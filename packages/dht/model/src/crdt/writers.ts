@@ -1,0 +1,198 @@
+// Which writes a state has seen: the causal context of its fields. A write is named by its line and its stamp.
+//
+//   stamp    the time of the write in milliseconds, raised if necessary to exceed every stamp that the state has
+//   line     a run of writes by one actor (../record/version.ts), each of which has seen those before it. So one stamp says how much of it a state has seen
+//   period   the lines of one database, until it leaves the object alone for RESTING_MS
+//
+// Each start of a node begins a new line, so old lines have to be forgotten. They go into an archive, a line that stands for all of them:
+//
+//   the archive of a period    takes all but the period's latest RECENT_LINES
+//   the archive of everybody   takes the periods that have ended GRACE_MS ago, if there are many
+//
+// A merge is exact unless one side has a write that the other side's archive covers, but has never seen. docs/build/objects/crdt.md says when that can be.
+import { getOrInsert } from '../collections/get-or-insert.ts'
+import { type Actor, databaseOf } from '../record/version.ts'
+import type { Millis } from '../time.ts'
+
+export interface Line {
+  /** For the archive of a period, only the digits of its database. Empty for the archive of everybody. */
+  readonly actor: Actor
+  /** The counter of a dot. The line's writes have seen all dots of their actor from there on. 0 for an archive. */
+  readonly first: number
+  /** The first stamp of its period. */
+  readonly since: Millis
+  /** The stamps of its first write, and of the last one that the state has seen. */
+  from: Millis
+  to: Millis
+}
+
+export interface Write {
+  readonly line: Line
+  readonly at: Millis
+}
+
+const DAY_MS = 86_400_000
+
+/** A node that was restored from an old copy of its disk may start this often, less one, before it meets the writes that the copy lacks. */
+const RECENT_LINES = 4
+const RESTING_MS = 7 * DAY_MS
+/** How long a partition may last. A period may be continued until it has rested, so it is kept that much longer. */
+export const PARTITION_MS = 30 * DAY_MS
+const GRACE_MS = RESTING_MS + PARTITION_MS
+/** So many periods are kept however old they are, and so many at most. */
+const FEWEST_PERIODS = 16
+const MOST_PERIODS = 256
+
+/** A line of its own, for a write whose actor is not known yet, or that has none. */
+export function soleWrite(actor: Actor, at: Millis): Write {
+  return { line: { actor, first: 1, since: at, from: at, to: at }, at }
+}
+
+export function isArchive({ first }: Line): boolean {
+  return first === 0
+}
+
+export function isGlobalArchive({ actor }: Line): boolean {
+  return actor === ''
+}
+
+function periodOf(line: Line): string {
+  return `${isArchive(line) ? line.actor : databaseOf(line.actor)} ${line.since}`
+}
+
+export function haveOnePeriod(a: Line, b: Line): boolean {
+  return periodOf(a) === periodOf(b)
+}
+
+function isSameLine(a: Line, b: Line): boolean {
+  return a.actor === b.actor && a.first === b.first && (isArchive(a) || a.from === b.from)
+}
+
+function endOf(period: readonly Line[]): Millis {
+  return period.reduce((end, { to }) => Math.max(end, to), 0)
+}
+
+export class Writers {
+  /** The lines of each period, including its archive. */
+  readonly #periods = new Map<string, Line[]>()
+  #everybody: Line | undefined
+
+  constructor(lines: Iterable<Line> = []) {
+    for (const line of lines) this.adopt(line)
+  }
+
+  /** The writes that either side has seen. */
+  static union(a: Writers, b: Writers): Writers {
+    const union = new Writers()
+    for (const line of [...a.lines, ...b.lines]) union.#learn(line)
+    union.#dropArchived()
+    return union
+  }
+
+  /** In an order that depends only on the lines. */
+  get lines(): Line[] {
+    const lines = [...this.#periods.values(), this.#everybody ?? []].flat()
+    return lines.sort((a, b) => a.from - b.from || a.first - b.first || (a.actor < b.actor ? -1 : 1))
+  }
+
+  /** The highest stamp. */
+  get latest(): Millis {
+    let latest = this.horizon
+    for (const period of this.#periods.values()) latest = Math.max(latest, endOf(period))
+    return latest
+  }
+
+  /** Where the archive of everybody ends. */
+  get horizon(): Millis {
+    return this.#everybody?.to ?? 0
+  }
+
+  /** Takes a new line as it is, because writes refer to it. */
+  adopt(line: Line): void {
+    if (isGlobalArchive(line)) this.#everybody = line
+    else getOrInsert(this.#periods, periodOf(line), () => []).push(line)
+  }
+
+  #learn(given: Line): void {
+    const line = this.#find(given)
+    if (line === undefined) return this.adopt({ ...given })
+    line.from = Math.min(line.from, given.from)
+    line.to = Math.max(line.to, given.to)
+  }
+
+  #find(line: Line): Line | undefined {
+    if (isGlobalArchive(line)) return this.#everybody
+    return this.#periods.get(periodOf(line))?.find((own) => isSameLine(own, line))
+  }
+
+  /**
+   * Learns the state's last write, whose dot is known now, and returns its line. Older lines may go into archives.
+   *
+   * @param first the write has seen all dots of its actor from this counter on
+   * @param isAlone the record had no other version, whose writes an archive could cover
+   */
+  addLast(actor: Actor, first: number, at: Millis, isAlone: boolean): Line {
+    const database = databaseOf(actor)
+    const isOngoing = (lines: Line[]): boolean =>
+      (lines[0] as Line).actor.endsWith(database) && at - endOf(lines) <= RESTING_MS
+    const period = [...this.#periods.values()].findLast(isOngoing) ?? []
+    const continued = period.find((line) => line.actor === actor && line.first >= first)
+    if (continued !== undefined) return Object.assign(continued, { to: at })
+
+    const line = { actor, first, since: period[0]?.since ?? at, from: at, to: at }
+    this.adopt(line)
+    if (isAlone || period.length > MOST_PERIODS) this.#archiveLines(period, database)
+    this.#archivePeriods(at)
+    this.#dropArchived()
+    return this.place(line)
+  }
+
+  #archiveLines(period: readonly Line[], database: string): void {
+    const latestFirst = period.filter((line) => !isArchive(line)).sort((a, b) => b.to - a.to)
+    if (latestFirst.length <= RECENT_LINES) return
+    const { since } = latestFirst[0] as Line
+    // The archive also covers a write that a crash has cut short. That reached only some replicas, and no client was told that it succeeded.
+    const to = Math.min(...latestFirst.slice(0, RECENT_LINES).map(({ from }) => from)) - 1
+    if (to >= since) this.#learn({ actor: database, first: 0, since, from: since, to })
+  }
+
+  #archivePeriods(now: Millis): void {
+    const ends = [...this.#periods.values()].map(endOf).sort((a, b) => b - a)
+    const to = ends.find(
+      (end, rank) => rank >= MOST_PERIODS || (rank >= FEWEST_PERIODS && now - end > GRACE_MS)
+    )
+    if (to !== undefined) this.#learn({ actor: '', first: 0, since: 0, from: to, to })
+  }
+
+  #dropArchived(): void {
+    for (const [id, lines] of this.#periods) {
+      const isForgotten = this.#everybody !== undefined && endOf(lines) <= this.horizon
+      const archive = isForgotten ? this.#everybody : lines.find(isArchive)
+      if (archive === undefined) continue
+      for (const { from, to } of lines) if (to <= archive.to) archive.from = Math.min(archive.from, from)
+      const kept = lines.filter((line) => line === archive || line.to > archive.to)
+      if (isForgotten) this.#periods.delete(id)
+      else this.#periods.set(id, kept)
+    }
+  }
+
+  /** The line here that has the writes of `line`, which belongs to a state that this one includes. */
+  place(line: Line): Line {
+    return this.#find(line) ?? this.#periods.get(periodOf(line))?.find(isArchive) ?? (this.#everybody as Line)
+  }
+
+  /** Returns the test of whether this state has seen a write of the other state. */
+  seen(other: Writers): (write: Write) => boolean {
+    const holdersOf = (line: Line): Line[] => {
+      if (isGlobalArchive(line)) return this.lines
+      const period = this.#periods.get(periodOf(line))
+      if (period !== undefined)
+        return period.filter((own) => isArchive(line) || isArchive(own) || isSameLine(own, line))
+      const isForgotten = endOf(other.#periods.get(periodOf(line)) ?? []) <= this.horizon
+      return isForgotten && this.#everybody ? [this.#everybody] : []
+    }
+    const holders = new Map<Line, Line[]>()
+    return ({ line, at }) =>
+      getOrInsert(holders, line, () => holdersOf(line)).some(({ from, to }) => from <= at && at <= to)
+  }
+}
