@@ -160,6 +160,15 @@ export type Action =
       /** The body of a request, in pieces. */
       readonly body?: readonly Value[]
     }
+  /** What a node needs to know from an object with crdt fields. */
+  | {
+      /** The handler has created or written such fields. */
+      readonly type: 'crdt'
+      /** Their types, if the event has created or upgraded the state. */
+      readonly declaration?: Value
+      /** The entries that any other event has written, as pairs of a container's path and its keys. */
+      readonly written?: Value
+    }
   /** Answers a caller of this or an earlier event, identified by its capability. */
   | {
       /** The handler has answered a waiting caller. */

@@ -53,6 +53,25 @@ export function share(
   }>
 ): void
 
+/** Calls `listener` with the module's default export once the module has run, before the host takes that object apart. */
+export function onLoaded(listener: (object: Fields | undefined) => void): void
+
+/** Tells the host something at the end of the event, like an action, but without counting as one. */
+export function report(action: { type: string; [field: string]: unknown }): void
+
+/** Has `around` run each copying of data that a handler sends or answers. */
+export function aroundCopies(around: <Result>(task: () => Result) => Result): void
+
+export type Fields = Record<PropertyKey, unknown>
+
+/** The type of a field that merges by itself (packages/dht/model/src/crdt/declaration.ts). */
+export interface FieldDeclaration {
+  type: 'counter' | 'latest' | 'max' | 'min' | 'set' | 'map' | 'record'
+  initial?: unknown
+  of?: FieldDeclaration
+  fields?: Record<string, FieldDeclaration>
+}
+
 /** Gives `comet` these methods. */
 export function provideReads(methods: Reads): void
 

@@ -40,7 +40,9 @@ export const BOOTSTRAP = {
   /** () → whether the event has asked for its cache, or has dropped a part of it */
   hasUsedCache: 17,
   /** () → whether the cache holds anything; forgets the event, so that the next one can run on the same heap */
-  endEvent: 18
+  endEvent: 18,
+  /** (namespace) → nothing; lets the script of `crdt` prepare the default export */
+  loaded: 19
 } as const
 
 /** Actions and calls that one event may ask for. */

@@ -12,6 +12,7 @@
 //   words     the heap words that hold the state, if known. If none has changed, the state need not be serialised
 
 import { steadyMs } from '@halley/clock'
+import { CRDT_MARK } from '@halley/model'
 import { Keeper } from '../cache/keeper.ts'
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
 import {
@@ -35,7 +36,7 @@ import { CREATING_EVENTS, EVENTS, handlerName, interpretResult, PURE_EVENTS } fr
 import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
-import { call, deserialise, type Interpreter, release, setUp, thrownBy } from './interpreter.ts'
+import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
 import { Journal } from './journal.ts'
 import { InvocationMeter } from './meter.ts'
 import {
@@ -209,8 +210,7 @@ export class Machine {
     const event = messageAt(frame, eventAt)
     const coordinates = restAt === frame.length ? NO_BYTES : frame.subarray(restAt)
     const object = CREATING_EVENTS.has(type) ? overlay(program, first, request) : first
-    const { handler } = EVENTS[type]
-    const method = handler === undefined ? undefined : program.methods.get(handler)
+    const method = methodFor(program, type)
     if (method === undefined) return withoutHandler(type, object, event)
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
     const ownHeapBytes = request.cache && this.#keeper?.begin(program, request.cache)
@@ -437,6 +437,13 @@ function asInput(message: Uint8Array): Uint8Array | undefined {
 /** The first item of a message, as a message of its own. */
 function stateIn(message: Uint8Array, maxBytes?: number): Uint8Array {
   return encodeItems('the state', [new ValueReader(message).next('the state', maxBytes)])
+}
+
+/** The function that runs for an event. An object with crdt fields reports their types whenever its state is created, even without a handler. */
+function methodFor({ methods }: Program, type: EventType): Pointer | undefined {
+  const { handler } = EVENTS[type]
+  const method = handler === undefined ? undefined : methods.get(handler)
+  return method ?? (CREATING_EVENTS.has(type) ? methods.get(CRDT_MARK) : undefined)
 }
 
 function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array): Part {

@@ -77,7 +77,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   let head: Uint8Array
   try {
     arm(instance, budget)
-    adopted = evaluateAndAdopt(interpreter, code)
+    adopted = evaluateAndAdopt(interpreter, code, globals)
     head = serialiseHead(interpreter, adopted)
   } catch (stopped) {
     const error = explain(instance, stopped, 'loading the module', budget, floor)
@@ -179,14 +179,18 @@ function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<Invocati
 }
 
 /** Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in bootstrap.ts). Its first item is called the head. */
-function evaluateAndAdopt(interpreter: Interpreter, code: string): Pointer {
+function evaluateAndAdopt(interpreter: Interpreter, code: string, { hasCrdt }: Globals): Pointer {
   const namespace = settle(interpreter, evaluateModule(interpreter, code))
   if (namespace.state === 'pending') throw invalid('the module waits for a promise that never settles')
   if (namespace.state === 'thrown') throw moduleError(interpreter, namespace.value)
-  const adopted = call(interpreter, interpreter.bootstrap.adopt, [namespace.value])
-  const thrown = thrownBy(interpreter, adopted)
-  if (thrown !== 0) throw moduleError(interpreter, thrown)
-  return adopted
+  const run = (step: Pointer): Pointer => {
+    const result = call(interpreter, step, [namespace.value])
+    const thrown = thrownBy(interpreter, result)
+    if (thrown !== 0) throw moduleError(interpreter, thrown)
+    return result
+  }
+  if (hasCrdt) run(interpreter.bootstrap.loaded)
+  return run(interpreter.bootstrap.adopt)
 }
 
 function moduleError(interpreter: Interpreter, thrown: Pointer): InvocationFailure {

@@ -35,6 +35,8 @@ const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events
  */
 const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
 
+const CRDT_NAME = /\bcrdt\b/
+
 const LOCALE_NAMES = /toLocale|localeCompare/
 
 export interface Globals {
@@ -42,6 +44,8 @@ export interface Globals {
   readonly installers: readonly string[]
   readonly rules: number
   readonly hasStandardStreams: boolean
+  /** Whether they include `crdt`, which is no web global, but is installed in the same way (../guest/crdt). */
+  readonly hasCrdt: boolean
 }
 
 /** The globals that the code mentions or asks for, under the rules that it declares (packages/dht/model/src/rules.ts). */
@@ -64,7 +68,9 @@ export function globalsFor(code: string): Globals {
   })
   if (isStandard && groups.includes('run') && LOCALE_NAMES.test(code))
     installers.push(guestScript('workflows/locales'))
-  return { installers, rules, hasStandardStreams }
+  const hasCrdt = CRDT_NAME.test(code)
+  if (hasCrdt) installers.push(guestScript('crdt/main'))
+  return { installers, rules, hasStandardStreams, hasCrdt }
 }
 
 function streamsInstallers(isStandard: boolean): string[] {

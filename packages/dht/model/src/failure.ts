@@ -256,13 +256,13 @@ export const FAILURES = {
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that response. If the versions have code, deploy it with an `onMerge`. If they have one, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update with `set`.'
+      'Get the object, and put one value with the context of that response. If the versions have code, deploy it with [`crdt` fields](../build/objects/crdt.md) or an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update with `set`.'
   },
   RECORD_FULL: {
     means:
       'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
-      'Get the object, and put a smaller value with the context of that response. If it has code, deploy it with an `onMerge`, or code that keeps less. If that does not help, use a new key.'
+      'Get the object, and put a smaller value with the context of that response. If it has code, deploy it with `crdt` fields or an `onMerge`, or code that keeps less. If that does not help, use a new key.'
   },
   CONTEXT_AHEAD: {
     means:

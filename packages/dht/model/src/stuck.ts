@@ -85,7 +85,7 @@ const NODE_FAULT: Advice = [
 
 const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['NO_CODE', ['they are plain values', 'Get the object, and put one value with the context of that answer']],
-  ['NO_MERGE', ['its code has no onMerge', 'Deploy code with an onMerge']],
+  ['NO_MERGE', ['its code has no onMerge', 'Deploy code with crdt fields or an onMerge']],
   [
     'VALUE_BESIDE_CODE',
     [
@@ -97,7 +97,7 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
     'CODE_DIFFERS',
     [
       'they have different code',
-      'Deploy code with an onMerge, which all of them then get. If one refuses it, delete the object and put it again'
+      'Deploy code with crdt fields or an onMerge, which all of them then get. If one refuses it, delete the object and put it again'
     ]
   ],
   [

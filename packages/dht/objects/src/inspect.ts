@@ -6,6 +6,7 @@
 import {
   type BudgetUsage,
   bytesByOwner,
+  CRDT_MARK,
   claimOf,
   type Dot,
   defined,
@@ -117,7 +118,7 @@ function summary(version: Sibling): VersionSummary {
     dot,
     kind,
     ...defined({ codeHash: code?.hash, owner, ownedBy: ownership?.key, handedTo: ownership?.handTo }),
-    handlers: code?.handlers.filter((name) => name !== OWNED_MARK) ?? [],
+    handlers: code?.handlers.filter((name) => name !== OWNED_MARK && name !== CRDT_MARK) ?? [],
     stateBytes: state.length,
     ...defined({ timers }),
     writtenAt,

@@ -7,6 +7,7 @@ import {
   type Attachments,
   type Broadcast,
   type Caller,
+  type Dated,
   type EncodedValue,
   type Failure,
   isOrdered,
@@ -14,12 +15,14 @@ import {
   type Mail,
   type Millis,
   type NodeId,
+  type RecordDeclaration,
   type RemovedFields,
   type RowUsage,
   type Send,
   type Tick,
   type Timer,
-  type Usage
+  type Usage,
+  type Written
 } from '@halley/model'
 
 /**
@@ -64,6 +67,8 @@ export interface Invocation {
   readonly isConfidential?: true
   /** The object's state; for `merge`, that of the latest version. If absent, the state is the data that the code itself declares. */
   readonly state?: EncodedValue
+  /** If the object has crdt fields: `state` as it is stored, with their bookkeeping (events/crdt.ts). */
+  readonly tracked?: Dated
   /** This replica's private data. Absent if it has none. */
   readonly local?: EncodedValue
   /**
@@ -175,6 +180,10 @@ export interface Succeeded extends Costs {
   readonly broadcasts?: readonly Broadcast[] | undefined
   /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
+  /** The types of the object's crdt fields, if the event has created or upgraded its state. */
+  readonly declaration?: RecordDeclaration
+  /** The parts of those fields that the handler has written, perhaps without changing them. */
+  readonly written?: Written
   /** After the upgrade of a class: the fields to remember with the new code. */
   readonly removed?: RemovedFields
   /** Names the heap that the run has left, if the object keeps one. */

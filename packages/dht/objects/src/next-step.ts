@@ -16,7 +16,8 @@ import {
   isOrdered,
   isRetry,
   nextReceipt,
-  type ObjectRecord
+  type ObjectRecord,
+  plainStateOf
 } from '@halley/model'
 import { bucketPutStep } from './events/bucket.ts'
 import { withCatchUp } from './events/catch-up.ts'
@@ -112,7 +113,8 @@ function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
 function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
-  const value = (edits.at(-1)?.content ?? live.at(-1))?.state
+  const version = edits.at(-1)?.content ?? live.at(-1)
+  const value = version && plainStateOf(version)
   const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
   return { do: 'commit', edits: [], quorum, answer }
 }

@@ -89,7 +89,7 @@ function adviceFor(versions: readonly Sibling[]): string {
   // A deploy leaves plain values beside code as they are.
   if (values.length > 0)
     return 'some are plain values beside its code: send an update with set, which drops them. Without an onUpdate, put the code and the state with the context of a get'
-  return 'deploy its code with an onMerge, which makes one version of them'
+  return 'deploy its code with an onMerge, which makes one version of them, or with crdt fields, which merge by themselves'
 }
 
 /** The actor for a trial edit, whose dots do not matter. */

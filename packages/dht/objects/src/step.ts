@@ -4,6 +4,7 @@
 
 import {
   type Attachments,
+  BOOKKEEPING_FIELD,
   type Caller,
   type ClassVersion,
   type Code,
@@ -15,6 +16,7 @@ import {
   type EncodedValue,
   endedSiblings,
   type Failure,
+  isBookkeeping,
   isGetOrCall,
   isOrdered,
   isPlainObject,
@@ -25,6 +27,7 @@ import {
   type NodeId,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
+  plainStateOf,
   type Quorum,
   type Reply,
   type Sibling,
@@ -198,7 +201,7 @@ export function invoke(
 
 /** The incarnation of the live version whose state this is. Null if there is none, as for the new object of a put. */
 function incarnationWith(facts: EventFacts, state: EncodedValue | undefined): string | null {
-  return present(facts).find((version) => version.state === state)?.born ?? null
+  return present(facts).find((version) => plainStateOf(version) === state)?.born ?? null
 }
 
 /** The first invocation has the seed of its event. */
@@ -275,5 +278,7 @@ export function failPut({ failure }: Failed, whose: 'stored' | 'new'): Step & { 
 /** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */
 export function propertiesOf(version: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
   const value = unlessInvalid(() => decodeBoxed(version.state, 'the state', PLAIN_VALUE_BYTES))
-  return isPlainObject(value) ? value : undefined
+  if (!isPlainObject(value)) return undefined
+  const { [BOOKKEEPING_FIELD]: bookkeeping, ...properties } = value
+  return isBookkeeping(bookkeeping) ? properties : value
 }

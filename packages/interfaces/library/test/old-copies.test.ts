@@ -1,7 +1,7 @@
 // `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder begins without it.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
-import { cp, readFile, rename } from 'node:fs/promises'
+import { cp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
@@ -87,7 +87,15 @@ function snapshot(storage: Storage): () => Promise<void> {
 
 test('on a snapshot, other nodes show that local is old, and the counter keeps every increment', async (t) => {
   const { member, kill, restart } = cluster(t, {})
-  const code = await readFile(new URL('../../../../examples/counter/counter.aso.js', import.meta.url), 'utf8')
+  // Each replica counts its share in `local`, under a random name.
+  const code = `export default {
+    shares: {},
+    onUpdate({ add }) {
+      local.name ??= Math.random().toString(36)
+      this.shares[local.name] = local.share = (local.share ?? 0) + add
+    },
+    onGet() { return Object.values(this.shares).reduce((sum, share) => sum + share, 0) }
+  }`
   const add = (add: number) => member(0).client.put('counter', { value: { add } })
   await member(0).client.put('counter', { code })
   const { coordinator } = await add(5)

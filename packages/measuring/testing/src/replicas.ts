@@ -4,6 +4,7 @@ import {
   defined,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
+  plainStateOf,
   type Sibling,
   showDot,
   type Timer,
@@ -48,7 +49,7 @@ function versionOf({ dot, kind, state, code, timers, expiresAt }: Sibling): Test
   if (kind === 'tombstone') return { version: showDot(dot) }
   return {
     version: showDot(dot),
-    state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
+    state: decodeValue(plainStateOf({ state, ...defined({ code }) }), 'the state', PLAIN_VALUE_BYTES),
     ...defined({ codeHash: code?.hash, timers, expiresAt })
   }
 }

@@ -1,6 +1,7 @@
 // @halley/aso: the types for writing active objects in TypeScript, and the reader of their source files. ASO stands for "active storage
 // object", the name in the Comet paper.
 export type * from './comet.ts'
+export { type Crdt, type CrdtKey, crdt } from './crdt.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, http, limits, Refusal } from './global.ts'
 export { type Migration, type Migrations, migrations } from './migrations.ts'

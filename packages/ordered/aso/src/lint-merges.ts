@@ -29,9 +29,10 @@ const IMPURE: readonly (readonly [path: RegExp, advice: string])[] = [
 /** Longer names are cut, because the code may be a stranger's. */
 const NAME_CHARACTERS = 64
 
-export function mergeFindings(calls: Calls): MergeFinding[] {
+/** @param merges whether the object merges although its source may show no onMerge, as with crdt fields */
+export function mergeFindings(calls: Calls, merges: boolean): MergeFinding[] {
   const { methods } = calls
-  if (!methods.includes('onMerge')) return []
+  if (!merges && !methods.includes('onMerge')) return []
   const ofMerge = calls.madeBy(['onMerge'])
   const findings = ofMerge.flatMap((call) => impurity(call, calls) ?? [])
   if (ofMerge.some(({ path }) => path === 'comet.setTimer')) return findings

@@ -65,7 +65,7 @@ export function warningsOf(
     selfForThis,
     selfAsParameter,
     unknownMembers,
-    faultyMerge,
+    (one: ObjectModule) => faultyMerge(one, handlers.includes('onMerge')),
     ...(withSiblings ? [unmergedCounter] : []),
     ...(hasIntl(code) ? [] : [localeArguments])
   ]
@@ -492,12 +492,15 @@ const TESTS: ReadonlySet<string | undefined> = new Set([
   'OptionalCallExpression'
 ])
 
-function faultyMerge({ scopes, exported }: ObjectModule): Finding[] {
-  return mergeFindings(new Calls(scopes, exported)).map((finding) => ({ ...finding, isAboutMerges: true }))
+function faultyMerge({ scopes, exported }: ObjectModule, merges: boolean): Finding[] {
+  return mergeFindings(new Calls(scopes, exported), merges).map((finding) => ({
+    ...finding,
+    isAboutMerges: true
+  }))
 }
 
 /** Code with one of these names merges its siblings, or ends them. */
-const ENDS_SIBLINGS = /^(?:onMerge|deleteSelf|lifetime)$/
+const ENDS_SIBLINGS = /^(?:onMerge|crdt|deleteSelf|lifetime)$/
 
 /** Finds a counter of gets in the state of an object that never merges. Both sides of a partition count, and nothing joins their versions again. */
 function unmergedCounter(module: ObjectModule): Finding[] {
@@ -525,4 +528,4 @@ function unmergedCounter(module: ObjectModule): Finding[] {
 }
 
 const UNMERGED_COUNTER =
-  'onGet counts in `this` and there is no onMerge, so each partition can leave siblings for good, until gets fail with SIBLINGS_FULL: add an onMerge, count in `local`, or store the object as ordered'
+  'onGet counts in `this` and there is no onMerge, so each partition can leave siblings for good, until gets fail with SIBLINGS_FULL: declare the field as crdt.counter(), add an onMerge, count in `local`, or store the object as ordered'

@@ -155,3 +155,18 @@ test('the bundle of an always-writable class has these warnings', async (t) => {
   assert.equal(await warningsFor('static ordered = true; onMerge() { this.late() }'), '')
   assert.equal(await warningsFor(`static ordered = false; ${SCHEDULE}`), '')
 })
+
+test('crdt fields count as a merge: they end the warning about siblings, and need their timer set', async (t) => {
+  const body = 'onGet() { this.count++ }, onUpdate() { comet.clearTimer("next") }'
+  const messagesOf = (field: string, handlers: string[]) =>
+    warningsOf(`export default { count: ${field}, ${body} }`, handlers, { withSiblings: true })
+      .map(({ message }) => message)
+      .join('\n')
+  assert.match(messagesOf('0', []), /declare the field as crdt\.counter\(\)/)
+  const declared = messagesOf('crdt.counter()', ['onMerge', 'on(crdt)'])
+  assert.doesNotMatch(declared, /SIBLINGS_FULL|on\(crdt\)/)
+  assert.match(declared, /clears a timer/)
+  const source = `import { comet, crdt } from 'halley-dht/object'
+    export default class Queue { jobs = crdt.set(); stop() { comet.clearTimer('next') } }`
+  assert.match(warningsInBundle(await bundled(t, { 'main.ts': source })), /clears a timer/)
+})

@@ -255,3 +255,23 @@ test('try shows what a method has logged before it failed, and names the method'
   const { err } = await captured('try', file, 'recount')
   assert.match(err, /^log counting\n.*: recount /)
 })
+
+test('try converts, checks and merges crdt fields as a node does', async (t) => {
+  const file = join(temporaryFolder(t), 'tags.aso.js')
+  await writeFile(
+    file,
+    'export default { count: crdt.counter(), tags: crdt.set(), onUpdate({ add }) { this.tags.add("new"); this.count += add } }'
+  )
+  const tried = (...args: string[]) =>
+    captured('try', file, '--state', '{"count": 10, "tags": ["a"]}', ...args)
+  const updated = JSON.parse((await tried('--event', 'update', '--incoming', '{"add": 1}', '--json')).out)
+  assert.deepEqual(
+    [updated.state, updated.actions, updated.handlers],
+    [{ count: 11, tags: { $object: ['Set', ['a', 'new']] } }, [], ['onUpdate', 'onMerge', 'onGet']]
+  )
+  const { err } = await tried('--event', 'update', '--incoming', '{"add": 0.5}')
+  assert.match(err, /the state\.count is a fraction/)
+  const siblings = '[{"count": 11, "tags": []}, {"count": 13, "tags": ["a", "b"]}]'
+  const merged = JSON.parse((await tried('--event', 'merge', '--siblings', siblings, '--json')).out)
+  assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
+})

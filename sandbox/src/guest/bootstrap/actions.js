@@ -4,6 +4,8 @@ import { apply, define, Failure, slice, toWellFormed } from './built-ins.js'
 import { loading } from './event.js'
 import { copy, MAX_ACTIONS, MAX_TEXT, note } from './host.js'
 
+/** @typedef {typeof import('../host.js')} Services */
+
 /** Names, and times given as strings, are truncated to this many characters when they leave the heap. The node's own limit is lower. */
 export const MAX_CHARACTERS = 256
 
@@ -32,6 +34,19 @@ export const act = (action) => {
   define(actions, actions.length, action, true, true)
 }
 
+/** @type {Services['report']} */
+export const report = (action) => {
+  if (actions === undefined) actions = []
+  define(actions, actions.length, action, true, true)
+}
+
+let copyOut = copy
+
+/** @type {Services['aroundCopies']} */
+export const aroundCopies = (around) => {
+  copyOut = (value, name, isOfCall) => around(() => copy(value, name, isOfCall))
+}
+
 /**
  * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid primitive itself, or else [the index of a copy on the host].
  * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
@@ -46,7 +61,9 @@ export const snapshot = (value, name, isOfCall) => {
       : type !== 'object' && type !== 'function' && type !== 'symbol')
   )
     return value
-  return [copy([value], apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), []), isOfCall === true)]
+  return [
+    copyOut([value], apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), []), isOfCall === true)
+  ]
 }
 
 /** @param {string} line */

@@ -1,6 +1,6 @@
 // Installs the web globals that a script defines, such as `URL` (../../web/globals.ts), and passes that script the services that it may import
 // (../host.d.ts). It also removes the globals that objects must not see.
-import { log, quietly } from './actions.js'
+import { aroundCopies, log, quietly, report } from './actions.js'
 import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
 import { readServices } from './calls.js'
 import { impure, loading, pure } from './event.js'
@@ -46,6 +46,12 @@ const namedError = (name, message) => define(new NativeError(message), 'name', n
 /** `pure` says that the code must be deterministic (event.js). Scripts ask only about merges and validations, and not about loading. */
 const isPure = () => pure && !loading
 
+/** @type {Parameters<Services['onLoaded']>[0] | undefined} */
+let loadListener
+
+/** @param {{ default?: Record<PropertyKey, unknown> }} namespace */
+export const loaded = (namespace) => loadListener?.(namespace.default)
+
 /** What scripts can import. A script can add services for later scripts, with `share`. */
 const services = /** @type {Services} */ ({
   host,
@@ -57,6 +63,11 @@ const services = /** @type {Services} */ ({
   needLocales,
   isPure,
   isLoading: () => loading,
+  report,
+  aroundCopies,
+  onLoaded: (listener) => {
+    loadListener = listener
+  },
   ...readServices,
   share: (added) => void Object.assign(services, added)
 })

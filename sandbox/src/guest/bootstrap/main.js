@@ -11,7 +11,7 @@ import { hasUsedCache, leaveCache } from './cache.js'
 import { answer, forgetCalls, requested } from './calls.js'
 import { describe, stackAtTrap } from './errors.js'
 import { callerPrototype, forgetEvent, noLocal, prepare } from './event.js'
-import { forgetDraws, provide } from './globals.js'
+import { forgetDraws, loaded, provide } from './globals.js'
 import { guardComparison, guardFormats } from './locales.js'
 import { adopt, bind, forgetState, hasProgress, inherited, receive, showProgress, strict } from './object.js'
 import { answered, forgetAnswer } from './replies.js'
@@ -62,5 +62,6 @@ export default [
   [objectPrototype, Array.prototype, callerPrototype],
   () => inherited !== undefined,
   () => hasUsedCache,
-  endEvent
+  endEvent,
+  loaded
 ]

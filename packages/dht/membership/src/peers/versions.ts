@@ -60,6 +60,12 @@ export class PeerVersions {
     return (this.of(node) ?? OLDEST_PEER).forms >= level
   }
 
+  /** Whether all members have this protocol level. Any stranger is a member of an open overlay, so there only these nodes count, as far as they are known. */
+  isReadAround(nodes: readonly NodeId[], level: number): boolean {
+    if (this.#init.cluster !== 'open overlay') return this.readByAll() >= level
+    return nodes.every((node) => (this.of(node)?.forms ?? level) >= level)
+  }
+
   /** The other members. */
   get members(): NodeId[] {
     return [...this.#members.keys()]

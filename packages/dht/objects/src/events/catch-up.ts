@@ -30,6 +30,7 @@ import { type CommitStep, type EventFacts, handles, nextStage, type Step } from 
 import { isBackground } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
 import { missedBy } from './conversions.ts'
+import { withUpgradedFields } from './crdt.ts'
 import { mayUpgrade } from './instance.ts'
 import { timersFull, upgradedTimers } from './timers.ts'
 import { freshInputs, type UpgradeResult, upgrade, upgradeBeside } from './upgrade.ts'
@@ -55,7 +56,7 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
     const result = upgradeAsDeployer(facts, replaced, runs)
     if ('next' in result) return result.next
     runs += result.runs
-    const { outcome } = result
+    const outcome = withUpgradedFields(facts.key, replaced.version, result.outcome)
     if (!outcome.ok && isTransient(outcome.failure)) return { do: 'fail', failure: outcome.failure }
     const after = result.unconverted
       ? { failure: result.unconverted }

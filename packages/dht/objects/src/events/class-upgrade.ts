@@ -13,6 +13,7 @@ import {
   hasRunHandlers,
   NOT_THE_HANDLERS_FAULT,
   parseStub,
+  plainStateOf,
   type Sibling
 } from '@halley/model'
 import type { Invocation, Outcome } from '../invocation.ts'
@@ -43,9 +44,10 @@ export function classUpgrade(
 /** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */
 export function nextUpgradeRun(
   outcomes: readonly Outcome[],
-  version: Pick<Sibling, 'code' | 'state' | 'timers'>,
+  stored: Pick<Sibling, 'code' | 'state' | 'timers'>,
   code: Omit<Code, 'handlers'>
 ): { readonly code: Omit<Code, 'handlers'>; readonly parts: Partial<Invocation> } | Upgraded {
+  const version = { ...stored, state: plainStateOf(stored) }
   const { code: formerCode } = version
   const hasFormer = formerCode !== undefined && isClass(formerCode)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]

@@ -7,6 +7,7 @@ import { type DeleteRequest, type Edit, hasSeen, isOrdered, isRetry, knowsWrites
 import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
 import { hasSay, ignoredRefusers } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
+import { stateParts } from './crdt.ts'
 import { answerOf } from './put-commit.ts'
 
 export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
@@ -35,7 +36,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
-    return invoke(facts, next.code, 'delete', { state: next.state, ...(payload && { payload }) })
+    return invoke(facts, next.code, 'delete', { ...stateParts(facts.key, next), ...(payload && { payload }) })
   }
 
   const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))

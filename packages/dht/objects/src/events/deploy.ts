@@ -36,6 +36,7 @@ import { hasRivals } from '../rivals.ts'
 import { type EventFacts, failPut, handles, invoke, localChange, type Step } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
 import { conversionsAfter, missedBy } from './conversions.ts'
+import { stateParts, withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { handlersInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
@@ -78,7 +79,10 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   if (refusing !== undefined) return rejectedByOldCode(refusing)
   const decider = deciders[laterOutcomes.length]
   if (decider?.code !== undefined)
-    return invoke(facts, decider.code, 'update', { state: decider.state, incoming: loaded.state })
+    return invoke(facts, decider.code, 'update', {
+      ...stateParts(facts.key, decider),
+      incoming: loaded.state
+    })
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
   const former = [...behind, ...live].filter((version) => isReplaced(version, live, newCode, request))
@@ -92,7 +96,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     const declared = isOrdered(request.key) ? undefined : loaded
     const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)
     if ('next' in upgraded) return upgraded.next
-    const { outcome } = upgraded
+    const outcome = withUpgradedFields(facts.key, version, upgraded.outcome)
     if (!outcome.ok) return failPut(outcome, 'new')
     at += upgraded.runs
     unconverted ??= upgraded.unconverted

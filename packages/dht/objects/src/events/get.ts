@@ -42,6 +42,7 @@ import {
   unlessSiblingsFull
 } from '../step.ts'
 import { isForWatcher } from '../turn-request.ts'
+import { stateParts } from './crdt.ts'
 import { wouldMerge } from './merge.ts'
 import { mailStep } from './outbox.ts'
 import { timersFull } from './timers.ts'
@@ -66,15 +67,15 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
 }
 
 function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code): Step {
-  const { state } = version
+  const parts = stateParts(facts.key, version)
   const { request } = facts
   // The payload may be a secret, which an unrelated rival must not see.
   const maySeePayload = hasSay(facts, version) || isKin(version, decidingVersions(facts))
   const payload = maySeePayload ? request.payload : undefined
   // This visitor is a client with a web page's token, and has nothing to do with a visiting node.
   const isVisitor = request.instance?.mode === 'visit' || request.instance?.mode === 'call-existing'
-  if (isVisitor) return invoke(facts, code, 'get', { state, payload, isVisitor })
-  return invoke(facts, code, 'get', payload === undefined ? { state } : { state, payload })
+  if (isVisitor) return invoke(facts, code, 'get', { ...parts, payload, isVisitor })
+  return invoke(facts, code, 'get', payload === undefined ? parts : { ...parts, payload })
 }
 
 /**

@@ -33,6 +33,7 @@ import { hasSideEffects, type Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, invoke, nextStage, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
+import { withUpgradedFields } from './crdt.ts'
 import { getStep } from './get.ts'
 import { afterMerge, storeMergedStep } from './merge.ts'
 import { keepsCode, stateWith } from './runs.ts'
@@ -138,7 +139,7 @@ function upgradeStep<C extends EventFacts>(
     const upgrade = classUpgrade(facts, version, codeOf(terms), runs)
     if ('next' in upgrade) return upgrade.next
     runs += upgrade.runs
-    const { outcome } = upgrade
+    const outcome = withUpgradedFields(facts.key, version, upgrade.outcome)
     const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
     if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
     if (failure !== undefined) continue

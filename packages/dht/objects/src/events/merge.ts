@@ -5,6 +5,7 @@
 // - Only versions with the same code are merged with each other (model/record/siblings.ts).
 // - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two coordinators that merge the same
 //   versions make equal ones, which count as one.
+// - Fields with a crdt type are merged before onMerge runs (crdt.ts).
 // - What onMerge does to timers wins over the rules of model/record/reconcile.ts, and so does the lifetime in its state (merged-lifetime.ts).
 // - A timer that has run on only one side stays due if the other has work for it (missed-ticks.ts).
 // - Versions that exceed a limit together are merged in pairs (merge-in-pairs.ts).
@@ -19,6 +20,7 @@ import {
   combine,
   isRemnant,
   mergeGroups,
+  plainStateOf,
   type Sibling,
   showDot,
   withTimersOfMerge
@@ -28,6 +30,7 @@ import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
 import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
+import { mergedStateParts } from './crdt.ts'
 import { type Merged, type MergeResult, mergeAll } from './merge-in-pairs.ts'
 import { hasExpired, withMergedLifetime } from './merged-lifetime.ts'
 import { withMissedTicks } from './missed-ticks.ts'
@@ -155,12 +158,12 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
   const latest = group.at(-1) as Sibling
   const own = speakersOf(facts, group)
   const siblings = group.map((sibling): MergedVersion => {
-    const [{ state, dot }, writtenAt] = [sibling, timeOf(sibling, own)]
-    return { state, version: showDot(dot), writtenAt, ...(!own.includes(sibling) && { rival: true }) }
+    const [state, writtenAt] = [plainStateOf(sibling), timeOf(sibling, own)]
+    return { state, version: showDot(sibling.dot), writtenAt, ...(!own.includes(sibling) && { rival: true }) }
   })
   // As for a tick, the owner gets the message of a failure from an inspection.
   const isConfidential = latest.ownership !== undefined && handles(latest, 'onGet')
-  const parts = { state: latest.state, siblings, ...(isConfidential && { isConfidential }) }
+  const parts = { ...mergedStateParts(own), siblings, ...(isConfidential && { isConfidential }) }
   return invoke(facts, latest.code as Code, 'merge', parts)
 }
 

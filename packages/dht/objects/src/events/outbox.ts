@@ -139,7 +139,7 @@ const ONLY_RUNS: Failure = {
 export const ONLY_ORDERED: Failure = {
   code: 'OUTBOX_UNSUPPORTED',
   message:
-    'only ordered objects can use comet.send and comet.webhook, because both sides of a partition may run the events of an always-writable one. Put the object with --ordered, or remove onMerge from its class'
+    'only ordered objects can use comet.send and comet.webhook, because both sides of a partition may run the events of an always-writable one. Put the object with --ordered, or remove onMerge and crdt fields from its class'
 }
 
 function noDestination(name: string, sender: string | undefined): Failure {

@@ -11,7 +11,9 @@
 // fails). put-edits.ts turns these decisions into edits of the record, and put-commit.ts builds the new version and the response.
 
 import {
+  type Content,
   defined,
+  type Edit,
   type EncodedValue,
   encodeValue,
   type Failure,
@@ -24,6 +26,7 @@ import type { Outcome, Succeeded } from '../invocation.ts'
 import { asCreated, creationRefusal, replacementRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
 import { type EventFacts, failPut, handles, invoke, localAfter, refused, type Step } from '../step.ts'
+import { stateParts, withReplacedFields } from './crdt.ts'
 import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
 import { editsIfKept, editsIfReplaced, type UpdateRun } from './put-edits.ts'
 
@@ -92,7 +95,8 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
   if (runs.some(({ outcome }) => outcome.decision === 'refuse'))
     return refused('onUpdate', hasCode ? { whose: 'stored' } : {})
   const next = withOnUpdate[runs.length]
-  if (next?.code !== undefined) return invoke(facts, next.code, 'update', { state: next.state, incoming })
+  if (next?.code !== undefined)
+    return invoke(facts, next.code, 'update', { ...stateParts(facts.key, next), incoming })
 
   // 3. If every onUpdate has kept its version, only their own changes are written.
   const accepted = runs.find(({ outcome }) => outcome.decision === 'accept')
@@ -102,7 +106,16 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
   const refusal = replacementRefusal(versions)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
   const content = newVersion(facts, accepted?.outcome.state ?? incoming, loaded)
-  return commitPut(facts, editsIfReplaced(facts, runs, content))
+  const edits = editsIfReplaced(facts, runs, content)
+  return loaded === undefined ? commitPut(facts, edits) : commitNewCode(facts, loaded, edits)
+}
+
+/** The last edit is that of the new object. If that has crdt fields, they continue those of the versions that it replaces. */
+function commitNewCode(facts: EventFacts<PutRequest>, loaded: Succeeded, edits: readonly Edit[]): Step {
+  const { content, ...edit } = edits.at(-1) as Edit & { readonly content: Content }
+  const stored = withReplacedFields(facts, loaded, content.state, edit.basis?.version as Sibling | undefined)
+  if (!stored.ok) return failPut(stored, 'new')
+  return commitPut(facts, edits.with(-1, { ...edit, content: { ...content, state: stored.state } }))
 }
 
 function hasOnUpdate(version: Sibling): boolean {

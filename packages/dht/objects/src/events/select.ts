@@ -8,6 +8,7 @@ import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
 import type { SelectRequest } from '../turn-request.ts'
+import { stateParts } from './crdt.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 export function selectStep(facts: EventFacts<SelectRequest>): Step {
@@ -16,7 +17,7 @@ export function selectStep(facts: EventFacts<SelectRequest>): Step {
   const [outcome] = outcomes
   if (version?.code !== undefined && outcome === undefined) {
     const { neighbors } = request
-    return invoke(facts, version.code, 'select', { state: version.state, neighbors })
+    return invoke(facts, version.code, 'select', { ...stateParts(facts.key, version), neighbors })
   }
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const nodes = outcome === undefined ? [] : (returned(outcome) as readonly Value[])

@@ -21,6 +21,7 @@ import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../inv
 import type { ObjectsOptions } from '../options.ts'
 import { hasOwner } from '../owners.ts'
 import { type EventFacts, handles, invoke, type Step } from '../step.ts'
+import { stateParts } from './crdt.ts'
 
 /** What the due time of a new timer depends on. */
 export interface TimerFacts {
@@ -158,11 +159,10 @@ export function invokeTick(
   timer: Tick,
   parts?: Partial<Invocation>
 ): Step {
-  const { code, state } = version
   // An error message could reveal what onGet hides. The owner gets it from an inspection.
   const isConfidential = hasOwner(version) && handles(version, 'onGet')
-  return invoke(facts, code as NonNullable<Sibling['code']>, 'timer', {
-    state,
+  return invoke(facts, version.code as NonNullable<Sibling['code']>, 'timer', {
+    ...stateParts(facts.key, version),
     timer,
     ...(isConfidential && { isConfidential }),
     ...parts

@@ -15,6 +15,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  plainStateOf,
   type Sibling,
   setOwn,
   sha256,
@@ -172,7 +173,7 @@ function runUpgrade(facts: EventFacts, asked: Upgrade, at: number, parts: Partia
 }
 
 function nextRun(facts: EventFacts, { code, version }: Upgrade, at: number): Run {
-  const { state, code: former } = version
+  const [state, former] = [plainStateOf(version), version.code]
   // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade runs.
   const isSameCode = former?.hash === code.hash
   const { limits, deployedLimits } = facts.options

@@ -11,12 +11,13 @@
 // 1. Every outcome in `turn.outcomes` has been checked against what its kind of event allows.
 // 2. A handler that has seen the unwritten changes of a shared commit makes no network call, because the call would reveal them.
 // 3. A suspended handler is either resumed or dropped, so the sandbox can free it.
-import { type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
+import { CRDT_TOO_NEW, type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
 import { attachmentsAfter, withoutDroppedAttachments } from '../attached.ts'
 import { Batch } from '../batch.ts'
 import type { Trigger } from '../budgets/spending.ts'
 import type { Waiting } from '../calls.ts'
 import { withoutVoidEffects } from '../events/class-upgrade.ts'
+import { withRecordedChanges } from '../events/crdt.ts'
 import { enforceRestriction, mayCall } from '../events/direct.ts'
 import { checkMergedLifetime } from '../events/merged-lifetime.ts'
 import { withProgressKept } from '../events/migrations.ts'
@@ -42,20 +43,26 @@ export type HasSuccessor = (
   event: Pick<Turn, 'request' | 'caller'>
 ) => boolean
 
+/** What the runs need to know about other nodes (`ObjectsInit`, in ../objects.ts). */
+interface OtherNodes {
+  readonly hasSuccessor?: HasSuccessor
+  readonly knowsCrdt?: (homes: readonly NodeId[]) => boolean
+}
+
 export class HandlerRuns {
   /** The handlers that wait for other instances. */
   readonly reads: Reads
   readonly #parts: TurnParts
   readonly #sharedCommits: SharedCommits
-  readonly #hasSuccessor: HasSuccessor | undefined
+  readonly #otherNodes: OtherNodes
   /** Turns that have taken their outcome from a batch. A loop continues them, because a recursion would be as deep as the batch is long. */
   readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
 
-  constructor(parts: TurnParts, sharedCommits: SharedCommits, hasSuccessor: HasSuccessor | undefined) {
+  constructor(parts: TurnParts, sharedCommits: SharedCommits, otherNodes: OtherNodes) {
     const { options, counts, emit } = parts
     this.#parts = parts
     this.#sharedCommits = sharedCommits
-    this.#hasSuccessor = hasSuccessor
+    this.#otherNodes = otherNodes
     this.reads = new Reads({ options, counts, emit, ready: (turn) => this.#returnToGate(turn) })
   }
 
@@ -135,6 +142,7 @@ export class HandlerRuns {
     accounting.noteIfWriting(turn, invocation, checked)
     const decline = knownDecline ?? this.#reasonToDecline(turn, invocation, checked)
     if (decline !== undefined) return fail(turn, decline)
+    if (this.#isTooNew(turn, checked)) return fail(turn, CRDT_TOO_NEW)
     if (outcome.ok && !checked.ok) emit(violationEffect(turn.id, invocation, checked.failure))
 
     let kept = withoutDroppedAttachments(turn.request, invocation, checked)
@@ -157,7 +165,14 @@ export class HandlerRuns {
     // An outranked rival must not move the object's events to another node.
     const { rivalry, quorum } = turn.facts as EventFacts
     if (rivalry?.outranked.has(invocation.rival ?? '')) return undefined
-    return this.#hasSuccessor?.(list, quorum.n, { request, caller }) ? failure : undefined
+    return this.#otherNodes.hasSuccessor?.(list, quorum.n, { request, caller }) ? failure : undefined
+  }
+
+  /** Whether a put or a deploy brings code with crdt fields, which some node could not run. */
+  #isTooNew({ request, list = [], facts }: Turn, outcome: Outcome): boolean {
+    if (request.op !== 'put' || request.code === undefined || !outcome.ok || !outcome.declaration)
+      return false
+    return this.#otherNodes.knowsCrdt?.(list.slice(0, facts?.quorum.n)) === false
   }
 
   // ── suspended handlers ──
@@ -222,5 +237,6 @@ function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Out
   checked = checkMergedLifetime(invocation, checked)
   checked = checkSelection(invocation, checked)
   checked = withProgressKept(invocation, checked)
+  checked = withRecordedChanges(invocation, checked, turn.options)
   return checkSends(turn, invocation, checked, turn.options.destinations)
 }

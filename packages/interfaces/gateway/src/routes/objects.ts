@@ -226,7 +226,7 @@ const GET: RouteDescription = {
   },
   statuses: {
     200: 'there is one version',
-    300: 'there are concurrent versions: combine them, and PUT the result with the context. If they have code, deploy it with an `onMerge`',
+    300: 'there are concurrent versions: combine them, and PUT the result with the context. If they have code, deploy it with `crdt` fields or an `onMerge`',
     304: 'the client already has this response'
   },
   answerHeaders: { ...ANSWER_HEADERS, ...TAG },

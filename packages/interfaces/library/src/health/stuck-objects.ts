@@ -11,7 +11,7 @@ const NOTICES: Record<StuckKind, { readonly kind: string; readonly what: string;
     siblings: {
       kind: 'siblings-lasting',
       what: 'siblings that nothing merges',
-      remedy: 'Deploy code with an onMerge, or put one value with the context of a get'
+      remedy: 'Deploy code with crdt fields or an onMerge, or put one value with the context of a get'
     },
     merge: {
       kind: 'merge-failing',

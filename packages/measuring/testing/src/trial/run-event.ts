@@ -36,6 +36,7 @@ import type {
   Sandbox,
   SandboxEvent
 } from '@halley/sandbox'
+import { declarationOf, mergeFields, orRefused, withCheckedFields } from './crdt.ts'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
 import { checkSends, refused, runOrdered, trialRefusal } from './ordered.ts'
 
@@ -112,7 +113,7 @@ export async function runEvent(
     ...defined({ local })
   }
   const given = defined({ state })
-  const invoke = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
+  const run = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
     checkTimerCount(
       trial.ordered === true
         ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
@@ -121,9 +122,15 @@ export async function runEvent(
             false
           )
     )
-  if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
-  const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })
-  if (event === 'load' || !loaded.outcome.ok) return loaded
+  const first = await run({
+    ...given,
+    event: event === 'put' ? eventOf(event, trial, payload) : eventOf('load', trial, undefined)
+  })
+  const declaration = declarationOf(first)
+  const invoke = async (invocation: Parameters<typeof run>[0]) =>
+    withCheckedFields(await run(invocation), declaration)
+  const loaded = withCheckedFields(first, declaration)
+  if (event === 'load' || event === 'put' || !loaded.outcome.ok) return loaded
   const initial = loaded.outcome.state
   if (event === 'upgrade') {
     // Without onUpgrade, the new code simply loads the former state.
@@ -134,10 +141,14 @@ export async function runEvent(
   }
   if (event !== 'merge') return invoke({ state: initial, event: eventOf(event, trial, payload) })
   const versions = siblings.map((version) => ({ ...(initial as PlainObject), ...version }))
+  // In a merge, `this` is the latest version, unless the node has merged crdt fields.
+  const sides = declaration
+    ? orRefused(loaded, () => mergeFields(declaration, initial as PlainObject, versions))
+    : { versions, merged: versions.at(-1) ?? initial }
+  if ('outcome' in sides) return sides
   return invoke({
-    // In a merge, `this` is the latest version.
-    state: versions.at(-1) ?? initial,
-    event: { ...eventOf(event, trial, payload), siblings: siblingsOf(versions) }
+    state: sides.merged,
+    event: { ...eventOf(event, trial, payload), siblings: siblingsOf(sides.versions) }
   })
 }
 

@@ -32,6 +32,16 @@ for (const extent of EXTENTS)
 for (const extent of EXTENTS) {
   testVariant(extent, { isClass: false, hasMerge: true, isOpen: true, hasOwner: true, hasJobs: true })
   testVariant(extent, { isClass: true, hasMerge: true, isOpen: false, hasOwner: false, hasJobs: true })
+  testVariant(extent, { isClass: false, hasMerge: true, isOpen: true, hasOwner: true, hasCrdt: true })
+  testVariant(extent, { isClass: true, hasMerge: true, isOpen: false, hasOwner: false, hasCrdt: true })
+  testVariant(extent, {
+    isClass: false,
+    hasMerge: true,
+    isOpen: false,
+    hasOwner: false,
+    hasJobs: true,
+    hasCrdt: true
+  })
 }
 
 function testVariant(extent: (typeof EXTENTS)[number], variant: Variant): void {
@@ -183,7 +193,7 @@ function show({ steps, isUnread }: Played): string {
   return steps.map(({ side, tag }) => `${side} ${tag}`).join(', ') + (isUnread ? ', unread' : '')
 }
 
-function nameOf({ isClass, hasMerge, hasOwner, isOpen, hasJobs }: Variant): string {
+function nameOf({ isClass, hasMerge, hasOwner, isOpen, hasJobs, hasCrdt }: Variant): string {
   const having = (has: boolean): string => (has ? 'with' : 'without')
-  return `${isClass ? 'a class' : 'an object'} ${having(hasMerge)} onMerge${hasJobs ? ' and jobs' : ''}, ${having(hasOwner)} an owner, ${isOpen ? 'open' : 'private'}`
+  return `${isClass ? 'a class' : 'an object'} ${having(hasMerge)} ${hasCrdt ? 'crdt fields' : 'onMerge'}${hasJobs ? ' and jobs' : ''}, ${having(hasOwner)} an owner, ${isOpen ? 'open' : 'private'}`
 }

@@ -14,6 +14,8 @@ export interface Variant {
   readonly hasOwner: boolean
   readonly isOpen: boolean
   readonly hasJobs?: true
+  /** The fields have crdt types. The object then merges, but has an onMerge only for its jobs. */
+  readonly hasCrdt?: true
 }
 
 export type Release = 1 | 2 | 3
@@ -57,18 +59,29 @@ export function tickName(mark: string, nodes: readonly TestNode[], next?: number
   return [mark, nodes.map(({ id }) => id).join(), next].join('/')
 }
 
-function methodsOf({ hasMerge, hasJobs }: Variant, release: Release): string[] {
+/** The names of the fields, and their initial values. */
+function fieldsOf({ hasCrdt }: Variant, release: Release): [string, string][] {
+  const [list, lifetime] = hasCrdt ? ['crdt.set()', "crdt.latest('12m')"] : ['[]', "'12m'"]
+  return [
+    release === 3 ? ['book', `{ marks: ${list} }`] : ['marks', list],
+    ['alarms', list],
+    ['replication', `{ lifetime: ${lifetime}, n: 3 }`]
+  ]
+}
+
+function methodsOf({ hasMerge, hasJobs, hasCrdt }: Variant, release: Release): string[] {
   const marks = release === 3 ? 'book.marks' : 'marks'
+  const [has, add] = hasCrdt ? ['has', 'add'] : ['includes', 'push']
   const change = `change({ mark, timers = {}, clear, replication }) {
     ${hasJobs ? 'const before = this.nextJob()' : ''}
-    if (mark) this.${marks} = [...new Set([...this.${marks}, mark])].sort()
+    if (mark) ${hasCrdt ? `this.${marks}.add(mark)` : `this.${marks} = [...new Set([...this.${marks}, mark])].sort()`}
     for (const name in timers) comet.setTimer(name, { at: ${START} + 1000 * timers[name] })
     if (clear) comet.clearTimer(clear)
     if (replication) this.replication = { ...this.replication, ...replication }
     ${hasJobs ? 'if (this.nextJob() !== before) this.schedule()' : ''}
   }`
   const nextJob = `nextJob() {
-    return ${JSON.stringify(Object.keys(JOBS))}.find((job) => this.${marks}.includes(job) && !this.${marks}.includes('done-' + job))
+    return ${JSON.stringify(Object.keys(JOBS))}.find((job) => this.${marks}.${has}(job) && !this.${marks}.${has}('done-' + job))
   }`
   const schedule = `schedule() {
     const due = ${JSON.stringify(JOBS)}[this.nextJob()]
@@ -78,12 +91,12 @@ function methodsOf({ hasMerge, hasJobs }: Variant, release: Release): string[] {
   }`
   const answer = `answer() {
     const fields = ['marks', 'book'].filter((name) => this[name] !== undefined)
-    return { release: ${release}, fields, marks: this.${marks} ?? ['unreadable'], replication: this.replication, alarms: this.alarms }
+    return { release: ${release}, fields, marks: [...(this.${marks} ?? ['unreadable'])].sort(), replication: this.replication, alarms: [...this.alarms].sort() }
   }`
   const onTimer = `onTimer({ name, due }) {
     const [mark, nodes, next] = name.split('/')
-    if (name === 'next') this.alarms.push(this.nextJob() + '@' + (due - ${START}) / 1000), this.alarms.sort(), this.change({ mark: 'done-' + this.nextJob() })
-    else if (nodes === undefined) this.alarms.push(name + '@' + (due - ${START}) / 1000 + ' in v${release}')
+    if (name === 'next') this.alarms.${add}(this.nextJob() + '@' + (due - ${START}) / 1000), this.alarms.sort?.(), this.change({ mark: 'done-' + this.nextJob() })
+    else if (nodes === undefined) this.alarms.${add}(name + '@' + (due - ${START}) / 1000 + ' in v${release}')
     else if (nodes.includes(comet.getNodeID())) this.change({ mark, timers: next ? { [mark]: Number(next) } : {} })
   }`
   const onMerge = `onMerge(siblings) {
@@ -107,7 +120,8 @@ function methodsOf({ hasMerge, hasJobs }: Variant, release: Release): string[] {
     answer,
     onTimer,
     ...(hasJobs ? [nextJob, schedule] : []),
-    ...(hasMerge ? [onMerge] : []),
+    ...(hasMerge && !hasCrdt ? [onMerge] : []),
+    ...(hasCrdt && hasJobs ? ['onMerge() { this.schedule() }'] : []),
     ...(release === 3 ? [onUpgrade] : [])
   ]
 }
@@ -115,9 +129,9 @@ function methodsOf({ hasMerge, hasJobs }: Variant, release: Release): string[] {
 /** The onUpdate accepts other code, so that any node may deploy to an object without an owner. */
 export function objectCode(variant: Variant, release: Release): string {
   return `export default {
-    ${release === 3 ? 'book: { marks: [] }' : 'marks: []'},
-    alarms: [],
-    replication: { lifetime: '12m', n: 3 },
+    ${fieldsOf(variant, release)
+      .map(([name, value]) => `${name}: ${value},`)
+      .join('\n')}
     onPut() { this.change(this.first); delete this.first },
     onUpdate(incoming) { if (incoming.alarms) return incoming; this.change(incoming) },
     onGet({ payload }) { if (payload) this.change(payload); return this.answer() },
@@ -133,11 +147,12 @@ export async function deployClass(
   name: string,
   release: Release
 ): Promise<void> {
-  const text = `export default class Subject {
+  const text = `import { crdt } from 'halley-dht/object'
+  export default class Subject {
     static ordered = false
-    ${release === 3 ? 'book = { marks: [] }' : 'marks = []'}
-    alarms = []
-    replication = { lifetime: '12m', n: 3 }
+    ${fieldsOf(variant, release)
+      .map(([name, value]) => `${name} = ${value}`)
+      .join('\n')}
     onUpdate(incoming) { this.change(incoming) }
     ${methodsOf(variant, release).join('\n')}
   }`

@@ -10,15 +10,15 @@ import type { Section } from './sections.ts'
 export function classMergeWarnings(program: Node, sections: readonly Section[]): string[] {
   // The entry passes the class to `adapt` (../classes/compile.ts), which esbuild renames if the author has that name too.
   const entry = sections.filter(({ source }) => source === 'generated:entry')
-  const [exported] = entry
-    .flatMap(({ statement }) => descendantsOf(statement))
-    .flatMap((node) =>
-      node.type === 'CallExpression' && /^adapt\d*$/.test(lastNameIn(node.callee)) ? node.arguments : []
-    )
+  const nodes = entry.flatMap(({ statement }) => descendantsOf(statement))
+  const hasCrdtFields = nodes.some((node) => /^withCrdtFields\d*$/.test(lastNameIn(node)))
+  const [exported] = nodes.flatMap((node) =>
+    node.type === 'CallExpression' && /^adapt\d*$/.test(lastNameIn(node.callee)) ? node.arguments : []
+  )
   if (exported === undefined) throw new Error('the entry of the bundle adapts no class')
   // A package often has a branch with the clock that its caller never takes.
   const packages = sections.filter(({ source }) => packageOf(source) !== undefined)
-  return mergeFindings(new Calls(new Scopes(program), exported))
+  return mergeFindings(new Calls(new Scopes(program), exported), hasCrdtFields)
     .filter(({ at }) => !packages.some(({ statement }) => isWithin(at, statement)))
     .map(({ message }) => message)
 }

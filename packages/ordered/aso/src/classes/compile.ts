@@ -9,6 +9,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { keyOf } from '../syntax/tree.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { chainOf, type Declared, extendsRoom, findClass, membersIn } from './chain.ts'
+import { crdtFieldsIn, exportWithCrdtFields, moveInitialisers } from './crdt.ts'
 import { warnOfUnstorableFields } from './field-types.ts'
 import { checkFields, declaredFields, renamePrivates } from './fields.ts'
 import { answersHttp } from './http.ts'
@@ -44,6 +45,8 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   for (const surprise of surprisesIn(chain)) sources.warnOfChange(surprise)
   const edits = renamePrivates(chain)
   catchVoided(chain, edits)
+  const crdtFields = crdtFieldsIn(chain)
+  moveInitialisers(crdtFields, edits)
   for (const [{ path }, text] of edits) sources.rewritten.set(path, text)
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources)
@@ -74,7 +77,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
     import { withQueries } from 'halley:guest/queries.js'
     import { withRoom } from 'halley:guest/room.js'
     ${checks.source}
-    export default ${object}`
+    ${exportWithCrdtFields(crdtFields, object)}`
   return {
     name,
     entry,

@@ -18,6 +18,7 @@ import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/object-imports.ts'
 import { descendantsOf, keyOf, walk, withoutTypes } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
+import { crdtFieldsIn } from './crdt.ts'
 import { fieldShapes, type Shape } from './field-shapes.ts'
 import type { TypeNames } from './types.ts'
 
@@ -105,6 +106,7 @@ function read(
 export function isAlwaysWritable(chain: readonly Declared[]): boolean {
   const ordered = staticMember(chain, 'ordered')
   if (ordered !== undefined) return ordered.value?.type === 'BooleanLiteral' && !ordered.value.value
+  if (crdtFieldsIn(chain).length > 0) return true
   return membersIn(chain).some(
     ({ member }) => member.type === 'ClassMethod' && !member.static && keyOf(member) === 'onMerge'
   )

@@ -7,6 +7,7 @@ export const comet = globalThis.comet
 /** @param {object} lowered */
 export const limits = (lowered) => lowered
 export const http = () => true
+export { crdtTypesOfSandbox as crdt } from './crdt.js'
 export { migrations } from './migrations.js'
 export { count, indexes, query } from './queries.js'
 export { Room } from './room.js'

@@ -14,6 +14,8 @@ import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   CLASS_BYTES,
+  CRDT_MARK,
+  CRDT_TOO_NEW,
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
@@ -312,6 +314,9 @@ export class NodeClasses {
       ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
     })
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
+    const hasCrdtFields = 'handlers' in outcome && outcome.handlers.includes(CRDT_MARK)
+    if (hasCrdtFields && (this.#parts.readByAll?.() ?? OWN_LEVEL) < LEVELS.release09)
+      throw errorOf(CRDT_TOO_NEW)
     // The description is stored in the catalog, so it has a lower limit than other replies.
     const reply =
       'reply' in outcome && outcome.reply !== undefined

@@ -110,7 +110,7 @@ async function mergeAdvice(options: ObjectOptions, key: string, context = ''): P
     ]
   if (active.length === versions.length)
     return [
-      'They have code. With an onMerge in it, this makes one version of them:',
+      'They have code. With crdt fields or an onMerge in it, this makes one version of them:',
       `  halley deploy ${quoted(key)} FILE`,
       'Or combine their states yourself, and put the code with the result:',
       `  halley put ${quoted(key)} --code FILE --value … --context ${context}`

@@ -132,6 +132,7 @@ const HANDLERS: readonly Completion[] = Object.entries({
 
 const GLOBALS: readonly Completion[] = [
   { label: 'comet', info: 'The API for talking to the node and the network', type: 'variable' },
+  { label: 'crdt', info: 'Declares how a field merges, as in crdt.counter()', type: 'variable' },
   { label: 'local', info: 'The state of this replica, which is never replicated', type: 'variable' }
 ]
 

@@ -7,6 +7,8 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  isDeclaration,
+  isWritten,
   type Millis,
   ModelError,
   type Mutable,
@@ -92,7 +94,17 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
   else if (outcome.reply !== undefined) success.reply = encodeValue(outcome.reply, 'the reply', replyBytes)
   return actions.length === 0
     ? success
-    : Object.assign(success, repliesOf(actions), timersOf(actions), sendsOf(actions))
+    : Object.assign(success, repliesOf(actions), timersOf(actions), sendsOf(actions), crdtPartsOf(actions))
+}
+
+/** A write of a crdt field changes the stored state, even if the field keeps its value. */
+function crdtPartsOf(actions: readonly Action[]): Partial<Succeeded> {
+  const { declaration, written } = actions.findLast((action) => action.type === 'crdt') ?? {}
+  if (declaration !== undefined) {
+    if (isDeclaration(declaration)) return { declaration }
+    throw new ModelError('VALUE_INVALID', 'the crdt types are nested too deeply')
+  }
+  return isWritten(written) ? { written, stateChanged: true } : {}
 }
 
 /** The `local` of a handler that was given none. */

@@ -1,0 +1,146 @@
+// Connects the fields that merge by themselves (model/src/crdt) to the events of an object. A stored state has their bookkeeping, and a handler sees none:
+//
+//   stored state ──without bookkeeping──► handler ──plain state──► its changes are recorded ──► stored state
+//
+// A merge begins with the state that has the writes of all versions, so the object's onMerge has only its own rules to add.
+import {
+  adjustedState,
+  CRDT_MARK,
+  clientTimeOf,
+  conformedState,
+  createdState,
+  type Dated,
+  declarationOfState,
+  type EncodedValue,
+  type Failure,
+  hasCrdtFields,
+  isOrdered,
+  type Key,
+  type Millis,
+  ModelError,
+  mergedState,
+  PLAIN_VALUE_BYTES,
+  plainStateOf,
+  type Sibling,
+  splitState,
+  unlessInvalid,
+  upgradedState,
+  writtenState
+} from '@halley/model'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import type { ObjectsOptions } from '../options.ts'
+
+/** A state may take this many times its limit together with its bookkeeping. */
+const WITH_BOOKKEEPING = 4
+
+function dated(version: Sibling): Dated {
+  return { state: version.state, writtenAt: clientTimeOf(version) }
+}
+
+/** The parts of an invocation that give a handler the state of a version. */
+export function stateParts(key: Key, version: Sibling): Pick<Invocation, 'state' | 'tracked'> {
+  // An ordered object has no concurrent versions, so its fields are plain data.
+  if (!hasCrdtFields(version) || isOrdered(key)) return { state: version.state }
+  return { state: plainStateOf(version), tracked: dated(version) }
+}
+
+/** The same for onMerge. @param versions the concurrent versions without outranked rivals. The last one has the code */
+export function mergedStateParts(versions: readonly Sibling[]): Pick<Invocation, 'state' | 'tracked'> {
+  const last = versions.at(-1) as Sibling
+  const declaration = hasCrdtFields(last)
+    ? versions.map(({ state }) => declarationOfState(state)).findLast(Boolean)
+    : undefined
+  // Without `tracked`, such a merge fails in `withRecordedChanges`.
+  const state = declaration && unlessInvalid(() => mergedState(declaration, versions.map(dated)))
+  if (state === undefined) return { state: plainStateOf(last) }
+  const writtenAt = Math.max(...versions.map(clientTimeOf))
+  return { state: splitState(state).plain, tracked: { state, writtenAt } }
+}
+
+/** The outcome of a handler with the state that is to be stored, or a failure if a field does not fit its type. */
+export function withRecordedChanges(
+  invocation: Invocation,
+  outcome: Outcome,
+  options: ObjectsOptions
+): Outcome {
+  if (!outcome.ok || outcome.decision === 'refuse' || !outcome.handlers.includes(CRDT_MARK)) return outcome
+  const { event, tracked, isDeployed } = invocation
+  if (event === 'merge' && tracked === undefined) return failed(outcome, UNMERGEABLE)
+  const { stateBytes } = (isDeployed && options.deployedLimits) || options.limits
+  return withState(outcome, () => recorded(invocation, outcome), stateBytes, tracked?.state)
+}
+
+function recorded({ key, event, state: given, tracked, time }: Invocation, outcome: Succeeded): EncodedValue {
+  const { state, stateChanged, decision, declaration: declared, written } = outcome
+  if (declared !== undefined) {
+    const conformed = conformedState(declared, state)
+    // The state of a load or an upgrade gets its bookkeeping once it is known which version it replaces.
+    return event === 'put' && !isOrdered(key) ? createdState(declared, conformed, given, time) : conformed
+  }
+  // An onUpdate that accepts the incoming object leaves that object's state.
+  if (tracked === undefined || (event === 'update' && decision === 'accept')) return state
+  const declaration = stateChanged ? declarationOfState(tracked.state) : undefined
+  if (declaration === undefined) return stateChanged ? state : tracked.state
+  if (event === 'merge') return adjustedState(declaration, tracked, state)
+  return writtenState(declaration, tracked, state, written, time)
+}
+
+/** The outcome of an upgrade, whose state continues the writes of the version that was upgraded. */
+export function withUpgradedFields(key: Key, version: Sibling, outcome: Outcome): Outcome {
+  if (!outcome.ok || outcome.decision === 'refuse' || isOrdered(key)) return outcome
+  const { declaration, state } = outcome
+  if (declaration === undefined) return outcome
+  return withState(outcome, () => upgradedState(declaration, dated(version), hasCrdtFields(version), state))
+}
+
+/**
+ * The outcome of loading the code of a put over a stored object, with the state that is to be stored.
+ * @param replaced a version with the same code that the put replaces. The put then counts as a write to it, so a merge knows what the put has removed
+ */
+export function withReplacedFields(
+  { key, now }: { readonly key: Key; readonly now: Millis },
+  loaded: Succeeded,
+  state: EncodedValue,
+  replaced: Sibling | undefined
+): Outcome {
+  const { declaration } = loaded
+  if (declaration === undefined || isOrdered(key)) return { ...loaded, state }
+  return withState(loaded, () => {
+    const plain = conformedState(declaration, state)
+    if (replaced === undefined) return createdState(declaration, plain, plain, now)
+    return writtenState(declaration, dated(replaced), plain, undefined, now)
+  })
+}
+
+/** @param before a state that is too large already may keep its size */
+function withState(
+  outcome: Succeeded,
+  compute: () => EncodedValue,
+  stateBytes = PLAIN_VALUE_BYTES,
+  before?: EncodedValue
+): Outcome {
+  let state: EncodedValue
+  try {
+    state = compute()
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return failed(outcome, { code: error.code, message: error.message })
+  }
+  const [used, allowed] = [
+    state.length,
+    Math.min(Math.max(WITH_BOOKKEEPING * stateBytes, before?.length ?? 0), PLAIN_VALUE_BYTES)
+  ]
+  if (used <= allowed) return { ...outcome, state, stateChanged: outcome.stateChanged && state !== before }
+  const message = `the state takes ${used} bytes with the bookkeeping of its crdt fields; at most ${allowed} are allowed`
+  return failed(outcome, { code: 'STATE_TOO_LARGE', message, details: { used, allowed } })
+}
+
+function failed({ usage }: Succeeded, failure: Failure): Outcome {
+  return { ok: false, failure, usage }
+}
+
+const UNMERGEABLE: Failure = {
+  code: 'VALUE_INVALID',
+  message:
+    'a version does not fit the crdt types of its code, or none has its bookkeeping. Deploy changed code, whose onUpgrade repairs the state'
+}

@@ -1,0 +1,71 @@
+// Gives a trial what a node does for crdt fields (packages/dht/objects/src/events/crdt.ts): it converts and checks their values, and merges them.
+import {
+  CRDT_MARK,
+  checkParts,
+  conformedState,
+  createdState,
+  decodeValue,
+  encodeValue,
+  isDeclaration,
+  ModelError,
+  mergedState,
+  type RecordDeclaration,
+  seal,
+  splitState,
+  type Value,
+  writtenState
+} from '@halley/model'
+import type { PlainObject } from '@halley/sandbox'
+import type { Ended } from './network.ts'
+import { refused } from './ordered.ts'
+
+const encode = (state: unknown): Uint8Array => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+
+/** The types of the fields, if the event has created or upgraded a state that has some. */
+export function declarationOf({ outcome }: Ended): RecordDeclaration | undefined {
+  const action = outcome.ok ? outcome.actions.findLast((one) => one.type === 'crdt') : undefined
+  return isDeclaration(action?.declaration) ? action.declaration : undefined
+}
+
+/** The result as a node would have it, and without what the sandbox tells only the node. @param loaded the declaration that loading the code has given */
+export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | undefined): Ended {
+  const { outcome } = ended
+  if (!outcome.ok || !outcome.handlers.includes(CRDT_MARK)) return ended
+  const actions = outcome.actions.filter(({ type }) => type !== 'crdt')
+  const handlers = outcome.handlers.filter((name) => name !== CRDT_MARK)
+  const declared = declarationOf(ended)
+  return orRefused(ended, () => {
+    const state = declared ? decodeValue(conformedState(declared, encode(outcome.state))) : outcome.state
+    if (loaded !== undefined && outcome.decision === 'keep') checkParts(loaded, state as Value)
+    return { ...ended, outcome: { ...outcome, state: state as PlainObject, actions, handlers } }
+  })
+}
+
+export function orRefused<Result>({ outcome }: Ended, task: () => Result): Result | Ended {
+  try {
+    return task()
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return refused({ code: error.code, message: error.message }, outcome.usage)
+  }
+}
+
+/** The versions in the forms of their types, and their merge, if each has changed `initial` at another node, one after the other. @throws ModelError */
+export function mergeFields(
+  declaration: RecordDeclaration,
+  initial: PlainObject,
+  given: readonly PlainObject[]
+) {
+  const actorOf = (index: number): string => String(index).padStart(16, '0')
+  const first = seal(createdState(declaration, encode(initial), undefined, 1), actorOf(0), 1, true)
+  const plain = given.map((version) => conformedState(declaration, encode(version)))
+  const written = plain.map((state, at) => {
+    const next = writtenState(declaration, { state: first, writtenAt: 0 }, state, undefined, 2 + at)
+    return { state: seal(next, actorOf(1 + at), 1, true), writtenAt: 0 }
+  })
+  const merged = splitState(mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written])).plain
+  return {
+    versions: plain.map((state) => decodeValue(state) as PlainObject),
+    merged: decodeValue(merged) as PlainObject
+  }
+}

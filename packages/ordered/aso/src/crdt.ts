@@ -1,0 +1,42 @@
+// The types of fields that merge by themselves, as TypeScript and Node.js see them. A bundle gets the sandbox's instead (sandbox/src/guest/crdt). Here each
+// function returns the field's initial value, which is also what gives the field its type.
+
+/** An element of a `crdt.set()`, or a key of a `crdt.map()`. */
+export type CrdtKey = string | number | bigint | boolean | null
+
+/** The functions that declare how a field of an always-writable object merges. Use them as the field's initial value. */
+export interface Crdt {
+  /** An integer. Concurrent changes add up, so no increment or decrement is lost. */
+  counter(initial?: number): number
+  /** A `Set`. If an element is added and removed concurrently, it stays. */
+  set<Element extends CrdtKey = string>(elements?: readonly NoInfer<Element>[]): Set<Element>
+  /** Any value, which merges as a whole. Of concurrent assignments, the latest wins. */
+  latest<Value>(initial: Value): Value
+  /** A number or a `Date`. Of concurrent assignments, the highest wins, and `null` loses. */
+  max: Extreme
+  /** A number or a `Date`. Of concurrent assignments, the lowest wins, and `null` loses. */
+  min: Extreme
+  /**
+   * A `Map` whose values merge by themselves. If an entry is written and removed concurrently, it stays.
+   * @param entry the type of the values, such as `crdt.counter()`, or a plain object whose fields merge one by one
+   */
+  map<Entry, Key extends CrdtKey = string>(entry: Entry): Map<Key, Entry>
+}
+
+interface Extreme {
+  (initial: number): number
+  (initial: Date): Date
+  <Value extends number | Date = number>(initial?: null): Value | null
+}
+
+const extreme = ((initial: unknown = null) => initial) as Extreme
+
+/** Declares how a field merges: `likes = crdt.counter()`. In a single object, it is also available as a global. */
+export const crdt: Crdt = {
+  counter: (initial = 0) => initial,
+  set: (elements) => new Set(elements),
+  latest: (initial) => initial,
+  max: extreme,
+  min: extreme,
+  map: () => new Map()
+}

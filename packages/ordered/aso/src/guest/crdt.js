@@ -1,0 +1,23 @@
+// What a bundle needs for fields that merge by themselves. The sandbox has the types (sandbox/src/guest/crdt), and ../classes/crdt.ts finds the fields of a class.
+/** @import { AuthorClass, Handlers } from './types.js' */
+
+const CRDT_KEY = /* @__PURE__ */ Symbol.for('halley.crdt')
+
+function crdtOfSandbox() {
+  const { crdt } = /** @type {{ crdt?: Record<PropertyKey, Function> }} */ (globalThis)
+  if (crdt === undefined) throw new Error('crdt fields need Halley 0.9.0 or later, and this node is older')
+  return crdt
+}
+
+export const crdtTypesOfSandbox = /* @__PURE__ */ crdtOfSandbox()
+
+/** @param {() => unknown} initialiser */
+export const initialOfCrdtField = (initialiser) => crdtTypesOfSandbox[CRDT_KEY](initialiser)
+
+/** Makes the class always-writable, as an onMerge of its own would. @param {AuthorClass} Class */
+export function addDefaultMerge({ prototype }) {
+  if (!prototype.onMerge) Object.defineProperty(prototype, 'onMerge', { value() {} })
+}
+
+/** Names the typed fields for the sandbox. @param {Handlers} object @param {Record<string, () => unknown>} initialisers */
+export const withCrdtFields = (object, initialisers) => Object.assign(object, { [CRDT_KEY]: initialisers })

@@ -1,0 +1,88 @@
+// Fields that merge by themselves (docs/build/objects/crdt.md). This script defines the global `crdt`. If the object uses it, the script replaces the types by
+// their initial values once the module has loaded, and wraps the handlers. The node does the merging, and learns what it needs from an action:
+//
+//   { type: 'crdt', declaration }   from each event that creates or upgrades the state
+//   { type: 'crdt', written }       from any other event that has written a watched part (watching.js)
+/** @import { FieldDeclaration, Fields } from '../host.js' */
+import { aroundCopies, onLoaded, report } from '../host.js'
+import { constructField, crdtTypes, hasTypes, readField } from './types.js'
+import { beginWatching, endWatching, whileUnwatched } from './watching.js'
+
+/** A compiled class has the initialisers of its typed fields under this key (packages/ordered/aso/src/guest/crdt.js). */
+const INITIALISERS = Symbol.for('halley.crdt')
+
+/** A handler of this name marks the code as having such fields (packages/dht/model/src/crdt/declaration.ts). */
+const CRDT_MARK = 'on(crdt)'
+
+const CREATING = ['onPut', 'onUpgrade']
+const WRITING = ['onUpdate', 'onGet', 'onTimer', 'onMessage', 'onAnswer']
+
+/** Whether a handler is running. It may call another one as a method. */
+let isRunning = false
+
+/** @param {Function} handler @param {(state: Fields) => void} before @param {() => void} after */
+const wrapped = (handler, before, after) => {
+  const end = () => {
+    isRunning = false
+    after()
+  }
+  /** @this {Fields} @param {unknown[]} args */
+  return function (...args) {
+    if (isRunning) return handler.apply(this, args)
+    isRunning = true
+    let result
+    try {
+      before(this)
+      result = handler.apply(this, args)
+      return result instanceof Promise ? result.finally(end) : result
+    } finally {
+      if (!(result instanceof Promise)) end()
+    }
+  }
+}
+
+/** @param {Fields} object the default export @returns {Record<string, FieldDeclaration>} */
+const takeFields = (object) => {
+  const initialisers = /** @type {Record<string, () => unknown> | undefined} */ (object[INITIALISERS])
+  /** @type {Record<string, FieldDeclaration>} */
+  const fields = {}
+  for (const name of Object.keys(initialisers ?? object)) {
+    const field = readField(initialisers === undefined ? object[name] : initialisers[name]())
+    if (field === undefined) continue
+    fields[name] = field[0]
+    if (initialisers === undefined) object[name] = field[1]
+  }
+  return fields
+}
+
+onLoaded((object) => {
+  if (typeof object !== 'object' || object === null || !(hasTypes || INITIALISERS in object)) return
+  const fields = takeFields(object)
+  if (Object.keys(fields).length === 0) return
+  /** @type {FieldDeclaration} */
+  const declaration = { type: 'record', fields }
+  const declare = () => report({ type: 'crdt', declaration })
+  const watchState = (/** @type {Fields} */ state) => beginWatching(state, declaration)
+  const reportWrites = () => {
+    const written = endWatching()
+    if (written.length > 0) report({ type: 'crdt', written })
+  }
+  for (const name of [...CREATING, ...WRITING]) {
+    const handler = object[name]
+    if (typeof handler !== 'function') continue
+    object[name] = CREATING.includes(name)
+      ? wrapped(handler, () => {}, declare)
+      : wrapped(handler, watchState, reportWrites)
+  }
+  // The host runs this one for an event that creates the state without a handler.
+  object[CRDT_MARK] = declare
+  // The node has merged the fields before onMerge runs, so there may be nothing left to do.
+  object.onMerge ??= () => {}
+  // Without an onGet, a node would reply with the stored state, which includes the bookkeeping.
+  object.onGet ??= /** @this {Fields} */ function () {
+    return this
+  }
+  aroundCopies(whileUnwatched)
+})
+
+export default { crdt: Object.freeze({ ...crdtTypes, [INITIALISERS]: constructField }) }

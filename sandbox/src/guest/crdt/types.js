@@ -1,0 +1,113 @@
+// The functions of the global `crdt`, by which an object gives types to its fields, and the declaration that they make together
+// (packages/dht/model/src/crdt/declaration.ts).
+/** @import { FieldDeclaration, Fields } from '../host.js' */
+import { isLoading } from '../host.js'
+
+/** Stands in the place of a field until the module has loaded. */
+class CrdtType {
+  #declaration
+  #initial
+  /** @param {FieldDeclaration} declaration @param {unknown} initial */
+  constructor(declaration, initial) {
+    this.#declaration = declaration
+    this.#initial = initial
+  }
+  /** @param {unknown} value @returns {[FieldDeclaration, unknown] | undefined} */
+  static open(value) {
+    const isType = typeof value === 'object' && value !== null && #declaration in value
+    return isType ? [value.#declaration, value.#initial] : undefined
+  }
+}
+
+export let hasTypes = false
+/** Whether a class is computing the initial value of a field. */
+let isConstructing = false
+
+/** @param {FieldDeclaration} declaration @param {unknown} initial */
+const typed = (declaration, initial) => {
+  if (!isLoading() && !isConstructing)
+    throw new TypeError(
+      `crdt.${declaration.type}() declares a field, so it belongs in that field's initial value. In a handler, use an ordinary value`
+    )
+  hasTypes = true
+  return new CrdtType(declaration, initial)
+}
+
+/** @param {unknown} value @returns {value is Fields} */
+const isPlain = (value) =>
+  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+
+/** @param {unknown} value @returns {boolean} */
+const containsType = (value) => {
+  if (CrdtType.open(value) !== undefined) return true
+  if (value instanceof Map || value instanceof Set) return [...value].some(containsType)
+  return (isPlain(value) || Array.isArray(value)) && Object.values(value).some(containsType)
+}
+
+/** @param {unknown} value a value that merges as a whole */
+const withoutTypes = (value) => {
+  if (!containsType(value)) return value
+  throw new TypeError(
+    'a crdt type can stand only in a field, in crdt.map(), or in a plain object in one of these places'
+  )
+}
+
+/**
+ * The declaration and the initial value of a part of the state.
+ * @param {unknown} part @param {boolean} isRecord whether a plain object merges field by field even if it has no types in it
+ * @returns {[FieldDeclaration, unknown]}
+ */
+const readPart = (part, isRecord) => {
+  const opened = CrdtType.open(part)
+  if (opened !== undefined) return opened
+  if (!isPlain(part) || !(isRecord || containsType(part)))
+    return [{ type: 'latest', initial: withoutTypes(part) }, part]
+  /** @type {[Record<string, FieldDeclaration>, Fields]} */
+  const [fields, initial] = [{}, {}]
+  for (const name of Object.keys(part)) [fields[name], initial[name]] = readPart(part[name], false)
+  return [{ type: 'record', fields }, initial]
+}
+
+/** The declaration and the initial value of a field of the state. Undefined if it has no type. @param {unknown} field */
+export const readField = (field) => (containsType(field) ? readPart(field, false) : undefined)
+
+/** The initial value of a class's field, for a new instance. @param {() => unknown} initialiser */
+export const constructField = (initialiser) => {
+  isConstructing = true
+  try {
+    return readPart(initialiser(), false)[1]
+  } finally {
+    isConstructing = false
+  }
+}
+
+/** @param {'max' | 'min'} type */
+const extreme =
+  (type) =>
+  (/** @type {unknown} */ initial = null) => {
+    if (initial !== null && !Number.isFinite(initial) && !(initial instanceof Date))
+      throw new TypeError(`crdt.${type}() begins with a finite number, a Date, or null for no value yet`)
+    return typed({ type, initial }, initial)
+  }
+
+export const crdtTypes = {
+  counter(initial = 0) {
+    if (!Number.isSafeInteger(initial)) throw new TypeError('crdt.counter() begins with an integer')
+    return typed({ type: 'counter', initial }, initial)
+  },
+  /** @param {unknown} initial */
+  latest: (initial) => typed({ type: 'latest', initial: withoutTypes(initial) }, initial),
+  max: extreme('max'),
+  min: extreme('min'),
+  set(elements = /** @type {unknown[]} */ ([])) {
+    if (!Array.isArray(elements))
+      throw new TypeError('crdt.set() takes nothing, or an array of its first elements')
+    return typed({ type: 'set' }, new Set(/** @type {unknown[]} */ (withoutTypes(elements))))
+  },
+  /** @param {unknown} entry */
+  map(entry) {
+    if (entry === undefined || typeof entry === 'function')
+      throw new TypeError('crdt.map() needs the type of its values, as in crdt.map(crdt.counter())')
+    return typed({ type: 'map', of: readPart(entry, true)[0] }, new Map())
+  }
+}

@@ -1,0 +1,127 @@
+// Notes the writes of a handler that may leave no difference in the state: adding an element that a set has, or assigning the value that a field has. They
+// still beat a concurrent removal or an earlier assignment. The node finds all other writes by comparing the states (packages/dht/model/src/crdt/changes.ts).
+//
+// The state stays plain data. A Set or a Map gets methods of its own, which are not stored. A `latest` field becomes an accessor, until data leaves the heap.
+// An entry of a map is watched only once the handler gets it by its key, so a large map costs no more than a small one.
+/** @import { FieldDeclaration, Fields } from '../host.js' */
+
+/**
+ * A container in the state, and the keys that were written in it.
+ * @typedef {{ parent: Watch | undefined, key: unknown, declaration: FieldDeclaration, keys: unknown[] | undefined }} Watch
+ */
+
+const { defineProperty } = Object
+const { add: addToSet } = Set.prototype
+const { get: getFromMap, set: setInMap } = Map.prototype
+
+/** @type {Map<unknown, Watch>} */
+let watches = new Map()
+/** The containers with written keys. @type {Watch[]} */
+let written = []
+/** The fields that are accessors. @type {[record: Fields, name: string, watch: Watch][]} */
+let trapped = []
+
+/** @param {Watch | undefined} watch @param {unknown} key */
+const note = (watch, key) => {
+  if (watch === undefined) return
+  if (watch.keys === undefined) {
+    watch.keys = []
+    written.push(watch)
+  }
+  watch.keys.push(key)
+}
+
+/** @param {Function} value */
+const method = (value) => ({ value, writable: true, configurable: true })
+
+const ADD = method(
+  /** @this {Set<unknown>} @param {unknown} element */
+  function add(element) {
+    note(watches.get(this), element)
+    return addToSet.call(this, element)
+  }
+)
+
+const SET = method(
+  /** @this {Map<unknown, unknown>} @param {unknown} key @param {unknown} value */
+  function set(key, value) {
+    note(watches.get(this), key)
+    return setInMap.call(this, key, value)
+  }
+)
+
+const GET = method(
+  /** @this {Map<unknown, unknown>} @param {unknown} key */
+  function get(key) {
+    const entry = getFromMap.call(this, key)
+    const parent = watches.get(this)
+    if (parent?.declaration.of !== undefined) watch(entry, parent.declaration.of, parent, key)
+    return entry
+  }
+)
+
+/** @param {Fields} record @param {string} name @param {Watch} ofRecord */
+const trap = (record, name, ofRecord) => {
+  let value = record[name]
+  const set = (/** @type {unknown} */ assigned) => {
+    value = assigned
+    note(ofRecord, name)
+  }
+  if (Reflect.defineProperty(record, name, { get: () => value, set })) trapped.push([record, name, ofRecord])
+}
+
+/** @param {FieldDeclaration} declaration */
+const hasParts = ({ type }) => type === 'set' || type === 'map' || type === 'record'
+
+/** @type {(part: unknown, declaration: FieldDeclaration, parent?: Watch, key?: unknown) => void} */
+const watch = (part, declaration, parent, key) => {
+  if (typeof part !== 'object' || part === null || !hasParts(declaration) || watches.has(part)) return
+  const own = { parent, key, declaration, keys: undefined }
+  watches.set(part, own)
+  const { type, of, fields } = declaration
+  if (type === 'set' && part instanceof Set) Reflect.defineProperty(part, 'add', ADD)
+  else if (type === 'map' && part instanceof Map) {
+    Reflect.defineProperty(part, 'set', SET)
+    if (of !== undefined && hasParts(of)) Reflect.defineProperty(part, 'get', GET)
+  }
+  const record = /** @type {Fields} */ (part)
+  for (const name in fields) {
+    if (!Object.hasOwn(record, name)) continue
+    if (fields[name].type === 'latest') trap(record, name, own)
+    else watch(record[name], fields[name], own, name)
+  }
+}
+
+/** Makes the accessors data again, and returns where they were. */
+const untrap = () => {
+  const fields = trapped.filter((field) => Object.hasOwn(field[0], field[1]))
+  trapped = []
+  for (let at = 0; at < fields.length; at++) {
+    const field = fields[at]
+    defineProperty(field[0], field[1], { value: field[0][field[1]], writable: true })
+  }
+  return fields
+}
+
+/** Runs a task that needs the state as plain data. @type {<Result>(task: () => Result) => Result} */
+export const whileUnwatched = (task) => {
+  const fields = untrap()
+  const result = task()
+  for (let at = 0; at < fields.length; at++) trap(fields[at][0], fields[at][1], fields[at][2])
+  return result
+}
+
+/** @param {Fields} state @param {FieldDeclaration} declaration */
+export const beginWatching = (state, declaration) => watch(state, declaration)
+
+/** @param {Watch} watch @returns {unknown[]} */
+const pathOf = ({ parent, key }) => (parent === undefined ? [] : [...pathOf(parent), key])
+
+/** Returns the path and the written keys of each container that has any. */
+export const endWatching = () => {
+  untrap()
+  const containers = written.map((one) => [pathOf(one), one.keys])
+  watches = new Map()
+  written = []
+  return containers
+}
