@@ -23,7 +23,7 @@ async function seen({ nodes }: TestNetwork): Promise<unknown> {
   return first
 }
 
-test('with onMerge, the cart has the items of both sides of a split at every node', async () => {
+test('the cart has the items of both sides of a split at every node', async () => {
   for (const seed of ['1', '2', '3']) {
     await using network = await createTestNetwork({ ...ALONE, seed })
     const { nodes, advance } = network
@@ -39,7 +39,7 @@ test('with onMerge, the cart has the items of both sides of a split at every nod
   }
 })
 
-test('with onMerge, an item put together with the code is not lost if no replica can be reached', async () => {
+test('an item put together with the code is not lost if no replica can be reached', async () => {
   await using network = await createTestNetwork({ nodes: 9 })
   const { nodes, advance } = network
   await nodes[0]!.put('cart', { code, value: { add: 'scones' } })
@@ -53,7 +53,7 @@ test('with onMerge, an item put together with the code is not lost if no replica
   assert.deepEqual(await seen(network), ['scones', ...without.map((_, at) => `tea ${at}`)])
 })
 
-test('with onMerge, a removal after a split removes only items that its side has seen', async () => {
+test('a removal after a split removes only items that its side has seen', async () => {
   await using network = await createTestNetwork(ALONE)
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
@@ -69,7 +69,7 @@ test('with onMerge, a removal after a split removes only items that its side has
   assert.deepEqual(await seen(network), ['cake', 'tea'])
 })
 
-test('without onMerge, all versions are answered, and the client merges them with their context', async () => {
+test('without code, all versions are answered, and the client merges them with their context', async () => {
   await using network = await createTestNetwork(ALONE)
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]

@@ -9,7 +9,7 @@ import { setTimeout } from 'node:timers/promises'
 import { createNode, type HalleyNode } from 'halley-dht'
 
 export interface Seen {
-  /** The cart with onMerge after the split, as each node answers it. */
+  /** The cart with code after the split, as each node answers it. */
   readonly merged: readonly unknown[]
   /** The concurrent versions of the plain value. */
   readonly siblings: readonly unknown[]

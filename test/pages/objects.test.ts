@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { after, describe, it } from 'node:test'
+import { CRDT_MARK } from '@halley/model'
 import { createSandbox, type SandboxEvent } from '@halley/sandbox'
 import { type Block, pageOf, ROOT } from './blocks.ts'
 
@@ -53,7 +54,8 @@ for (const { page, objects } of shown)
         const loaded = await sandbox.invoke({ code, event: { ...COMMON, type: 'load' } })
         assert.ok(loaded.ok, loaded.ok ? '' : loaded.error.message)
         assert.ok(loaded.handlers !== undefined && loaded.handlers.length > 0)
-        for (const name of loaded.handlers) assert.ok(CALLED.includes(name), `${name} is not a handler`)
+        for (const name of loaded.handlers)
+          if (name !== CRDT_MARK) assert.ok(CALLED.includes(name), `${name} is not a handler`)
         for (const event of EVENTS) {
           const outcome = await sandbox.invoke({ code, event, state: loaded.state! })
           assert.doesNotMatch(outcome.ok ? '' : outcome.error.message, /ReferenceError/)

@@ -39,7 +39,7 @@ test('the poll is created, takes a vote, is fixed, and passes its test', { skip:
   }
 
   for (const block of pageOf('docs/start/safe-object.md').blocks) {
-    if (block.language === 'js') await save(block.text)
+    if (block.language !== '') await save(block.text)
     else for (const command of commandsOf([block])) await run(command)
   }
   assert.match(printed, /\{ closed: false, votes: \[ 'sushi' \] \}.*"turnout": ?1.*pass 1/s)
