@@ -19,6 +19,7 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
     columns: ['get p50, ms', 'put p50, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node']
   },
   unseen: {},
+  crdt: {},
   counters: { rows: /instance|one client/, columns: ['calls a second', 'p99, ms', 'CPU, µs', 'peer'] },
   storm: {
     position: 1,

@@ -129,6 +129,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'What a handler costs',
     load: () => import('./suites/handlers.ts')
   },
+  crdt: {
+    what: 'what crdt types add to an update, in CPU and in bytes',
+    takes: '3 min',
+    heading: 'Fields that merge by themselves',
+    load: () => import('./suites/crdt.ts')
+  },
   scale: {
     what: 'how the cost of a request scales with nodes, clients, objects, versions, copies, larger values',
     takes: '7 min',
