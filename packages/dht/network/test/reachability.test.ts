@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
+import { until } from '../../../../test/support/wait.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../src/protocol.ts'
+import type { DialBackRequest } from '../src/reach/messages.ts'
 import { familyOf, OwnNetworks } from '../src/reach/own-networks.ts'
 import { Reachability } from '../src/reach/reachability.ts'
 
@@ -27,23 +29,24 @@ function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], anno
     dial: (address: unknown) => Promise.reject(dialled.push(String(address).replace(/\/p2p.*/, ''))),
     services: { push: { push: pushes } }
   }
-  const ask = async ({ remoteAddr }: { remoteAddr: unknown }, { port }: { port: number }) => {
+  const ask = t.mock.fn(async ({ remoteAddr }: { remoteAddr: unknown }, { port }: DialBackRequest) => {
     asked.push(String(remoteAddr))
     const tried = at(familyOf(String(remoteAddr)) === 'IPv4' ? 4 : 6, 1, port)
     return { at: tried, isOpen: open.includes(tried) }
-  }
+  })
   const reachability: Reachability = new Reachability(host as never, { ask } as never, announced, {
     listening: () => [LOOPBACK, ...listening].map((one) => multiaddr(one)),
     isVisitor: () => false
   })
   t.after(() => reachability.stop())
   let peers = 0
-  const meet = async (address: string, direction = 'outbound', others: string[] = []) => {
+  const meet = async (address: string, direction = 'outbound', others: string[] = [], seenAs = OWN_4) => {
     const remotePeer = `${host.peerId.slice(0, -1)}${'abcdefgh'[peers++]}`
     const connection = { direct: true, direction, remoteAddr: multiaddr(address), remotePeer }
     reachability.onAdmitted(Object.assign(new EventTarget(), connection) as never, {
       protocols: [DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL],
-      listenAddrs: others.map((one) => multiaddr(one))
+      listenAddrs: others.map((one) => multiaddr(one)),
+      observedAddr: multiaddr(seenAs)
     })
     await setImmediate()
   }
@@ -51,7 +54,7 @@ function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], anno
     all.map((one) => String(one).replace(/\/p2p.*/, '')).slice(1)
   const advertised = () => withoutIds(host.getMultiaddrs())
   const listed = () => withoutIds(reachability.addresses)
-  return { reachability, meet, advertised, listed, asked, dialled, pushes }
+  return { reachability, meet, advertised, listed, ask, asked, host, dialled, pushes }
 }
 
 it('each version has its own verdict, and only a proved address is advertised', async (t) => {
@@ -73,7 +76,8 @@ it('each version has its own verdict, and only a proved address is advertised', 
 
 it("a proof counts for the machine's other ports at that address", async (t) => {
   const webSocket = `${at(4, 1, 4002)}/ws`
-  const { meet, advertised } = server(t, [OWN_4], [webSocket, OWN_4, OWN_6])
+  const { reachability, meet, advertised } = server(t, [OWN_4], [webSocket, OWN_4, OWN_6])
+  assert.deepEqual(reachability.invitations, [OWN_4, OWN_6])
   await meet(at(4, 2))
   assert.deepEqual(advertised(), [webSocket, OWN_4])
 })
@@ -132,4 +136,53 @@ it('an address that the machine keeps is advertised until a new test has failed'
   assert.deepEqual(advertised(), [OWN_4])
   await setImmediate()
   assert.deepEqual(advertised(), [])
+})
+
+it('a node that listens only for WebSockets is tested there', async (t) => {
+  const { meet, ask } = server(t, [], [`${OWN_4}/ws`])
+  await meet(at(4, 2))
+  assert.deepEqual(ask.mock.calls[0]?.arguments[1], { port: 4001, isWebSocket: true })
+})
+
+it('a busy peer is asked again within seconds', async (t) => {
+  const { meet, ask, advertised } = server(t, [OWN_4])
+  ask.mock.mockImplementationOnce(() => Promise.reject(new Error('busy')))
+  await meet(at(4, 2))
+  await until(() => advertised().includes(OWN_4), 'the second test', 50_000)
+})
+
+it('an answer from before a move does not count, and the test is repeated', async (t) => {
+  const { reachability, meet, ask, advertised } = server(t, [])
+  const late = Promise.withResolvers<{ at: string; isOpen: boolean }>()
+  ask.mock.mockImplementationOnce(() => late.promise)
+  await meet(at(4, 2))
+  assert.equal(reachability.awaitsAddress, true)
+  reachability.moved()
+  late.resolve({ at: OWN_4, isOpen: true })
+  await setImmediate()
+  assert.deepEqual([advertised(), reachability.isOpen], [[], false])
+})
+
+it('until there is a verdict, a node counts as closed only if a peer sees another address, and until it moves', async (t) => {
+  const { reachability, meet, ask } = server(t, [])
+  ask.mock.mockImplementation(() => new Promise(() => {}))
+  await meet(at(4, 2))
+  assert.equal(reachability.isClosed, false)
+  await meet(at(4, 3), 'outbound', [], at(4, 9))
+  assert.equal(reachability.isClosed, true)
+  reachability.moved()
+  assert.equal(reachability.isClosed, false)
+})
+
+it('peers are dialled in the other version one at a time, until one answers', async (t) => {
+  const { meet, host } = server(t, [OWN_4])
+  const first = Promise.withResolvers<never>()
+  const dial = t.mock.method(host, 'dial', (): Promise<never> => Promise.resolve(undefined as never))
+  dial.mock.mockImplementationOnce(() => first.promise)
+  for (const peer of [2, 3, 4]) await meet(at(4, peer), 'outbound', [at(4, peer), at(6, peer)])
+  assert.equal(dial.mock.callCount(), 1)
+  first.reject(new Error('no route'))
+  await setImmediate()
+  const dialled = dial.mock.calls.map((call) => String(call.arguments[0]).replace(/\/p2p.*/, ''))
+  assert.deepEqual(dialled, [at(6, 2), at(6, 3)])
 })
