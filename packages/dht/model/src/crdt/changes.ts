@@ -57,23 +57,25 @@ export function recordChanges(
   state: Value,
   write: Write,
   kind: ChangeKind,
-  written: Written = []
+  written?: WrittenNode
 ): boolean {
   const recorder = new Recorder(write, kind, tree.root)
-  const place = { written: writtenTree(written), isInMap: false, writes: [write] }
+  const place = { written, isInMap: false, writes: [write] }
   recorder.entries(tree.root, tree.declaration, state, place)
   return recorder.hasChanged
 }
 
-interface WrittenNode {
+/** The same as a tree, by `idOf` the keys. */
+export interface WrittenNode {
+  readonly key: EntryKey
   isWritten: boolean
   readonly entries: Map<string, WrittenNode>
 }
 
-function writtenTree(written: Written): WrittenNode {
-  const root: WrittenNode = { isWritten: false, entries: new Map() }
+export function writtenTree(written: Written): WrittenNode {
+  const root: WrittenNode = { key: null, isWritten: false, entries: new Map() }
   const entryOf = ({ entries }: WrittenNode, key: EntryKey): WrittenNode => {
-    const entry = entries.get(idOf(key)) ?? { isWritten: false, entries: new Map() }
+    const entry = entries.get(idOf(key)) ?? { key, isWritten: false, entries: new Map() }
     entries.set(idOf(key), entry)
     return entry
   }

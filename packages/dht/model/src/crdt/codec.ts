@@ -1,8 +1,9 @@
 // The bytes of a tree (tree.ts), which follow the header in stored.ts. The nodes are in the order of the state, so they repeat neither its keys nor its values.
 //
 //   tree    declaration · stamp of the last write · lines · root
-//   node    marks · for a counter, its spans · for a container, a node for each entry of its value, and then the key and the node of each other entry
-//   write   0 for that of the previous mark, 1 for the last write, or else 2 plus the index of its line, and then its stamp, counted from the line's first
+//   node    for a container, a frame for each entry of its value, and then the key and the node of each other entry · marks · for a counter, its spans
+//   frame   length · node · 1 if the node is settled: it has neither a tombstone nor the last write, so the next write can copy it (excerpt.ts)
+//   write   0 for that of the previous mark in its entry, 1 for the last write, or else 2 plus the index of its line, and then its stamp, counted from the line's first
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import { databaseOf } from '../record/version.ts'
 import { decodeBoxed, encodeValue, type Value } from '../values/value.ts'
@@ -61,31 +62,44 @@ function bytesOf(value: Value): Uint8Array {
 
 const scratch = new Writer()
 
-/** @param state has the entries of the tree, and the values of its winning marks */
-export function encodeTree({ declaration, writers, root, open }: OpenTree, state: Value): Uint8Array {
+/**
+ * @param state has the entries of the tree, and the values of its winning marks
+ * @param restore completes the root's bytes, if the tree and the state are those of an excerpt
+ */
+export function encodeTree(
+  { declaration, writers, root, open }: OpenTree,
+  state: Value,
+  restore = (node: Uint8Array) => node
+): Uint8Array {
+  const { lines } = writers
+  new NodeWriter(scratch.begin(), lines).node(root, declaration, state)
+  const node = restore(scratch.copied())
   const to = scratch.begin()
   to.raw(MAGIC)
   to.byte(open === undefined ? SEAL.noLastWrite : SEAL.open)
-  to.raw(new Uint8Array(ACTOR_DIGITS / 2 + COUNTER_BYTES))
+  to.raw(UNSEALED)
   to.bytes(bytesOf(declaration))
   to.varint(open?.at ?? 0)
-  const { lines } = writers
   to.varint(lines.length)
   for (const { actor, first, since, from, to: end } of lines) {
-    to.bytes(Buffer.from(actor, 'hex'))
+    to.byte(actor.length / 2)
+    to.hex(actor, actor.length)
     to.varint(first)
     to.varint(since)
     to.varint(from - since)
     to.varint(end - from)
   }
-  new NodeWriter(to, lines).node(root, declaration, state)
+  to.raw(node)
   return to.copied()
 }
+
+const UNSEALED = new Uint8Array(ACTOR_DIGITS / 2 + COUNTER_BYTES)
 
 class NodeWriter {
   readonly #to: Writer
   readonly #indices: Map<Line, number>
   #previous: Write | undefined
+  #unsettled = 0
 
   constructor(to: Writer, lines: readonly Line[]) {
     this.#to = to
@@ -94,6 +108,7 @@ class NodeWriter {
 
   node({ marks, spans, entries }: TreeNode, declaration: Declaration, value: Part): void {
     const to = this.#to
+    if (hasEntries(declaration)) this.#entries(entries ?? new Map(), declaration, value)
     to.varint(marks.length)
     for (const mark of marks) {
       this.#write(mark)
@@ -106,9 +121,11 @@ class NodeWriter {
         this.#write(span)
         to.varint(span.at - span.from)
         this.#number(span.sum, isTombstone(span) ? REMOVED : 0)
-        if (span.removedAt !== undefined) to.varint(Math.max(0, span.removedAt - span.at))
+        if (span.removedAt === undefined) continue
+        to.varint(Math.max(0, span.removedAt - span.at))
+        this.#unsettled++
       }
-    } else if (hasEntries(declaration)) this.#entries(entries ?? new Map(), declaration, value)
+    }
   }
 
   #entries(entries: ReadonlyMap<string, TreeNode>, container: Declaration, value: Part): void {
@@ -118,8 +135,12 @@ class NodeWriter {
     for (const [key, part] of shown) {
       const entry = entries.get(idOf(key))
       if (entry !== undefined) found++
-      this.node(entry ?? newNode(key), typeOfEntry(container, key), part)
+      const unsettled = this.#unsettled
+      if (container.type !== 'record') this.#previous = undefined
+      this.#to.withLength(() => this.node(entry ?? newNode(key), typeOfEntry(container, key), part))
+      this.#to.byte(this.#unsettled === unsettled ? 1 : 0)
     }
+    if (container.type !== 'record') this.#previous = undefined
     this.#to.varint(entries.size - found)
     if (entries.size === found) return
     const ids = new Set(shown.map(([key]) => idOf(key)))
@@ -133,6 +154,7 @@ class NodeWriter {
   #write(write: Write): void {
     const { line, at } = write
     const index = this.#indices.get(line)
+    if (index === undefined) this.#unsettled++
     if (this.#previous?.line === line && this.#previous.at === at) this.#to.varint(SAME_WRITE)
     else if (index === undefined) this.#to.varint(LAST_WRITE)
     else {
@@ -181,29 +203,48 @@ export function declarationIn(bookkeeping: Uint8Array): RecordDeclaration {
   return readHeader(new Reader(bookkeeping)).declaration
 }
 
-/** @throws WireError, ModelError if the bytes are malformed, or are not those of this state */
-export function decodeTree(bookkeeping: Uint8Array, state: Value): OpenTree {
+/** A stored tree whose nodes have yet to be read. */
+export interface Head {
+  readonly declaration: RecordDeclaration
+  /** The bytes of the root. */
+  readonly node: Uint8Array
+  /** Whether the bytes of a settled node stay valid. They do not if lines have gone into an archive. */
+  readonly keepsLines: boolean
+  /** @throws WireError, ModelError if the node is malformed, or is not that of this state */
+  read(node: Uint8Array, state: Value): OpenTree
+}
+
+/** @throws WireError, ModelError */
+export function readHeadOfTree(bookkeeping: Uint8Array): Head {
   const from = new Reader(bookkeeping)
   const { seal, actor, first, declaration } = readHeader(from)
   const lastAt = from.varint('a stamp', 0, LAST_STAMP)
-  const lines = from.list('the lines', LINES, readLine)
-  const writers = new Writers(lines)
+  const stored = from.list('the lines', LINES, readLine)
+  // Adding the last write changes the lines, but the stamps of the nodes are counted from the stored ones.
+  const writers = new Writers(stored.map((line) => ({ ...line })))
   if (seal !== SEAL.noLastWrite && lastAt <= writers.latest)
     throw new WireError('the last write is not the latest')
-  // Adding the last write changes the lines, so the stamps of the nodes are counted from copies.
-  const stored = lines.map((line) => ({ ...line }))
   const last = openWrite(lastAt)
   const isSealed = seal > SEAL.open && first > 0
   const lineOfLast = isSealed ? writers.addLast(actor, first, lastAt, seal === SEAL.alone) : last.line
   const places = new Map(stored.map((line) => [line, writers.place(line)]))
   if (isSealed || seal === SEAL.open) places.set(last.line, lineOfLast)
-  const root = new NodeReader(from, stored, last, places).node(null, declaration, state)
-  from.end()
-  return { declaration, writers, root, open: seal === SEAL.open ? last : undefined }
+  const { lines } = writers
+  return {
+    declaration,
+    node: bookkeeping.subarray(from.at),
+    keepsLines: stored.every((line, at) => places.get(line) === lines[at] && line.from === lines[at]?.from),
+    read(node, state) {
+      const reader = new Reader(node)
+      const root = new NodeReader(reader, stored, last, places).node(null, declaration, state)
+      reader.end()
+      return { declaration, writers, root, open: seal === SEAL.open ? last : undefined }
+    }
+  }
 }
 
 function readLine(from: Reader): Line {
-  const actor = Buffer.from(from.view('an actor', ACTOR_DIGITS / 2)).toString('hex')
+  const actor = from.hex(from.varint('the length of an actor', 0, ACTOR_DIGITS / 2))
   const first = from.varint('a counter')
   const since = from.varint('a stamp', 0, LAST_STAMP)
   const start = since + from.varint('a stamp', 0, LAST_STAMP - since)
@@ -230,6 +271,7 @@ class NodeReader {
   }
 
   node(key: EntryKey, declaration: Declaration, value: Part): TreeNode {
+    const entries = hasEntries(declaration) ? this.#entries(declaration, value) : undefined
     const count = this.#from.varint('the number of marks', 0, MOST_MARKS)
     const marks: Mark[] = []
     for (let index = 0; index < count; index++) marks.push(this.#mark(declaration, value, index === 0))
@@ -237,7 +279,7 @@ class NodeReader {
       key,
       marks: count === 0 ? NO_MARKS : marks,
       spans: declaration.type === 'counter' ? this.#spans() : NO_SPANS,
-      entries: hasEntries(declaration) ? this.#entries(declaration, value) : undefined
+      entries
     }
   }
 
@@ -252,7 +294,11 @@ class NodeReader {
     }
     const shown = entriesOf(value)
     from.varint('the number of entries', shown.length, shown.length)
-    for (const [key, part] of shown) add(key, part)
+    for (const [key, part] of shown) {
+      from.varint('the length of a node')
+      add(key, part)
+      from.byte()
+    }
     for (let hidden = from.varint('the number of entries'); hidden > 0; hidden--)
       add(this.#value(), undefined)
     return entries

@@ -6,9 +6,10 @@ import type { Millis } from '../time.ts'
 import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject, type Value } from '../values/value.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { WireError } from '../wire/reader.ts'
-import { type ChangeKind, recordChanges, type Written } from './changes.ts'
-import { declarationIn, decodeTree, encodeTree, type OpenTree, openWrite } from './codec.ts'
+import { type ChangeKind, recordChanges, type Written, type WrittenNode, writtenTree } from './changes.ts'
+import { declarationIn, encodeTree, type OpenTree, openWrite, readHeadOfTree } from './codec.ts'
 import { checkParts, converted, fits, type RecordDeclaration } from './declaration.ts'
+import { type Excerpt, excerptOf } from './excerpt.ts'
 import { retyped } from './retyping.ts'
 import { ACTOR_DIGITS, BOOKKEEPING_FIELD, splitState, withBookkeeping } from './stored.ts'
 import { areEqualParts, mergeTrees, newNode, stateOfTree, type Tree } from './tree.ts'
@@ -49,7 +50,8 @@ function emptyTree(declaration: RecordDeclaration): Tree {
 
 function storedTree(state: EncodedValue): OpenTree | undefined {
   const { plain, bookkeeping } = splitState(state)
-  return bookkeeping && unlessMalformed(() => decodeTree(bookkeeping, decode(plain)))
+  const head = bookkeeping && unlessMalformed(() => readHeadOfTree(bookkeeping))
+  return head && unlessMalformed(() => head.read(head.node, decode(plain)))
 }
 
 /** The tree of a stored state. If that has none with this declaration, its data is adopted. @throws ModelError VALUE_INVALID */
@@ -120,31 +122,46 @@ export function createdState(
   return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
 }
 
-/** The state after a handler has made `plain` of it. It is the same array if there is nothing to record. @throws ModelError VALUE_INVALID */
+/**
+ * The state after a handler has made `plain` of it. It is the same array if there is nothing to record, and `plain` if the state has no declaration.
+ * @throws ModelError VALUE_INVALID
+ */
 export function writtenState(
-  declaration: RecordDeclaration,
   before: Dated,
   plain: EncodedValue,
   written: Written | undefined,
   now: Millis
 ): EncodedValue {
-  const tree = treeOf(before, declaration)
+  const touched = written && writtenTree(written)
+  const cut = unlessMalformed(() => touchedPartOf(before.state, plain, touched))
+  const declaration = cut?.tree.declaration ?? declarationOfState(before.state)
+  if (declaration === undefined) return plain
+  const tree = cut?.tree ?? treeOf(before, declaration)
   const open = nextWrite(tree, now)
-  const state = checked(declaration, plain)
-  const hasChanged = recordChanges(tree, state, open, 'write', written)
+  const state = checked(declaration, cut?.after ?? plain)
+  const hasChanged = recordChanges(tree, state, open, 'write', touched)
   // A handler may only have changed the order of some entries.
   if (!hasChanged && areSameBytes(plain, splitState(before.state).plain)) return before.state
-  return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
+  return withBookkeeping(plain, encodeTree({ ...tree, open }, state, cut?.restore))
+}
+
+/** The tree of the entries that a handler has touched. Undefined if all have to be read. */
+function touchedPartOf(
+  stored: EncodedValue,
+  after: EncodedValue,
+  written: WrittenNode | undefined
+): (Excerpt & { readonly tree: OpenTree }) | undefined {
+  const { plain: before, bookkeeping } = splitState(stored)
+  const head = bookkeeping && readHeadOfTree(bookkeeping)
+  if (!head?.keepsLines) return undefined
+  const excerpt = excerptOf(head.declaration, { before, after, node: head.node }, written)
+  return { ...excerpt, tree: head.read(excerpt.node, decode(excerpt.before)) }
 }
 
 /** The state after an onMerge has made `plain` of it. @throws ModelError VALUE_INVALID */
-export function adjustedState(
-  declaration: RecordDeclaration,
-  merged: Dated,
-  plain: EncodedValue
-): EncodedValue {
-  const tree = treeOf(merged, declaration)
-  const state = checked(declaration, plain)
+export function adjustedState(merged: Dated, plain: EncodedValue): EncodedValue {
+  const tree = treeOf(merged, declarationOfState(merged.state) as RecordDeclaration)
+  const state = checked(tree.declaration, plain)
   recordDerived(tree, state, 'write', merged)
   return withBookkeeping(plain, encodeTree(tree, state))
 }

@@ -8,9 +8,9 @@
 import { unlessInvalid } from '../errors.ts'
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import type { Actor } from '../record/version.ts'
-import { MAJOR } from '../values/cbor.ts'
+import { headOf, MAJOR, readHead } from '../values/cbor.ts'
 import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject } from '../values/value.ts'
-import { areSameRuns } from '../wire/bytes.ts'
+import { areSameRuns, joined } from '../wire/bytes.ts'
 
 export const BOOKKEEPING_FIELD = '#halley:crdt'
 
@@ -95,31 +95,4 @@ function bookkeepingIn(state: EncodedValue): { properties: number; start: number
   if (major !== MAJOR.bytes || end > state.length || !isBookkeeping(state.subarray(start, end)))
     return undefined
   return { properties: map.argument, start, end }
-}
-
-/** Reads the head of a CBOR item (../values/cbor.ts). */
-function readHead(bytes: Uint8Array, at: number): { major: number; argument: number; end: number } {
-  const first = bytes[at] ?? 0
-  const low = first & 0x1f
-  const end = at + 1 + (low < 24 ? 0 : 1 << (low & 3))
-  let argument = low < 24 ? low : 0
-  for (let index = at + 1; index < end; index++) argument = 256 * argument + (bytes[index] ?? 0)
-  return { major: first >> 5, argument, end }
-}
-
-/** The head of an item is that of an unsigned number, with another major type. */
-function headOf(major: number, argument: number): Uint8Array {
-  const head = encodeValue(argument)
-  head[0] = (head[0] as number) | (major << 5)
-  return head
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  return whole
 }

@@ -40,3 +40,22 @@ export function halfFloat(bits: number): number {
   if (exponent === 31) return mantissa === 0 ? sign * Number.POSITIVE_INFINITY : Number.NaN
   return (sign * (exponent === 0 ? mantissa : (mantissa + 0x400) * (1 << (exponent - 1)))) / 2 ** 24
 }
+
+/** Reads the head at `at`. Bytes that are missing count as zeros. */
+export function readHead(bytes: Uint8Array, at: number): { major: number; argument: number; end: number } {
+  const first = bytes[at] ?? 0
+  const low = first & 0x1f
+  const end = at + 1 + (low < 24 ? 0 : 1 << (low & 3))
+  let argument = low < 24 ? low : 0
+  for (let index = at + 1; index < end; index++) argument = 256 * argument + (bytes[index] ?? 0)
+  return { major: first >> 5, argument, end }
+}
+
+/** @param argument below 2³² */
+export function headOf(major: number, argument: number): Uint8Array {
+  const first = major << 5
+  if (argument < 24) return Uint8Array.of(first | argument)
+  if (argument < 0x100) return Uint8Array.of(first | 24, argument)
+  if (argument < 0x10000) return Uint8Array.of(first | 25, argument >> 8, argument)
+  return Uint8Array.of(first | 26, argument >>> 24, argument >> 16, argument >> 8, argument)
+}

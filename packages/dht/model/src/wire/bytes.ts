@@ -17,6 +17,16 @@ export function copyOf(from: Uint8Array, start: number, end: number): Uint8Array
   return copy
 }
 
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
+}
+
 export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false
   if (a.length > SHORT_BYTES) return a === b || Buffer.compare(a, b) === 0

@@ -47,7 +47,7 @@ export function tryDamagedStates(seed: string, count: number): void {
     const declaration = declarationOfState(damaged.state) ?? type
     const results = [
       () => mergedState(declaration, [other!, damaged, good!]),
-      () => writtenState(declaration, damaged, splitState(other!.state).plain, [], START),
+      () => writtenState(damaged, splitState(other!.state).plain, [], START),
       () => upgradedState(type, damaged, true, plain)
     ].map(unlessInvalid)
     for (const state of results) if (state !== undefined) assert.ok(plainOf(state), `${seed}, round ${round}`)

@@ -1,4 +1,7 @@
 // A node that writes and merges one state, and does the same in the model (model.ts).
+import assert from 'node:assert/strict'
+import { recordChanges, type Written, writtenTree } from '../../src/crdt/changes.ts'
+import { encodeTree, openWrite, readHeadOfTree } from '../../src/crdt/codec.ts'
 import {
   type Declaration,
   type EntryKey,
@@ -15,6 +18,7 @@ import {
   splitState,
   writtenState
 } from '../../src/index.ts'
+import type { Value } from '../../src/values/value.ts'
 import { type Operation, type Path, winnerAt } from './model.ts'
 
 export interface Version {
@@ -41,7 +45,17 @@ export function created(type: RecordDeclaration, now: number): Version {
   return { state: seal(state, 'c'.repeat(16), 1, true), operations: new Set() }
 }
 
-const KEYS: readonly EntryKey[] = ['a', 'b', 1, '1']
+/** The long keys make a container large enough for an excerpt. */
+const KEYS: readonly EntryKey[] = ['a'.repeat(260), 'b'.repeat(260), 1, '1']
+
+/** The bookkeeping after a write, without the shortcut of excerpt.ts. */
+function recordedInFull(state: Uint8Array, value: Value, written: Written, now: number): Uint8Array {
+  const head = readHeadOfTree(splitState(state).bookkeeping!)
+  const tree = head.read(head.node, plainOf(state))
+  const open = openWrite(Math.max(now, tree.writers.latest + 1))
+  recordChanges(tree, value, open, 'write', writtenTree(written))
+  return encodeTree({ ...tree, open }, value)
+}
 
 /** The tests know the shape of their states. */
 // biome-ignore lint/suspicious/noExplicitAny: see above
@@ -64,7 +78,9 @@ export class Replica {
     const value = plainOf(state)
     change(value)
     const actor = this.starts.toString(16).padStart(10, '0') + this.#database.toString(16).padStart(6, '0')
-    const next = writtenState(this.#type, { state, writtenAt: 0 }, encode(value), written, now)
+    const next = writtenState({ state, writtenAt: 0 }, encode(value), written, now)
+    if (next !== state)
+      assert.deepEqual(splitState(next).bookkeeping, recordedInFull(state, value, written, now))
     this.version = { ...this.version, state: seal(next, actor, 1, true) }
   }
 

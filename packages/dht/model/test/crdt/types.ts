@@ -17,6 +17,7 @@ export const TYPES: Record<string, RecordDeclaration> = {
   'latest, max and min': record({ x: LATEST, y: MAX, z: MIN }),
   'a map of counters': record({ x: map(COUNTER) }),
   'maps of latest, max and min': record({ x: map(LATEST), y: map(MAX), z: map(MIN) }),
+  'fields whose names are numbers': record({ x: map(COUNTER), 2: SET, 1: LATEST }),
   'a map of sets': record({ x: map(SET) }),
   'a map of maps of counters': record({ x: map(map(COUNTER)) }),
   'a map of records': record({

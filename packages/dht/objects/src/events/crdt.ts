@@ -79,10 +79,8 @@ function recorded({ key, event, state: given, tracked, time }: Invocation, outco
   }
   // An onUpdate that accepts the incoming object leaves that object's state.
   if (tracked === undefined || (event === 'update' && decision === 'accept')) return state
-  const declaration = stateChanged ? declarationOfState(tracked.state) : undefined
-  if (declaration === undefined) return stateChanged ? state : tracked.state
-  if (event === 'merge') return adjustedState(declaration, tracked, state)
-  return writtenState(declaration, tracked, state, written, time)
+  if (!stateChanged) return tracked.state
+  return event === 'merge' ? adjustedState(tracked, state) : writtenState(tracked, state, written, time)
 }
 
 /** The outcome of an upgrade, whose state continues the writes of the version that was upgraded. */
@@ -107,8 +105,9 @@ export function withReplacedFields(
   if (declaration === undefined || isOrdered(key)) return { ...loaded, state }
   return withState(loaded, () => {
     const plain = conformedState(declaration, state)
-    if (replaced === undefined) return createdState(declaration, plain, plain, now)
-    return writtenState(declaration, dated(replaced), plain, undefined, now)
+    if (replaced === undefined || !declarationOfState(replaced.state))
+      return createdState(declaration, plain, plain, now)
+    return writtenState(dated(replaced), plain, undefined, now)
   })
 }
 

@@ -60,7 +60,7 @@ export function mergeFields(
   const first = seal(createdState(declaration, encode(initial), undefined, 1), actorOf(0), 1, true)
   const plain = given.map((version) => conformedState(declaration, encode(version)))
   const written = plain.map((state, at) => {
-    const next = writtenState(declaration, { state: first, writtenAt: 0 }, state, undefined, 2 + at)
+    const next = writtenState({ state: first, writtenAt: 0 }, state, undefined, 2 + at)
     return { state: seal(next, actorOf(1 + at), 1, true), writtenAt: 0 }
   })
   const merged = splitState(mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written])).plain

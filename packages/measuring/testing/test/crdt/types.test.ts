@@ -62,6 +62,13 @@ const CASES: Record<string, [fields: string, before: string, left: string, right
       'this.x = 0; this.y.add(1)',
       2
     ],
+    'a large value without a type keeps its place in time': [
+      'x: "a".repeat(300), y: crdt.counter()',
+      '',
+      'this.x = "b".repeat(300)',
+      'this.y++',
+      'b'.repeat(300)
+    ],
     'the maximum': ['x: crdt.max(0)', '', 'this.x = 9', 'this.x = 3', 9],
     'the minimum, where null loses': ['x: crdt.min()', 'this.x = 7', 'this.x = 3', 'this.x = null', 3],
     'the minimum of dates': [
