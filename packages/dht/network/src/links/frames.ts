@@ -5,6 +5,7 @@
 // The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
 // for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
 import type { Stream, StreamMessageEvent } from '@libp2p/interface'
+import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { NetworkError } from '../errors.ts'
 import type { Bypass } from '../libp2p/bypass.ts'
@@ -75,10 +76,12 @@ export async function readFrames(
     if (arrived.length === 1) void SETTLED.then(decodeBypassed)
   })
   try {
-    for await (const _ of stream) {
-      decodeArrived()
-      bypass?.countRead()
-    }
+    await pipe(stream, async (reads) => {
+      for await (const _ of reads) {
+        decodeArrived()
+        bypass?.countRead()
+      }
+    })
   } finally {
     stream.removeEventListener('message', onMessage)
   }
