@@ -27,7 +27,7 @@ const SLOW: readonly string[] = [
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/strangers}.test.ts',
   'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
-  'packages/dht/model/test/crdt/merges.test.ts',
+  'packages/dht/model/test/crdt/{merges,size}.test.ts',
   'packages/dht/replication/test/{purging,stuck-work}.test.ts',
   'packages/applications/bittorrent/test/{feed,items/items,policy,saved-policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',

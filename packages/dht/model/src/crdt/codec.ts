@@ -290,6 +290,8 @@ class NodeReader {
       if (!isKey(key) || (container.type === 'record' && typeof key !== 'string'))
         throw new WireError('a key is invalid')
       const entry = this.node(key, typeOfEntry(container, key), part)
+      const isHidden = container.type === 'map' && part === undefined
+      if (isHidden && entry.marks.length > 0) throw new WireError('an entry is missing from its map')
       if (!isEmpty(entry)) entries.set(idOf(key), entry)
     }
     const shown = entriesOf(value)

@@ -1,9 +1,10 @@
 // The types that an author gives to the fields of an object with `crdt.counter()` and its relatives (docs/build/objects/crdt.md), and the values that
 // each type takes. The sandbox reports the declaration (sandbox/src/guest/crdt), and every version of the object stores it (stored.ts).
+import { getOrInsert } from '../collections/get-or-insert.ts'
 import { ModelError } from '../errors.ts'
 import type { Failure } from '../failure.ts'
 import { boxedCollection, contentOf, type Value } from '../values/collections.ts'
-import { isPlainObject, timeOfDate } from '../values/value.ts'
+import { encodeValue, isPlainObject, timeOfDate } from '../values/value.ts'
 
 /** The code of an object with such fields has this among its handlers. */
 export const CRDT_MARK = 'on(crdt)'
@@ -125,6 +126,38 @@ export function converted(declaration: Declaration, value: Part): Part {
     declaration,
     entries.map(([key, part]) => [key, converted(typeOfEntry(declaration, key), part)])
   )
+}
+
+/**
+ * Refuses a state that would grow far beyond its size if its records got their missing fields. The node's work is in proportion to the grown state, and an
+ * entry of three bytes could have thousands of fields. It visits no field that is missing.
+ * @throws ModelError VALUE_INVALID
+ */
+export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes: number): void {
+  const weights = new Map<Declaration, number>()
+  const weightOf = (record: RecordDeclaration): number =>
+    getOrInsert(
+      weights,
+      record,
+      () => encodeValue(initialOf(record), 'the initial values', Infinity).length + countFields(record)
+    )
+  let room = FREE_BYTES + GROWTH * bytes
+  const visit = (type: Declaration, value: Part, isInRecord: boolean): void => {
+    if (type.type !== 'map' && type.type !== 'record') return
+    if (type.type === 'record' && !isInRecord) room -= weightOf(type)
+    if (room < 0)
+      throw new ModelError('VALUE_INVALID', 'the entries of a crdt.map() lack most of their declared fields')
+    for (const [key, part] of entriesOf(value)) visit(typeOfEntry(type, key), part, type.type === 'record')
+  }
+  visit(declaration, state, true)
+}
+
+const [FREE_BYTES, GROWTH] = [65_536, 16]
+
+function countFields(type: Declaration): number {
+  return type.type === 'record'
+    ? Object.values(type.fields).reduce((sum, one) => sum + countFields(one), 0)
+    : 4
 }
 
 /** @throws ModelError VALUE_INVALID if a part of the state does not fit its type */

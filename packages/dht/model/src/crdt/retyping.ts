@@ -1,8 +1,9 @@
 // Carries the writes of a state over to the declaration of new code, so that a deploy does not hide them from a merge with a concurrent version.
 import { getOrInsert } from '../collections/get-or-insert.ts'
 import type { Value } from '../values/value.ts'
+import { areSameBytes } from '../wire/bytes.ts'
 import { type Declaration, idOf, type Part, type RecordDeclaration, typeOfEntry } from './declaration.ts'
-import { areEqualParts, newNode, type Tree, type TreeNode, valueOfNode } from './tree.ts'
+import { bytesOfPart, newNode, type Tree, type TreeNode, valueOfNode } from './tree.ts'
 
 /** A declared field of the state, or of a plain object in it. */
 interface Field {
@@ -23,20 +24,19 @@ export function retyped(
   state: Value
 ): Tree {
   const kept = retypedNode(root, before, after) as TreeNode
-  const gone = fieldsOnlyIn(before, after)
+  const gone = fieldsOnlyIn(before, after).flatMap(({ path, type }) => {
+    const node = nodeAt(root, path)
+    return node === undefined ? [] : { node, type, bytes: bytesOfPart(valueOfNode(node, type)) }
+  })
   for (const { path, type } of fieldsOnlyIn(after, before)) {
-    const value = path.reduce((part, name) => (part as Record<string, Part>)[name], state as Part)
-    const index = gone.findIndex((former) => {
-      const node = nodeAt(root, former.path)
-      return (
-        node !== undefined &&
-        former.type.type === type.type &&
-        areEqualParts(valueOfNode(node, former.type), value)
-      )
-    })
+    const bytes = bytesOfPart(
+      path.reduce((part, name) => (part as Record<string, Part>)[name], state as Part)
+    )
+    const index = gone.findIndex(
+      (former) => former.type.type === type.type && areSameBytes(former.bytes, bytes)
+    )
     const [former] = index < 0 ? [] : gone.splice(index, 1)
-    if (former !== undefined)
-      place(kept, path, retypedNode(nodeAt(root, former.path) as TreeNode, former.type, type))
+    if (former !== undefined) place(kept, path, retypedNode(former.node, former.type, type))
   }
   return { declaration: after, writers, root: kept }
 }

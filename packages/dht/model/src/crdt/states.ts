@@ -8,7 +8,7 @@ import { areSameBytes } from '../wire/bytes.ts'
 import { WireError } from '../wire/reader.ts'
 import { type ChangeKind, recordChanges, type Written, type WrittenNode, writtenTree } from './changes.ts'
 import { declarationIn, encodeTree, type OpenTree, openWrite, readHeadOfTree } from './codec.ts'
-import { checkParts, converted, fits, type RecordDeclaration } from './declaration.ts'
+import { checkGrowth, checkParts, converted, fits, type RecordDeclaration } from './declaration.ts'
 import { type Excerpt, excerptOf } from './excerpt.ts'
 import { retyped } from './retyping.ts'
 import { ACTOR_DIGITS, BOOKKEEPING_FIELD, splitState, withBookkeeping } from './stored.ts'
@@ -21,8 +21,10 @@ export interface Dated {
   readonly writtenAt: Millis
 }
 
-function decode(plain: EncodedValue): Value {
-  return decodeBoxed(plain, 'the state')
+function decode(declaration: RecordDeclaration, plain: EncodedValue): Value {
+  const state = decodeBoxed(plain, 'the state')
+  checkGrowth(declaration, state, plain.length)
+  return state
 }
 
 function encode(state: Value): EncodedValue {
@@ -51,7 +53,7 @@ function emptyTree(declaration: RecordDeclaration): Tree {
 function storedTree(state: EncodedValue): OpenTree | undefined {
   const { plain, bookkeeping } = splitState(state)
   const head = bookkeeping && unlessMalformed(() => readHeadOfTree(bookkeeping))
-  return head && unlessMalformed(() => head.read(head.node, decode(plain)))
+  return head && unlessMalformed(() => head.read(head.node, decode(head.declaration, plain)))
 }
 
 /** The tree of a stored state. If that has none with this declaration, its data is adopted. @throws ModelError VALUE_INVALID */
@@ -59,7 +61,7 @@ function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
   const stored = storedTree(version.state)
   if (stored !== undefined && areEqualParts(stored.declaration, declaration)) return stored
   const tree = emptyTree(declaration)
-  const data = conformed(declaration, decode(splitState(version.state).plain))
+  const data = conformed(declaration, decode(declaration, splitState(version.state).plain))
   recordDerived(tree, data, 'baseline', version)
   return tree
 }
@@ -89,11 +91,11 @@ function conformed(declaration: RecordDeclaration, state: Value): Value {
 
 /** A new or an upgraded plain state, with its parts in the forms of their types. @throws ModelError VALUE_INVALID */
 export function conformedState(declaration: RecordDeclaration, plain: EncodedValue): EncodedValue {
-  return encode(conformed(declaration, decode(plain)))
+  return encode(conformed(declaration, decode(declaration, plain)))
 }
 
 function checked(declaration: RecordDeclaration, plain: EncodedValue): Value {
-  const state = decode(plain)
+  const state = decode(declaration, plain)
   checkParts(declaration, state)
   if (!Object.hasOwn(state as object, BOOKKEEPING_FIELD)) return state
   throw new ModelError(
@@ -115,7 +117,7 @@ export function createdState(
 ): EncodedValue {
   const tree = emptyTree(declaration)
   const open = nextWrite(tree, now)
-  const initial = given && converted(declaration, decode(given))
+  const initial = given && converted(declaration, decode(declaration, given))
   if (initial !== undefined && fits(declaration, initial)) recordChanges(tree, initial, open, 'baseline')
   const state = checked(declaration, plain)
   recordChanges(tree, state, open, 'creation')
@@ -155,7 +157,7 @@ function touchedPartOf(
   const head = bookkeeping && readHeadOfTree(bookkeeping)
   if (!head?.keepsLines) return undefined
   const excerpt = excerptOf(head.declaration, { before, after, node: head.node }, written)
-  return { ...excerpt, tree: head.read(excerpt.node, decode(excerpt.before)) }
+  return { ...excerpt, tree: head.read(excerpt.node, decode(head.declaration, excerpt.before)) }
 }
 
 /** The state after an onMerge has made `plain` of it. @throws ModelError VALUE_INVALID */

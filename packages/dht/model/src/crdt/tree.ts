@@ -88,10 +88,12 @@ export function areEqualParts(a: Part, b: Part): boolean {
   return a === b || (typeof a === 'object' && typeof b === 'object' && compareBytes(a, b) === 0)
 }
 
+export function bytesOfPart(part: Part): Uint8Array {
+  return encodeValue({ part }, 'a field', Number.POSITIVE_INFINITY)
+}
+
 function compareBytes(a: Part, b: Part): number {
-  if (a === b) return 0
-  const bytesOf = (part: Part): Uint8Array => encodeValue({ part }, 'a field', Number.POSITIVE_INFINITY)
-  return Buffer.compare(bytesOf(a), bytesOf(b))
+  return a === b ? 0 : Buffer.compare(bytesOfPart(a), bytesOfPart(b))
 }
 
 /** Orders the marks of a node, with the winner first. Every node has to choose the same one, so the values break ties. */

@@ -19,6 +19,7 @@ import {
   type Millis,
   ModelError,
   mergedState,
+  type ObjectLimits,
   PLAIN_VALUE_BYTES,
   plainStateOf,
   type Sibling,
@@ -28,7 +29,6 @@ import {
   writtenState
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import type { ObjectsOptions } from '../options.ts'
 
 /** A state may take this many times its limit together with its bookkeeping. */
 const WITH_BOOKKEEPING = 4
@@ -61,13 +61,12 @@ export function mergedStateParts(versions: readonly Sibling[]): Pick<Invocation,
 export function withRecordedChanges(
   invocation: Invocation,
   outcome: Outcome,
-  options: ObjectsOptions
+  { stateBytes }: Pick<ObjectLimits, 'stateBytes'>
 ): Outcome {
   if (!outcome.ok || outcome.decision === 'refuse' || !outcome.handlers.includes(CRDT_MARK)) return outcome
-  const { event, tracked, isDeployed } = invocation
+  const { event, state, tracked } = invocation
   if (event === 'merge' && tracked === undefined) return failed(outcome, UNMERGEABLE)
-  const { stateBytes } = (isDeployed && options.deployedLimits) || options.limits
-  return withState(outcome, () => recorded(invocation, outcome), stateBytes, tracked?.state)
+  return withState(outcome, () => recorded(invocation, outcome), stateBytes, tracked?.state ?? state)
 }
 
 function recorded({ key, event, state: given, tracked, time }: Invocation, outcome: Succeeded): EncodedValue {
@@ -125,10 +124,8 @@ function withState(
     if (!(error instanceof ModelError)) throw error
     return failed(outcome, { code: error.code, message: error.message })
   }
-  const [used, allowed] = [
-    state.length,
-    Math.min(Math.max(WITH_BOOKKEEPING * stateBytes, before?.length ?? 0), PLAIN_VALUE_BYTES)
-  ]
+  const used = state.length
+  const allowed = Math.min(Math.max(WITH_BOOKKEEPING * stateBytes, before?.length ?? 0), PLAIN_VALUE_BYTES)
   if (used <= allowed) return { ...outcome, state, stateChanged: outcome.stateChanged && state !== before }
   const message = `the state takes ${used} bytes with the bookkeeping of its crdt fields; at most ${allowed} are allowed`
   return failed(outcome, { code: 'STATE_TOO_LARGE', message, details: { used, allowed } })

@@ -237,6 +237,7 @@ function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Out
   checked = checkMergedLifetime(invocation, checked)
   checked = checkSelection(invocation, checked)
   checked = withProgressKept(invocation, checked)
-  checked = withRecordedChanges(invocation, checked, turn.options)
+  const { limits, deployedLimits } = turn.options
+  checked = withRecordedChanges(invocation, checked, (invocation.isDeployed && deployedLimits) || limits)
   return checkSends(turn, invocation, checked, turn.options.destinations)
 }

@@ -332,3 +332,45 @@ test('siblings that were imported without their bookkeeping stay apart, until a 
     [new Set([1, 2])]
   )
 })
+
+test('a value that is imported under the key of an instance gets its types, and merges', async () => {
+  await using sides = await twoSides(undefined)
+  await sides.left.classes.deploy('cart', { code: await classCode(CART) })
+  await sides.left.import('cart/ann', [{ value: { '#items': new Map([['tea', 5]]) } }])
+  const [left, right] = [sides.left.object<Cart>('cart', 'ann'), sides.right.object<Cart>('cart', 'ann')]
+  await sides.network.advance('5s')
+  await right.show()
+  await sides.split()
+  for (const cart of [left, right]) await cart.add('tea')
+  await sides.heal()
+  assert.deepEqual(await right.show(), ['Cart', new Map([['tea', 7]]), 102])
+})
+
+test('the dry run of a class finds the instances that its types do not fit', async () => {
+  const price = (initial: string) =>
+    classCode(`import { crdt } from 'halley-dht/object'
+      export default class Price { static ordered = false; euros = ${initial}; raise() { this.euros += 0.5 } }`)
+  await using sides = await twoSides(undefined)
+  await sides.left.classes.deploy('price', { code: await price('0') })
+  await sides.left.object<{ raise(): void }>('price', 'tea').raise()
+  await sides.network.advance('5s')
+  const { failures } = await sides.left.classes.tryUpgrade('price', { code: await price('crdt.counter()') })
+  assert.match(JSON.stringify(failures), /euros is a fraction/)
+})
+
+test('a small state whose entries would each get a large initial value is refused', async () => {
+  await using sides = await twoSides(undefined, { open: true })
+  const code = 'export default { x: crdt.map({ text: "a".repeat(20_000) }) }'
+  const x = Object.fromEntries(Array.from({ length: 2_000 }, (_, key) => [key, {}]))
+  await assert.rejects(sides.left.put('k', { code, value: { x } }), /lack most of their declared fields/)
+})
+
+test('in an ordered object, adding an element again writes nothing', async () => {
+  await using sides = await twoSides(undefined)
+  const { ordered } = sides.left
+  await ordered.put('k', { code: CODE, value: { tags: [1] } })
+  const { context } = await ordered.get('k')
+  await ordered.put('k', { value: { action: TAG, n: 1 } })
+  const after = await ordered.get('k')
+  assert.deepEqual([after.value, after.context], [state(0, 1), context])
+})

@@ -8,6 +8,7 @@ import { decodedRow, encodedRow } from '@halley/class-model'
 import { checked, type ExportedVersion, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   bareKey,
+  conformedState,
   decodeValue,
   type ExportedRow,
   encodeValue,
@@ -18,9 +19,11 @@ import {
   NO_ATTACHMENTS,
   PLAIN_VALUE_BYTES,
   parseStub,
+  type RecordDeclaration,
   ROWS_TABLE,
   sha256,
   stubOf,
+  upgradedState,
   type Value
 } from '@halley/model'
 import {
@@ -125,14 +128,15 @@ export class Seeds {
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
     const initial = decodeValue(created.state, 'the state', PLAIN_VALUE_BYTES) as State
-    const value = stateOf(name, seed.value as State, initial, fields)
+    const given = stateOf(name, seed.value as State, initial, fields)
 
     // A get with an empty array runs no method. It fails if the state is too large for the class.
-    const state = checked(() => encodeValue(value, 'the value', PLAIN_VALUE_BYTES))
+    const state = checked(() => encodeValue(given, 'the value', PLAIN_VALUE_BYTES))
     const loaded = await run({ event: 'get', state, payload: encodeValue([]) })
     if (!loaded.ok) throw errorOf(loaded.failure)
 
-    const { handlers, timers = [] } = created
+    const { handlers, timers = [], declaration } = created
+    const value = declaration ? checked(() => withCrdtFields(declaration, state, record.ordered, now)) : given
     const first = firstTimers({ handlers, timers }, [], { key, now, options: OBJECTS_DEFAULTS })
     const rows = rowsOf(created)
     return {
@@ -140,6 +144,17 @@ export class Seeds {
       ...(rows.length > 0 && { rows })
     }
   }
+}
+
+/** The state with its crdt fields in their forms, and with the bookkeeping that an always-writable instance needs to merge. */
+function withCrdtFields(
+  declaration: RecordDeclaration,
+  state: Uint8Array,
+  ordered: boolean,
+  now: number
+): Value {
+  const plain = conformedState(declaration, state)
+  return decodeValue(ordered ? plain : upgradedState(declaration, { state, writtenAt: now }, false, plain))
 }
 
 function isHandWritten({ owner }: ExportedVersion): boolean {

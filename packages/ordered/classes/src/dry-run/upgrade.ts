@@ -11,6 +11,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  HIGHEST_OBJECT_LIMITS,
   NO_ATTACHMENTS,
   NO_TOTALS,
   orderedKey,
@@ -29,7 +30,8 @@ import {
   OBJECTS_DEFAULTS,
   type Outcome,
   type Succeeded,
-  type TimerAction
+  type TimerAction,
+  withRecordedChanges
 } from '@halley/objects'
 import type { StoredVersion } from '../classes/parts.ts'
 import type { SourceParts } from '../classes/sources.ts'
@@ -146,8 +148,9 @@ export class Upgrade {
     return invocation.isTrial ? outcome : this.#checked(invocation, outcome)
   }
 
-  /** The outcome, or the failure if the coordinator would refuse its timers or sends. */
-  #checked(invocation: Invocation, outcome: Outcome): Outcome {
+  /** The outcome, or the failure if the coordinator would refuse its crdt fields, timers or sends. */
+  #checked(invocation: Invocation, raw: Outcome): Outcome {
+    const outcome = withRecordedChanges(invocation, raw, HIGHEST_OBJECT_LIMITS)
     const { eventRules } = this.#parts
     if (eventRules === undefined) return outcome
     const timed = checkTimers(invocation, outcome, { ...OBJECTS_DEFAULTS, ...eventRules })
