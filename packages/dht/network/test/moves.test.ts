@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { until } from '../../../../test/support/wait.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
+import { isStalled } from '../src/libp2p/stalls.ts'
 import { tuned } from '../src/options.ts'
 import { MOVED_PROTOCOL } from '../src/protocol.ts'
 import { Moves } from '../src/reach/moves.ts'
@@ -13,12 +14,16 @@ import { Recorder } from './recorder.ts'
 import { startHost, startNode, stopAll } from './world.ts'
 
 /** A laptop whose peer answers no ping, just after its interfaces have changed. */
-async function afterChange(t: TestContext, route: 'kept' | 'changed') {
+async function afterChange(t: TestContext, route: 'kept' | 'changed' | 'gone', ownAddress?: string) {
   const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
   const laptop = await startHost(t, { tuning })
   const peer = await startHost(t, { tuning })
   const connection = await laptop.dial(peer.getMultiaddrs())
   const accepted = await until(() => peer.getConnections()[0], 'the connection')
+  if (route === 'gone') {
+    await peer.handle('/program/1', () => {})
+    await connection.newStream('/program/1')
+  }
   const farEnd = byTimeline.get(accepted.timeline)!.below
   farEnd.pause()
   const givenUp: string[] = []
@@ -31,8 +36,17 @@ async function afterChange(t: TestContext, route: 'kept' | 'changed') {
   // Its polls would undo the change.
   moves.stop()
   moves.onAdmitted(connection)
-  const networks = new OwnNetworks({})
-  if (route === 'changed') t.mock.method(networks, 'routeTo', async () => 'another')
+  const own = {
+    address: ownAddress!,
+    cidr: null,
+    family: 'IPv4',
+    mac: '',
+    netmask: '',
+    internal: false
+  } as const
+  const networks = new OwnNetworks(ownAddress === undefined ? {} : { wlan0: [own] })
+  if (route !== 'kept')
+    t.mock.method(networks, 'routeTo', async () => (route === 'gone' ? undefined : 'another'))
   t.mock.timers.enable({ apis: ['setInterval'] })
   moves.check(networks)
   const pass = async (ms: number): Promise<void> => {
@@ -52,6 +66,18 @@ test('a silent connection whose route has changed is given up soon, and the peer
   await peer.handle(MOVED_PROTOCOL, () => told())
   moves.onAdmitted(await laptop.dial(peer.getMultiaddrs()))
   await until(() => told.mock.callCount() === 1, 'the notice')
+})
+
+test("a program's connection without a route is kept while the machine is offline", async (t) => {
+  const { connection, pass } = await afterChange(t, 'gone')
+  await pass(2_500)
+  assert.deepEqual([connection.status, isStalled(connection)], ['open', true])
+})
+
+test('it is given up if the machine has an address in a network without its version of IP', async (t) => {
+  const { connection, pass } = await afterChange(t, 'gone', '192.0.2.77')
+  await pass(2_500)
+  assert.equal(connection.status, 'aborted')
 })
 
 test('a connection lives while bytes arrive, even those of an incomplete message', {

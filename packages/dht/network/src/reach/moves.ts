@@ -34,8 +34,8 @@ export class Moves {
   readonly #onMove: () => void
   readonly #onRouteLost: (peer: NodeId) => void
   readonly #stopTimers: readonly (() => void)[]
-  /** The route that each connection had at its start. */
-  readonly #routes = new WeakMap<Connection, Promise<string | undefined>>()
+  /** The route that each connection had at its start, and this machine's addresses then. */
+  readonly #starts = new WeakMap<Connection, { route: Promise<string | undefined>; networks: OwnNetworks }>()
   /** Vital connections with a ping in flight. */
   readonly #pinging = new Set<Connection>()
   /** Peers that have not been notified of the move yet. */
@@ -79,7 +79,7 @@ export class Moves {
 
   /** A peer is connected. */
   onAdmitted(connection: Connection, agent = ''): void {
-    this.#routes.set(connection, this.#routeOf(connection))
+    this.#starts.set(connection, { route: this.#routeOf(connection), networks: this.#networks })
     onStall(connection, (isStalled) => isStalled && this.#giveUpRelayed(connection))
     // A peer that misses the notice finds out by itself.
     this.#notify(connection, agent).catch(() => {})
@@ -153,12 +153,17 @@ export class Moves {
     )
   }
 
-  /** A machine that is offline may get its address back. One that has moved sends from another address, and has no use for the connection. */
+  /**
+   * A machine that is offline may get its address back. One that has moved sends from another address, and has no use for the connection. It has also moved
+   * if it has a new address but no route, as in a network that lacks the connection's version of IP.
+   */
   async #routeChangeOf(connection: Connection): Promise<'none' | 'offline' | 'moved'> {
-    const before = await this.#routes.get(connection)
+    const start = this.#starts.get(connection)
+    const before = await start?.route
     const now = await this.#routeOf(connection)
-    if (now === undefined) return 'offline'
-    return now === before ? 'none' : 'moved'
+    if (now !== undefined) return now === before ? 'none' : 'moved'
+    const hasNewAddress = this.#networks.addresses.some((ip) => start?.networks.isOwn(ip) === false)
+    return before !== undefined && hasNewAddress ? 'moved' : 'offline'
   }
 
   /** @param onLost called for each peer that a dead connection leads to, also those behind a relay */
