@@ -12,6 +12,7 @@ import { promisify } from 'node:util'
 import type { CreateNodeOptions, HalleyNode, Swarm, SwarmSocket } from 'halley'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { Secret } from '../../packages/interfaces/library/src/topics/swarm/greeting.ts'
 import { until } from '../support/wait.ts'
 import { startNode } from './nodes.ts'
 
@@ -222,4 +223,43 @@ test('a program ends by itself once its nodes have stopped', async () => {
     timeout: 60_000
   })
   assert.match(stdout, /\[\]\n$/)
+})
+
+test('the node that stores the topic gets no socket with what it sees, nor with a greeting that it has lured', async (t) => {
+  const { home, ann, ben } = await start(t)
+  const protocol = '/halley/swarm/1.0.0'
+  const server = await ann.topics.join('photos', { dial: false })
+  await server.ready()
+  assert.doesNotMatch(
+    JSON.stringify(await home.export()),
+    new RegExp(`photos|${Buffer.from('photos').toString('hex')}`)
+  )
+
+  // A storing node could write into the topic's bucket. The test takes the shorter way.
+  await home.topics.announce(new Secret('photos').topic)
+  const lured = Promise.withResolvers<Uint8Array>()
+  await home.libp2p.handle(protocol, async (stream) => {
+    for await (const greeting of stream) {
+      lured.resolve(greeting.slice())
+      stream.send(greeting)
+    }
+  })
+  const client = await ben.topics.join('photos')
+  await client.ready()
+  for (const victim of [ann, ben]) {
+    const stream = await home.libp2p.dialProtocol(victim.libp2p.peerId, protocol)
+    stream.send(await lured.promise)
+    await assert.rejects(stream[Symbol.asyncIterator]().next(), { name: 'StreamResetError' })
+  }
+  assert.deepEqual([[...server.peers.keys()], [...client.peers.keys()]], [[ben.id], [ann.id]])
+})
+
+test('the log has a failed search, unless the program listens for warnings', async (t) => {
+  const { home, ann, ben } = await start(t)
+  await home.stop()
+  const swarm = await ben.topics.join('photos', { accept: false })
+  await new Promise((resolve) => swarm.on('warning', resolve))
+  await assert.rejects((await ann.topics.join('photos', { accept: false })).ready())
+  await until(() => ann.logged('swarm-failed').length > 0)
+  assert.deepEqual(ben.logged('swarm-failed'), [])
 })
