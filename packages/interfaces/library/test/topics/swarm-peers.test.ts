@@ -123,3 +123,35 @@ test('a dial that has been greeted holds a place', () => {
   assert.deepEqual([dials(0), peers.admits('b', true), peers.startGreeting('a')], ['a', true, true])
   assert.deepEqual([peers.admits('b', true), peers.admits('a', true)], [false, true])
 })
+
+test('of two dials that cross, that of the smaller id wins, and a node that only dials admits nobody', () => {
+  const { peers, dials } = start('az')
+  const admitted = () => [...'az'].map((id) => peers.admits(id, true))
+  assert.deepEqual([peers.isTrying, dials(0), peers.isTrying, admitted()], [false, 'za', true, [true, true]])
+  for (const id of 'az') peers.startGreeting(id)
+  assert.deepEqual(admitted(), [true, false])
+  for (const id of 'az') peers.ended(id, 0, false)
+  assert.deepEqual([dials(MINUTE), peers.isTrying], ['za', false])
+  assert.equal(start('a', { accept: false }).peers.admits('a', true), false)
+})
+
+test('a full node admits only its neighbours on the ring, and names the others as spare', () => {
+  const { peers } = start('', { maxPeers: 3 })
+  assert.deepEqual(
+    [...'kpz'].map((id) => peers.opened(id, true, 0)),
+    [[], [], []]
+  )
+  assert.deepEqual(
+    [...'ajlnq'].filter((id) => peers.admits(id, true)),
+    ['l', 'n']
+  )
+  assert.deepEqual(peers.opened('n', true, 0), ['p', 'z'])
+})
+
+test('a search is repeated soon only while sockets are missing', () => {
+  const { peers, open } = start('')
+  open('ab')
+  assert.equal(peers.searchPauseMs(0, false), SECOND)
+  open('c')
+  assert.equal(peers.searchPauseMs(0, false), 30 * SECOND)
+})
