@@ -1,7 +1,7 @@
 // `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key is derived from that name.
 import { sha256 } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import type { Topics } from 'halley'
+import { HalleyError, type Topics } from 'halley'
 import type { Client } from 'halley/internal'
 import { type Channels, JoiningTopics, type SwarmParts, Swarms } from 'halley/topics'
 import type { SimulatedNode } from './classes.ts'
@@ -55,7 +55,10 @@ export function testTopics(
     return time.during(started.then(act))
   }
   const api: Topics = {
-    join: (topic, options) => during((topics) => topics.join(topic, options)),
+    async join(topic, options) {
+      if (!simulation.machine(id).isUp) throw new HalleyError('STOPPING', `${id} is down, and joins no topic`)
+      return during((topics) => topics.join(topic, options))
+    },
     announce: (topic) => during((topics) => topics.announce(topic)),
     withdraw: (topic) => during((topics) => topics.withdraw(topic)),
     find: (topic, options) => during((topics) => topics.find(topic, options))

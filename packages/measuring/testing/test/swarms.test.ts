@@ -161,6 +161,13 @@ test('a refuse that throws refuses, with a warning', async (t) => {
   assert.deepEqual(swarm.events, [])
 })
 
+test('a refuse that returns a promise refuses, with a warning', async (t) => {
+  const { join, ann, ben } = await start(t)
+  await (await join(ben)).ready()
+  const swarm = await join(ann, { refuse: (async () => false) as never })
+  assert.match((await once(swarm, 'warning'))[0].message, /not with a promise/)
+})
+
 test('a peer that closes each socket is dialled ever more rarely', async (t) => {
   const { network, join, ann, ben } = await start(t)
   const [closing, other] = [await join(ann), await join(ben)]
@@ -292,5 +299,10 @@ test('wrong options, a second join and a join of a stopped node are refused', as
     await using _ = await ann.topics.join('photos', { maxPeers: Infinity })
     await assert.rejects(ann.topics.join('photos'), { message: /has joined the topic already/ })
   }
-  await ann.topics.join('photos')
+  await ann.topics.join('photos', null as never)
+  const warned = t.mock.method(console, 'warn', () => {})
+  await ann.topics.join('music', { client: false } as SwarmOptions)
+  assert.match(warned.mock.calls[0]!.arguments[0], /no option "client"; write "dial"/)
+  await ann.stop()
+  await assert.rejects(ann.topics.join('films'), { code: 'STOPPING' })
 })

@@ -246,3 +246,64 @@ test('a peer that falls silent is searched and dialled, and keeps its socket mea
   assert.deepEqual([stateOf(near), stateOf(far), world.openEnds.length], ['open', 'open', 2])
   assert.ok(world.dials.length < 12)
 })
+
+test('frames may arrive in pieces of any size', async () => {
+  const world = new SwarmWorld()
+  const ben = await world.join('ben', { dial: false })
+  const end = world.open('ann', 'ben')
+  const sent: Uint8Array[] = []
+  const wire = new Wire({ ...end, send: (bytes) => sent.push(bytes) }, 1_000)
+  sendGreeting(wire, greetingOf('dialler', 'ann', 'ben'))
+  for (const text of ['one ', 'two ', 'three']) wire.send(FRAME.data, Buffer.from(text))
+  const bytes = Buffer.concat(sent)
+  for (let at = 0; at < bytes.length; at += 3) end.send(bytes.subarray(at, at + 3))
+  await world.pass(100)
+  assert.equal(`${ben.sockets[0]!.read(13)}`, 'one two three')
+})
+
+test('ready waits for a slow announcement, and one that has failed is repeated', async () => {
+  const world = new SwarmWorld()
+  world.before = ({ op }) => op === 'put' && world.sleep(3 * SECOND)
+  assert.deepEqual(await world.outcome((await world.join('ann')).ready()), ['done', 3 * SECOND])
+  world.before = ({ op }) => op === 'put' && fail('REFUSED')
+  assert.equal((await world.outcome((await world.join('ben')).ready()))[0], 'REFUSED')
+  world.before = () => {}
+  await world.pass(SECOND)
+  assert.deepEqual(await world.found(SECRET.topic), ['ann', 'ben'])
+})
+
+test('a search finds more peers than `find` does by default, whatever the limit of sockets', async () => {
+  const world = new SwarmWorld()
+  for (let at = 0; at < 25; at++) await (await world.peer(`gone ${at}`)).announce(SECRET.topic)
+  await world.outcome((await world.join('ann', { accept: false, maxPeers: 1 })).ready())
+  assert.equal(new Set(world.dials.map(({ to }) => to)).size, 25)
+})
+
+test('a node with other sockets searches at once after a cut, but not after a goodbye', async () => {
+  for (const isCut of [true, false]) {
+    const world = new SwarmWorld()
+    const { far } = await world.pair()
+    await world.join('eve', { dial: false })
+    await world.pass(2 * MINUTE)
+    const searches = () => world.requests.filter(({ op, peer }) => op === 'get' && peer === 'ann').length
+    world.requests.length = 0
+    await world.pass(MINUTE, () => searches() > 0)
+    if (isCut) world.ends[1]!.abort()
+    else far.destroy()
+    await world.pass(1_100)
+    assert.deepEqual([searches() > 1, world.dials.length], [isCut, 3])
+  }
+})
+
+test('a crash cuts the sockets without a goodbye, and a socket that has closed is not kept for a late listener', async () => {
+  const world = new SwarmWorld()
+  const late = await (await world.node('ben')).join('photos', { dial: false })
+  const ann = await world.join('ann')
+  await world.outcome(ann.ready())
+  const socket = late.peers.get('ann')!
+  await ann.node.end('crash')
+  await world.pass(100)
+  assert.equal(stateOf(socket), 'the connection to the peer is lost')
+  late.on('peer', () => assert.fail('this socket has closed'))
+  await world.pass(100)
+})

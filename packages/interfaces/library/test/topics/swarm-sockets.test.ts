@@ -85,6 +85,39 @@ test('a node that leaves can still read a complete direction', async () => {
   await world.pass(SECOND)
   await world.outcome(ann.leave())
   assert.equal((await buffer(near)).length, 500_000)
+  await world.pass(100)
+  assert.equal(stateOf(near), 'ended, closed')
+})
+
+test('the same holds if that node has written, and a socket can finish after its peer has left', async () => {
+  const world = new SwarmWorld()
+  const { ann, near, far } = await world.pair()
+  near.write('a question')
+  far.end('an answer')
+  await world.pass(SECOND)
+  await world.outcome(ann.leave())
+  near.resume()
+  await world.pass(100)
+  assert.equal(stateOf(near), 'ended, closed')
+
+  const later = new SwarmWorld()
+  const second = await later.pair()
+  second.near.end('all')
+  await later.outcome(second.ann.leave())
+  second.far.on('end', () => second.far.end()).resume()
+  await later.pass(100)
+  assert.deepEqual([second.far.writableFinished, stateOf(second.far)], [true, 'ended, closed'])
+})
+
+test('a dialler whose peer closes each socket backs off further than after a cut', async () => {
+  for (const isCut of [false, true]) {
+    const world = new SwarmWorld()
+    const { ben, far } = await world.pair()
+    ben.on('peer', (socket) => world.timer(50, () => (isCut ? world.ends.at(-1)!.abort() : socket.destroy())))
+    far.destroy()
+    await world.pass(2 * MINUTE)
+    assert.ok(isCut ? world.dials.length > 24 : world.dials.length < 14, `${world.dials.length} dials`)
+  }
 })
 
 test('leave waits for a slow reader for two minutes, and for 20 s if the peer takes nothing', async () => {

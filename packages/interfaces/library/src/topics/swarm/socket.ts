@@ -82,7 +82,6 @@ export class Socket extends Duplex implements SwarmSocket {
   /** Cancel the timers of a socket that is closing. */
   #cancelPatience: (() => void) | undefined
   #cancelDelivery: (() => void) | undefined
-  #isReleased = false
 
   constructor(wire: Wire, parts: SocketParts) {
     super({ allowHalfOpen: true })
@@ -209,7 +208,6 @@ export class Socket extends Duplex implements SwarmSocket {
     if (this.#over === undefined) this.cut('the connection to the peer is lost')
     this.#in.channel.close()
     this.#next?.abort()
-    this.#isReleased = true
     cancelPunch()
     this.#cancelPatience?.()
     this.#cancelDelivery?.()
@@ -253,8 +251,6 @@ export class Socket extends Duplex implements SwarmSocket {
     const next = this.#next
     if (next === undefined) return false
     this.#moveWriting(next)
-    // A socket that has said `bye` on the old channel has closed that, and only waits for the peer to do the same.
-    if (this.#out !== next) return true
     this.#in.channel.close()
     this.#in = next
     this.#next = undefined
@@ -330,7 +326,6 @@ export class Socket extends Duplex implements SwarmSocket {
   }
 
   #limitClosing(): void {
-    if (this.#isReleased) return
     const giveUp = (): void => this.cut('the peer has not taken what was written')
     this.#cancelPatience?.()
     this.#cancelPatience = this.#parts.after(PATIENCE_MS, giveUp)

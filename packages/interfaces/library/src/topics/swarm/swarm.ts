@@ -277,7 +277,9 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
 
   #refuses(id: string): boolean {
     try {
-      return this.#settings.refuse(id)
+      const answer: unknown = this.#settings.refuse(id)
+      if (answer instanceof Promise) throw new TypeError('refuse has to answer at once, not with a promise')
+      return Boolean(answer)
     } catch (error) {
       this.#warn(error as Error)
       return true

@@ -11,6 +11,8 @@ import { GREETING_BYTES, Wire } from './wire.ts'
 export type { SwarmParts }
 
 const OPTIONS: OptionNames<SwarmOptions> = { maxPeers: true, dial: true, accept: true, refuse: true }
+/** The nearest spelling would suggest the opposite role. */
+const OF_HYPERSWARM = { server: 'accept', client: 'dial', firewall: 'refuse' }
 const warn = warnOnce((line) => console.warn(line))
 
 /** The most channels that wait for a greeting. Beyond it the oldest goes: an honest greeting arrives with its channel, so it is never crowded out. */
@@ -36,10 +38,10 @@ export class Swarms {
     })
   }
 
-  async join(name: string | Uint8Array, options: SwarmOptions = {}): Promise<Swarm> {
+  async join(name: string | Uint8Array, options?: SwarmOptions): Promise<Swarm> {
     // This checks the name.
     rootOf(name)
-    const [secret, settings] = [new Secret(name), settingsOf(options)]
+    const [secret, settings] = [new Secret(name), settingsOf(options ?? {})]
     await this.#listening
     if (this.#isStopped) throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
     if (this.#joined.has(secret.topic))
@@ -78,7 +80,9 @@ export class Swarms {
 }
 
 function settingsOf(options: SwarmOptions) {
-  warn(optionWarnings('topics.join', options, OPTIONS))
+  const foreign = Object.entries(OF_HYPERSWARM).filter(([name]) => name in options)
+  const advice = foreign.map(([name, own]) => `topics.join has no option "${name}"; write "${own}"`)
+  warn(advice.length > 0 ? advice : optionWarnings('topics.join', options, OPTIONS))
   const { maxPeers = 32, dial = true, accept = true, refuse = () => false } = options
   if (!(maxPeers >= 1 && Math.floor(maxPeers) === maxPeers))
     throw invalidRequest('maxPeers is a whole number from 1, or Infinity')
