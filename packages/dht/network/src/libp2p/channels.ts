@@ -67,10 +67,13 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
 
   async function connect(peer: PeerId, addresses: readonly Multiaddr[], signal: AbortSignal) {
     const isNew = host.getConnections(peer).length === 0
-    const connection = await host.dial(addresses.length > 0 ? [...addresses] : peer, { signal })
-    if (isNew && !dialled.has(`${peer}`))
-      dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer), LINGER_MS).unref())
-    return connection
+    try {
+      return await host.dial(addresses.length > 0 ? [...addresses] : peer, { signal })
+    } finally {
+      // A dial that was aborted may have connected all the same.
+      if (isNew && !dialled.has(`${peer}`))
+        dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer), LINGER_MS).unref())
+    }
   }
 
   const watched = new WeakSet<Connection>()
