@@ -33,7 +33,7 @@ test('two peers chat, and one sees the other go', async (t) => {
   ann.child.stdin.end('bye\n')
   assert.deepEqual(await once(ann.child, 'exit'), [0, null])
   await until(
-    () => /bye\n\w+ has gone\n$/.test(ben.printed),
+    () => /bye\nthe peer has left the topic\n\w+ has gone\n$/.test(ben.printed),
     () => ben.printed
   )
 })

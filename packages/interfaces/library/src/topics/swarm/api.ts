@@ -24,7 +24,7 @@ export interface SwarmEvents {
   /** A new socket. One that opens while there is no listener is kept for the next listener. */
   peer: [socket: SwarmSocket, peer: SwarmPeer]
   /** An announcement or a search has failed and will be repeated, or `refuse` has thrown. Without a listener, the node logs `swarm-failed`. */
-  warning: [error: Error]
+  warning: [error: Error & { readonly code?: string }]
 }
 
 /** This node's part in a [topic that it has joined](../build/swarms.md). */
