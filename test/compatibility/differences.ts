@@ -49,4 +49,4 @@ export const DIFFERENCES: readonly Difference[] = [
 ]
 
 /** Private names that the release's tests import, and that have moved since. The first text of each pair is replaced by the second. */
-export const MOVED_IMPORTS: readonly (readonly [string, string])[] = []
+export const MOVED_IMPORTS: readonly (readonly [string, string])[] = [['src/admission/', 'src/access/']]

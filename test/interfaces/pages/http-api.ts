@@ -1,6 +1,6 @@
 // Generates docs/reference/http-api.md from the description that each route of the gateway carries.
 
-import { RIGHTS } from '../../../packages/interfaces/gateway/src/admission/tokens.ts'
+import { RIGHTS } from '../../../packages/interfaces/gateway/src/access/tokens.ts'
 import { STATUSES } from '../../../packages/interfaces/gateway/src/errors/statuses.ts'
 import {
   ERRORS_OF,

@@ -41,7 +41,7 @@ export function earliest(...deadlines: readonly (Deadline | undefined)[]): Deadl
   return first
 }
 
-/** The earliest deadline of these parts of a core. It is looked up in each turn of the event loop, and needs no list of deadlines. */
+/** The earliest deadline of these parts of a core. It is looked up in each iteration of the event loop, and needs no list of deadlines. */
 export function earliestOf(parts: readonly { deadline(): Deadline | undefined }[]): Deadline | undefined {
   let first: Deadline | undefined
   for (let at = 0; at < parts.length; at++) first = earlier(first, parts[at]?.deadline())

@@ -14,9 +14,9 @@ import { defined, type Neighbour } from '@halley/model'
 import type { Connection, PrivateKey } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
-import { Gate } from './cluster/gate.ts'
+import { AccessControl } from './cluster/access-control.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
-import type { GateEvents } from './cluster/parts.ts'
+import type { AccessEvents } from './cluster/parts.ts'
 import { Datagrams, isPlainTcp } from './datagrams/datagrams.ts'
 import { UdpPorts } from './datagrams/ports.ts'
 import { watchStreams } from './faults.ts'
@@ -223,8 +223,8 @@ class Libp2pNetwork implements Network {
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
   readonly #events: NetworkEvents
-  /** The gate runs the handshake of each connection. The roster has the homes that this node knows. */
-  readonly #gate: Gate
+  /** Access control runs the handshake of each connection. The roster has the homes that this node knows. */
+  readonly #access: AccessControl
   readonly #roster: Roster
   readonly #role: OwnRole
   readonly #directory: Directory
@@ -299,7 +299,7 @@ class Libp2pNetwork implements Network {
       () => !reachability.isClosed,
       (to, asker) => this.#bridges.connectionTo(to, asker)
     )
-    const gateEvents: GateEvents = {
+    const accessEvents: AccessEvents = {
       onMismatch: (clash) => {
         // A start does not wait any longer for nodes that have refused this one.
         if (clash.clash !== 'quorum') this.#firstJoin?.()
@@ -308,8 +308,8 @@ class Libp2pNetwork implements Network {
       onExcluded: (...why) => events.onExcluded?.(...why),
       onRole: (connection) => this.#presence.roleChanged(connection)
     }
-    this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
-    inbound.watch(host, this.#gate)
+    this.#access = new AccessControl(host, tuning, accessEvents, this.#role, agent, cluster)
+    inbound.watch(host, this.#access)
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     const pauses: Pauses = new Pauses({
       addressesOf: (peer) => this.#roster.get(peer)?.addresses ?? [],
@@ -374,8 +374,8 @@ class Libp2pNetwork implements Network {
         }
       },
       onDialFailed: (peer) => this.#presence.dialFailed(peer),
-      admitted: (connection) => this.#gate.untilAdmitted(connection),
-      allowsEarlyData: (connection) => this.#gate.allowsEarlyData(connection)
+      admitted: (connection) => this.#access.untilAdmitted(connection),
+      allowsEarlyData: (connection) => this.#access.allowsEarlyData(connection)
     })
     this.#punch = new Punch(
       host,
@@ -384,7 +384,7 @@ class Libp2pNetwork implements Network {
       (cause) => events.onPunchUnavailable?.(cause)
     )
     const upgradeToDirect = directUpgrader(host, this.#links, this.#punch)
-    this.#presence = new Presence(host, this.#gate, this.#roster, routingTableOf(dht), tuning, {
+    this.#presence = new Presence(host, this.#access, this.#roster, routingTableOf(dht), tuning, {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
       probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
@@ -435,7 +435,7 @@ class Libp2pNetwork implements Network {
         privateKey: privateKey.raw,
         smallNetwork: tuning.smallNetwork,
         onGrown: () => this.#udp.openLoopback(),
-        credentials: () => this.#gate.credentials,
+        credentials: () => this.#access.credentials,
         asHome: () => {
           const claim = this.#role.claimFor(this.self)
           return claim.role
@@ -490,7 +490,7 @@ class Libp2pNetwork implements Network {
   }
 
   admitsToProgram(connection: Connection): Promise<boolean> {
-    return this.#gate.admitsToProgram(connection)
+    return this.#access.admitsToProgram(connection)
   }
 
   explore(): void {
@@ -500,7 +500,7 @@ class Libp2pNetwork implements Network {
   #roleChanged(events: NetworkEvents): void {
     const { isVisitor } = this.#role
     this.#roster.hasSelf = !isVisitor
-    this.#gate.declareRole()
+    this.#access.declareRole()
     events.onRole?.(this.self, !isVisitor)
     if (isVisitor) return
     // A visiting node hides its addresses from nodes of 0.3.0 (libp2p/identify.ts), so it sends them now.
@@ -513,7 +513,7 @@ class Libp2pNetwork implements Network {
   }
 
   async acceptStreams(): Promise<void> {
-    await this.#gate.guard()
+    await this.#access.guard()
     const host = this.#host
     const few = streamLimit(STREAMS_PER_CONNECTION)
     await host.handle([HALLEY_PROTOCOL, LARGE_PROTOCOL], (...from) => this.#links.accept(...from), few)
@@ -563,7 +563,7 @@ class Libp2pNetwork implements Network {
     this.#hasMetOthers = lost.length > 0
     const isFirst = bootstrap.length === 0 && lost.length === 0
     // A node that has nobody to join generates the cluster's id at once. Any other waits for the id of its peers.
-    this.#gate.expectId(isFirst && !mdns ? undefined : () => this.#presence.hasTriedBootstrap)
+    this.#access.expectId(isFirst && !mdns ? undefined : () => this.#presence.hasTriedBootstrap)
     if (isFirst) return
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#firstJoin = resolve
@@ -645,11 +645,11 @@ class Libp2pNetwork implements Network {
   }
 
   cluster(): ClusterView {
-    return this.#gate.view()
+    return this.#access.view()
   }
 
   refusedPeers(): ClusterClash[] {
-    return this.#gate.refusedPeers()
+    return this.#access.refusedPeers()
   }
 
   get bootstrapDials(): ReadonlyMap<string, string> {
@@ -708,7 +708,7 @@ class Libp2pNetwork implements Network {
 
   async #stop(): Promise<void> {
     this.#stopRevisions()
-    this.#gate.stop()
+    this.#access.stop()
     this.#reachability.stop()
     this.#moves.stop()
     this.#overlay.stop()

@@ -71,7 +71,7 @@ export const DIAL_BACK_PROTOCOL = '/halley/dial-back/1.0.0'
 /** The protocol of the sockets of swarms (libp2p/channels.ts). They belong to the embedding program, so it is not one of Halley's own. */
 export const SWARM_PROTOCOL = '/halley/swarm/1.0.0'
 
-/** The protocols that a peer needs to be admitted (cluster/gate.ts): libp2p's identify, and the handshake. */
+/** The protocols that a peer needs to be admitted (cluster/access-control.ts): libp2p's identify, and the handshake. */
 export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
   '/ipfs/id/1.0.0',
   '/ipfs/id/push/1.0.0',

@@ -81,8 +81,8 @@ function setUp(t: TestContext, smallNetwork = 0) {
     nearest: () => [`${ANN}`],
     encoded: () => new Uint8Array()
   }
-  const gate = { isVisitor: (id: PeerId) => world.visitors.some((one) => one.equals(id)) }
-  const presence = new Presence(host as never, gate as never, roster, table as never, tuned({}), {
+  const access = { isVisitor: (id: PeerId) => world.visitors.some((one) => one.equals(id)) }
+  const presence = new Presence(host as never, access as never, roster, table as never, tuned({}), {
     events: { onSighted: (_: string, agent: string) => world.told.push(agent) },
     onNewNode: () => world.told.push('new'),
     onAddresses: (_: string, addresses: string[]) => world.told.push(`at ${addresses}`)

@@ -106,8 +106,8 @@ function countMessages(t: TestContext): (count: number) => boolean {
   return (count) => mock.callCount() >= count
 }
 
-/** The protocols of the streams that the gate lets through from now on, apart from those that are open to everybody. */
-function streamsPastGate(host: Host): string[] {
+/** The protocols of the streams that access control lets through from now on, apart from those that are open to everybody. */
+function admittedStreams(host: Host): string[] {
   const protocols: string[] = []
   host.use((stream, connection, next) => {
     if (!OPEN_PROTOCOLS.has(stream.protocol)) protocols.push(stream.protocol)
@@ -176,7 +176,7 @@ describe('on a new connection', () => {
       const [wire, haveSent] = [halfDuplex(t, visitor.host), countMessages(t)]
       const link = () =>
         home.host.getConnections()[0]?.streams.find(({ protocol }) => protocol === HALLEY_PROTOCOL)
-      const [atHome, atVisitor] = [streamsPastGate(home.host), streamsPastGate(visitor.host)]
+      const [atHome, atVisitor] = [admittedStreams(home.host), admittedStreams(visitor.host)]
       void visitor.network.closest('key', 1, { isFull: true })
       visitor.network.send(home.network.self, bytes('request'))
       await wire.encrypt()

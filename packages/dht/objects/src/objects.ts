@@ -3,7 +3,7 @@
 //
 //   arrive ──► reading ──► waiting ──► [refreshing] ──► deciding ──► [permitting] ──► committing or sharing ──► end
 //
-//   arrive       The node accepts or refuses the event (turns/admission.ts).
+//   arrive       The node accepts or refuses the event (turns/arrivals.ts).
 //   reading      A quorum returns the object. A get that needs no handler ends here.
 //   waiting      The turn queues for the object's lock, called its gate (mailbox.ts).
 //   refreshing   If an earlier turn has changed the object since the read, this node's copy is read again.
@@ -71,7 +71,7 @@ import {
 } from './turn.ts'
 import { isBackground, isForWatcher, type TurnRequest } from './turn-request.ts'
 import { Accounting } from './turns/accounting.ts'
-import { Admission } from './turns/admission.ts'
+import { Arrivals } from './turns/arrivals.ts'
 import { Commits } from './turns/commits.ts'
 import { HandlerRuns, type HasSuccessor } from './turns/handler-runs.ts'
 import type { TurnParts } from './turns/parts.ts'
@@ -114,7 +114,7 @@ export class Objects {
   readonly spending: Spending
   readonly #init: ObjectsInit
   readonly #parts: TurnParts
-  readonly #admission: Admission
+  readonly #arrivals: Arrivals
   readonly #handlerRuns: HandlerRuns
   readonly #commits: Commits
   readonly #sharedCommits: SharedCommits
@@ -149,7 +149,7 @@ export class Objects {
       fail: (turn, failure) => this.#fail(turn, failure),
       end: (turn, response, hasChanged) => this.#end(turn, response, hasChanged)
     }
-    this.#admission = new Admission(this.#parts, init.classOf)
+    this.#arrivals = new Arrivals(this.#parts, init.classOf)
     this.#sharedCommits = new SharedCommits(this.#parts)
     this.#handlerRuns = new HandlerRuns(this.#parts, this.#sharedCommits, init)
     this.#commits = new Commits(this.#parts, this.#sharedCommits)
@@ -172,7 +172,7 @@ export class Objects {
     receivedAt = now
   ): void {
     this.#now = now
-    const admitted = this.#admission.admit(id, request, caller, after, receivedAt)
+    const admitted = this.#arrivals.accept(id, request, caller, after, receivedAt)
     if ('code' in admitted) return this.#results.refuse(id, request, admitted)
 
     const { key } = request

@@ -5,14 +5,14 @@
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket
-//   admission/      admit.ts decides whether the request may run: stopping, Host and Origin, token, right
+//   access/         admit.ts decides whether the request may run: stopping, Host and Origin, token, right
 //                   limited.ts refuses it if it is too large to parse, and visits.ts keeps a visitor to its share of the CPU
 //   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { JoinOptions, RoomConnection, RoomListener } from 'halley'
-import type { Right } from './admission/tokens.ts'
+import type { Right } from './access/tokens.ts'
 import type { RouteDescription } from './routes/description.ts'
 
 export interface Route {

@@ -1,7 +1,7 @@
-// The rules for visitors' shares of the CPU (admission/shares.ts), in simulated time.
+// The rules for visitors' shares of the CPU (access/shares.ts), in simulated time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { HEAVY_MS, Shares } from '../src/admission/shares.ts'
+import { HEAVY_MS, Shares } from '../src/access/shares.ts'
 
 interface Flood {
   readonly inputMs: number

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError } from 'halley'
-import { priceOfFailure } from '../src/admission/prices.ts'
-import { Shares } from '../src/admission/shares.ts'
+import { priceOfFailure } from '../src/access/prices.ts'
+import { Shares } from '../src/access/shares.ts'
 import type { Call } from '../src/call.ts'
 
 test('after a long call that has failed, a visitor keeps its light calls, and has to wait for the next long one', () => {

@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises'
 import { RequestQueue } from '@halley/model'
 import { Processes, type Started } from '../../../../test/force/processes.ts'
 import { until } from '../../../../test/support/wait.ts'
-import { Overload } from '../src/admission/overload.ts'
+import { Overload } from '../src/access/overload.ts'
 import { ask, connected, JSON_BODY } from './served.ts'
 
 let processes: Processes

@@ -1,7 +1,7 @@
 // Proxies in front of the gateway: whom the handlers see as the client, and which host names and pages are accepted.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { namedProxies } from '../src/admission/proxies.ts'
+import { namedProxies } from '../src/access/proxies.ts'
 import { served } from './served.ts'
 
 /** The address of the client that the node was told. */

@@ -1,7 +1,7 @@
 // The right `call`: how it is written, and that it allows nothing but its classes' methods, on any route.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { parseTokens } from '../src/admission/tokens.ts'
+import { parseTokens } from '../src/access/tokens.ts'
 import { allRoutes } from '../src/routes/all.ts'
 import type { Monitoring } from '../src/routes/operators.ts'
 import { bearer, fileOf, opened, served } from './served.ts'

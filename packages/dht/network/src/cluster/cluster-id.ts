@@ -22,7 +22,7 @@ import {
   isSameCluster,
   type StoredCluster
 } from './greeting.ts'
-import type { GateParts } from './parts.ts'
+import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
 /** Earlier ids that a node remembers. */
@@ -36,7 +36,7 @@ const POLL_MS = 100
 const MAX_JOIN_TIMEOUTS = 6
 
 export class ClusterId {
-  readonly #parts: GateParts
+  readonly #parts: AccessParts
   #stored: StoredCluster
   /** These two are saved with `#stored`. They are held apart, because their changes outdate no handshake. */
   #metAt: readonly string[]
@@ -46,7 +46,7 @@ export class ClusterId {
   #lastWaiterAt = steadyMs()
   #waitTimer: NodeJS.Timeout | undefined
 
-  constructor(parts: GateParts) {
+  constructor(parts: AccessParts) {
     const { options, self } = parts
     this.#parts = parts
     this.#candidate = self

@@ -8,7 +8,7 @@
 import type { QuorumSettings, Vote } from '@halley/model'
 import type { ClusterClash, NodeId } from '../port.ts'
 import { showQuorum } from './greeting.ts'
-import type { GateParts } from './parts.ts'
+import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
 type Standing =
@@ -17,11 +17,11 @@ type Standing =
   | { readonly is: 'joined' }
 
 export class Exclusion {
-  readonly #parts: GateParts
+  readonly #parts: AccessParts
   #standing: Standing = { is: 'joining' }
   #reason: string | undefined
 
-  constructor(parts: GateParts) {
+  constructor(parts: AccessParts) {
     this.#parts = parts
   }
 

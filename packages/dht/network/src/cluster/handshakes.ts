@@ -1,4 +1,4 @@
-// Runs the handshake that admits or refuses a peer (gate.ts). The initiator opens a stream, and each side sends a greeting that describes its cluster.
+// Runs the handshake that admits or refuses a peer (access-control.ts). The initiator opens a stream, and each side sends a greeting that describes its cluster.
 //
 //   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
 //   A ◄───────────────── greeting ── B
@@ -35,7 +35,7 @@ import {
 } from './greeting.ts'
 import type { Mismatches } from './mismatches.ts'
 import type { OwnGreeting } from './own-greeting.ts'
-import type { GateParts } from './parts.ts'
+import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 import { isProven, prove, readProofs, type Transcript } from './secret.ts'
 
@@ -46,7 +46,7 @@ const CLOSE_DELAY_MS = 1_000
 const INITIATOR = 0
 const RESPONDER = 1
 
-interface HandshakeParts extends GateParts {
+interface HandshakeParts extends AccessParts {
   readonly clusterId: ClusterId
   readonly ownGreeting: OwnGreeting
   readonly exclusion: Exclusion

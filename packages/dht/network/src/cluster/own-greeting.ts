@@ -6,15 +6,15 @@ import { randomBytes } from 'node:crypto'
 import { defined } from '@halley/model'
 import type { ClusterId } from './cluster-id.ts'
 import { FIRST_RELEASE_CLUSTER_ID, type Greeting } from './greeting.ts'
-import type { GateParts } from './parts.ts'
+import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
 export class OwnGreeting {
-  readonly #parts: GateParts
+  readonly #parts: AccessParts
   readonly #clusterId: ClusterId
   #isExposed: boolean
 
-  constructor(parts: GateParts, clusterId: ClusterId) {
+  constructor(parts: AccessParts, clusterId: ClusterId) {
     this.#parts = parts
     this.#clusterId = clusterId
     this.#isExposed = parts.options.exposure?.isExposed === true

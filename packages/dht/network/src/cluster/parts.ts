@@ -1,4 +1,4 @@
-// What the gate (gate.ts) gives to all of its parts. Each part extends this by what it alone needs.
+// What access-control.ts gives to all of its parts. Each part extends this by what it alone needs.
 import type { OwnRole } from '@halley/membership'
 import type { QuorumVote } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
@@ -8,16 +8,16 @@ import type { ClusterOptions } from './greeting.ts'
 import type { PeerStates, RepeatHandshakes } from './peer-states.ts'
 import type { TrustedPeers } from './trusted-peers.ts'
 
-export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
+export interface AccessEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
   /** The peer has become a visiting node, or has ceased to be one. */
   onRole(connection: Connection): void
 }
 
-export interface GateParts {
+export interface AccessParts {
   readonly self: NodeId
   readonly options: ClusterOptions
   readonly tuning: NetworkTuning
-  readonly events: GateEvents
+  readonly events: AccessEvents
   /** Whether this node is a home or a visiting node. */
   readonly role: OwnRole
   /** The peers' vote on N, R and W (dht/model/src/quorum-vote.ts). Undefined if the node has no quorum settings. */

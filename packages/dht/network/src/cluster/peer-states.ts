@@ -1,4 +1,4 @@
-// What this node knows about the peer on each connection, and whether it has admitted that peer (gate.ts).
+// What this node knows about the peer on each connection, and whether it has admitted that peer (access-control.ts).
 //
 //   pending ──► admitted ──► refused        a repeated handshake may refuse a peer that was admitted
 //      └───────────────────────▲
@@ -24,7 +24,7 @@ export class PeerState {
   verdict: Verdict = 'pending'
   /** The stream of this node's introduction, until the handshake begins on it. */
   introduced: Introduced | undefined
-  /** Whether this node may send its greeting and frames before the peer has introduced itself (gate.ts). */
+  /** Whether this node may send its greeting and frames before the peer has introduced itself (access-control.ts). */
   allowsEarlyData = false
   /** The handshake that began with early data, until `Handshakes.complete` waits for it. */
   earlyHandshake: Promise<void> | undefined

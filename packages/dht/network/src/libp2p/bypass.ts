@@ -7,7 +7,7 @@
 // A side message (encrypter.ts) has the number of a yamux stream in four bytes, and then bytes of that stream. The stream itself still opens,
 // ends and fails as usual. Three rules keep what it promises:
 //
-//   1. Admission. A writer uses the bypass only when the stream's reader has invited it, with a side message that has no bytes. A reader
+//   1. Invitation. A writer uses the bypass only when the stream's reader has invited it, with a side message that has no bytes. A reader
 //      invites only a peer that knows side messages, and only while it reads.
 //   2. Order. A write takes the bypass only if nothing waits in the layers that it skips. The reader keeps the order of arrival (../links/frames.ts).
 //   3. Backpressure. While the transport is full, writes go through the stream, which then asks its writer to wait.

@@ -1,12 +1,12 @@
 // Limits what inbound connections from one IP address can use. libp2p has only global limits, which one address could exhaust.
 //
-//   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/gate.ts)
+//   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/access-control.ts)
 //
 // A pending connection has a short timeout and a small byte limit. If its address has no share of the pending slots left, it replaces the
 // oldest pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its
 // share of all connections (shares.ts). A connection is no longer pending once the embedding program serves it.
 import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
-import type { Gate } from '../cluster/gate.ts'
+import type { AccessControl } from '../cluster/access-control.ts'
 import { limitBytes } from '../faults.ts'
 import { hasDescriptorsFor } from '../machine.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -57,16 +57,16 @@ export class Inbound {
     }
   }
 
-  watch(libp2p: Libp2p, gate: Gate): void {
+  watch(libp2p: Libp2p, access: AccessControl): void {
     libp2p.use(async (stream, connection, next) => {
       next(stream, connection)
-      if (!isOwnProtocol(stream.protocol) && (await gate.admitsToProgram(connection)))
+      if (!isOwnProtocol(stream.protocol) && (await access.admitsToProgram(connection)))
         this.#end(connection.timeline)
     })
     libp2p.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.status !== 'open') return
       connection.addEventListener('close', this.#connections.take(holdersOf(connection)))
-      void gate.decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
+      void access.decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
     })
   }
 

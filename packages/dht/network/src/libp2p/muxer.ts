@@ -75,7 +75,7 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
 }
 
 /**
- * A frame without data waits for the end of this turn of the event loop, and takes along the frames that follow it. So one encrypted
+ * A frame without data waits for the end of this iteration of the event loop, and takes along the frames that follow it. So one encrypted
  * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
  * Nor does the end of a program's stream: the program may exit right after `close()`, and the reader would take the stream for cut off.
  */

@@ -2,7 +2,7 @@
 // For the protocols that the embedding program adds, three things change:
 //
 //   - An error of a handler is reported. libp2p would only reset the stream.
-//   - A topology hears only of peers that may use its protocol (cluster/gate.ts).
+//   - A topology hears only of peers that may use its protocol (cluster/access-control.ts).
 //   - A new topology hears of the peers that are connected already. A node has joined its network by the time that the program gets it.
 import type { Connection, Stream, StreamHandler, Topology } from '@libp2p/interface'
 import { messageOf, NetworkError } from '../errors.ts'

@@ -1,6 +1,6 @@
 // Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
 //
-// A new peer counts as connected when it has reported its protocols and addresses, and belongs to the same cluster (cluster/gate.ts). One that
+// A new peer counts as connected when it has reported its protocols and addresses, and belongs to the same cluster (cluster/access-control.ts). One that
 // has not introduced itself (cluster/introduction.ts) must also answer a test read (probe.ts). A peer without addresses can send and receive
 // frames, but it does not enter the roster (membership/src/overlay/roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor
 // does a visiting node (membership/src/overlay/roles.ts).
@@ -20,7 +20,7 @@ import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/i
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { withinLimit } from '../addresses.ts'
-import type { Gate } from '../cluster/gate.ts'
+import type { AccessControl } from '../cluster/access-control.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { dialPeer, parsedPeerId, speaks } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
@@ -69,7 +69,7 @@ const BUSY_MS = 60_000
 
 export class Presence {
   readonly #libp2p: Host
-  readonly #gate: Gate
+  readonly #access: AccessControl
   readonly #roster: Roster
   readonly #routingTable: RoutingTable
   readonly #parent: PresenceParent
@@ -102,14 +102,14 @@ export class Presence {
 
   constructor(
     libp2p: Host,
-    gate: Gate,
+    access: AccessControl,
     roster: Roster,
     routingTable: RoutingTable,
     tuning: NetworkTuning,
     parent: PresenceParent
   ) {
     this.#libp2p = libp2p
-    this.#gate = gate
+    this.#access = access
     this.#roster = roster
     this.#routingTable = routingTable
     this.#parent = parent
@@ -124,7 +124,7 @@ export class Presence {
       const id = detail.remotePeer.toString()
       if (detail.direct) this.#expected.delete(id)
       else void this.#expectAdmitted(detail)
-      if (detail.direction === 'outbound' && this.hasParted(id)) gate.allowEarlyData(detail)
+      if (detail.direction === 'outbound' && this.hasParted(id)) access.allowEarlyData(detail)
       parent.onConnection(id)
       onStall(detail, (isStalled) => (isStalled ? this.#loseIfStalled(detail) : this.#recover(detail)))
       void this.#greet(detail)
@@ -143,7 +143,7 @@ export class Presence {
   }
 
   isVisitor(id: NodeId): boolean {
-    return !this.#roster.has(id) && this.#gate.isVisitor(peerIdFromString(id))
+    return !this.#roster.has(id) && this.#access.isVisitor(peerIdFromString(id))
   }
 
   isPaused(id: NodeId): boolean {
@@ -242,7 +242,7 @@ export class Presence {
   /** A home has answered a lookup at this UDP address. Returns whether it is in the roster. What a connection has shown takes precedence. */
   sighted(id: NodeId, udpAddress: string, { agent, addresses, metAs }: Sighting): boolean {
     const before = this.#roster.get(id)
-    if (this.#stopped || addresses.length === 0 || this.#gate.isVisitor(parsedPeerId(id))) return false
+    if (this.#stopped || addresses.length === 0 || this.#access.isVisitor(parsedPeerId(id))) return false
     if (!this.maySight(id)) return before?.connected === true
     const hasMoved = before?.addresses.join() !== addresses.join()
     const isNew = this.#roster.sighted(id, addresses, steadyMs(), sourceOf(udpAddress))
@@ -280,13 +280,13 @@ export class Presence {
   roleChanged(connection: Connection): void {
     const { remotePeer } = connection
     const id = remotePeer.toString()
-    if (this.#gate.isVisitor(remotePeer)) {
+    if (this.#access.isVisitor(remotePeer)) {
       this.#roster.remove(id)
       void this.#routingTable.remove(remotePeer)
     }
     if (this.#identified.get(id) === undefined) return
     this.#enterOverlay(connection)
-    this.#parent.events.onRole?.(id, !this.#gate.isVisitor(remotePeer))
+    this.#parent.events.onRole?.(id, !this.#access.isVisitor(remotePeer))
   }
 
   stop(): void {
@@ -302,7 +302,7 @@ export class Presence {
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
     const ips = lookUp(connection.remoteAddr.toString(), this.#parent.events)
-    const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
+    const introduced = await this.#retry(connection, () => this.#access.introduce(connection))
     let tries = 0
     const needsIdentify = introduced?.hasMore ?? true
     const identifying = needsIdentify
@@ -313,7 +313,7 @@ export class Presence {
     noteFarEnd(connection, await ips, identified)
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = withinLimit(identified.listenAddrs)
-    if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols, agentVersion)))) {
+    if (!(await this.#retry(connection, () => this.#access.admits(connection, protocols, agentVersion)))) {
       // Stop advertising a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return
@@ -385,7 +385,7 @@ export class Presence {
     for (const resolve of this.#awaitingIdentify.get(id) ?? []) resolve()
     this.#awaitingIdentify.delete(id)
     if (agent === undefined) return
-    this.#gate.enrol(connection)
+    this.#access.enrol(connection)
     const wasAlone = this.#roster.size === 0
     this.#enterRoster(connection)
     this.#redialer.found(id)
@@ -393,7 +393,7 @@ export class Presence {
     // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
     if (before !== undefined && before !== agent) this.#parent.events.onDisconnected(id)
     if (before !== agent) this.#parent.events.onConnected(id, agent)
-    if (this.#gate.isVisitor(connection.remotePeer)) this.#parent.events.onRole?.(id, false)
+    if (this.#access.isVisitor(connection.remotePeer)) this.#parent.events.onRole?.(id, false)
     if (wasAlone && this.#roster.size > 0) this.#parent.onJoined()
   }
 
@@ -436,12 +436,12 @@ export class Presence {
     const id = connection.remotePeer.toString()
     const addresses = this.#addresses.get(connection) ?? []
     const source = sourceOf(connection.remoteAddr)
-    const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
+    const isHome = addresses.length > 0 && !this.#access.isVisitor(connection.remotePeer)
     if (!isHome) return false
     const isNew = this.#roster.reached(id, addresses, steadyMs(), source)
     this.#parent.onHome(connection, this.#identified.get(id)!, addresses)
     if (!isNew) return false
-    this.#roster.get(id)!.metAs = this.#gate.metAs(connection)
+    this.#roster.get(id)!.metAs = this.#access.metAs(connection)
     this.#parent.onNewNode(id)
     return true
   }
@@ -450,7 +450,7 @@ export class Presence {
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
     this.#expected.add(id)
-    if ((await this.#gate.decisionOn(relayed)) === false) this.#expected.delete(id)
+    if ((await this.#access.decisionOn(relayed)) === false) this.#expected.delete(id)
   }
 
   /** libp2p reports no disconnection while a stalled connection is left. */
@@ -530,7 +530,7 @@ export class Presence {
     for (const [former, address] of this.#bootstrapOf)
       if (address === target) this.#bootstrapOf.delete(former)
     this.#bootstrapOf.set(id, target)
-    this.#gate.noteBootstrapPeer(target, id)
+    this.#access.noteBootstrapPeer(target, id)
     await this.#awaitIdentity(connection, { signal }).finally(() => {
       if (this.#identified.has(id) || !signal.aborted) this.#awaited.delete(target)
     })

@@ -12,7 +12,7 @@ import { ipOf } from './own-networks.ts'
 type NameEvents = Pick<NetworkEvents, 'onNameFailed'>
 
 const NAME = /^\/dns([46]?)\/([^/]+)/
-/** A peer's admission waits for the lookup, which has to leave it most of a dial's five seconds. */
+/** A peer is admitted only after the lookup, which has to leave it most of a dial's five seconds. */
 const LOOKUP_MS = 2_000
 
 const farEnds = new WeakMap<object, string>()

@@ -10,7 +10,7 @@ import { type Failure, type Key, type NodeId, type ObjectRecord, sameRecord, Tra
 import type { Change, Writer } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { OwnedRecords } from '../rpc.ts'
-import { SUPERSEDED } from './admission.ts'
+import { SUPERSEDED } from './put-checks.ts'
 import type { EntryVerifier, Joined, Offer, Work } from './verifier.ts'
 
 interface Write extends Offer {

@@ -27,7 +27,7 @@ import { quorumWriteOf, type WriteParts } from '../coordinate/writes.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import { difference } from '../replica/stored-bytes.ts'
-import { refusalForRoom, SUPERSEDED } from './admission.ts'
+import { refusalForRoom, SUPERSEDED } from './put-checks.ts'
 import { type EntryVerifier, entriesOfPut, type Joined } from './verifier.ts'
 
 export interface OwnedRequestsInit extends WriteParts {

@@ -1,10 +1,10 @@
 // Decides which entries of an owned key (model/entries.ts) are authentic and permitted, and joins records. Start here for this folder:
 //
-//   verifier.ts   what may enter
-//   admission.ts  what a put has to meet before its signatures are checked
-//   room.ts       what fits
-//   copies.ts     the two places where records enter: this node's disk, and the answer to a read
-//   requests.ts   the gets and puts of this node's clients
+//   verifier.ts    what may enter
+//   put-checks.ts  what a put has to meet before its signatures are checked
+//   room.ts        what fits
+//   copies.ts      the two places where records enter: this node's disk, and the answer to a read
+//   requests.ts    the gets and puts of this node's clients
 //
 // A record of an owned key is a set of signed entries, one of which holds the owner's rules. A slot is an author with a name, and holds one
 // entry. An author's standing is member (the owner or a listed writer), guest (the owner's validator decides) or stranger (may not write).
@@ -41,7 +41,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
-import { notAWriter, refusalOfPut, SUPERSEDED } from './admission.ts'
+import { notAWriter, refusalOfPut, SUPERSEDED } from './put-checks.ts'
 import { FULL, Room } from './room.ts'
 
 export interface EntryVerifierInit {

@@ -1,12 +1,12 @@
 // The state and helpers of one listening address, which its three adapters share: HTTP through fastify, the fast path for simple requests,
 // and WebSockets. ../call.ts has an overview.
 import type { ServerResponse } from 'node:http'
-import type { AdmissionRules } from '../admission/admit.ts'
+import type { AccessRules } from '../access/admit.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { RouteTable } from '../routes/table.ts'
 
-export interface Endpoint extends AdmissionRules {
+export interface Endpoint extends AccessRules {
   readonly routes: RouteTable
   readonly metrics: Pick<Metrics, 'answered'>
   /** Generates an id for a request. */

@@ -9,10 +9,10 @@ import {
   type FastifyRequest,
   type RouteOptions
 } from 'fastify'
-import { admit } from '../admission/admit.ts'
-import { clientAddress } from '../admission/proxies.ts'
-import { bodyLimitOf, bodyTooLarge } from '../admission/sizes.ts'
-import { Credential } from '../admission/tokens.ts'
+import { admit } from '../access/admit.ts'
+import { clientAddress } from '../access/proxies.ts'
+import { bodyLimitOf, bodyTooLarge } from '../access/sizes.ts'
+import { Credential } from '../access/tokens.ts'
 import { type Answer, type Body, type Call, type Route, splitUrl } from '../call.ts'
 import { deliverEarlyAnswers } from '../connections/early-answers.ts'
 import { chargeMemory } from '../connections/request-limits.ts'

@@ -2,7 +2,7 @@
 // method, below any path, and with a body of any type, which is not decoded.
 import { HTTP_METHOD, REQUEST_METHODS } from '@halley/model'
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
-import { Credential, type CurrentTokens } from '../admission/tokens.ts'
+import { Credential, type CurrentTokens } from '../access/tokens.ts'
 import type { Body, Call } from '../call.ts'
 
 export function serveIncoming(app: FastifyInstance, options: RouteOptions): void {
@@ -39,7 +39,7 @@ export function withOriginal(call: Call, request: FastifyRequest, tokens: Curren
   const own = /^(?:\/[^/?]*){4}/.exec(url)?.[0] ?? url
   return {
     ...call,
-    // admission/visits.ts identifies a call by its class, its id and its method.
+    // access/visits.ts identifies a call by its class, its id and its method.
     params: [...call.params.slice(0, 2), HTTP_METHOD],
     original: {
       url: `${protocol}://${host || 'localhost'}${url}`,

@@ -2,8 +2,8 @@
 // `health` and the console.
 import { wallMs } from '@halley/clock'
 import type { HalleyNode, HealthProblem, HealthView } from 'halley'
-import type { Certificate } from '../admission/certificate.ts'
-import type { Reloaded } from '../admission/reloaded.ts'
+import type { Certificate } from '../access/certificate.ts'
+import type { Reloaded } from '../access/reloaded.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { MetricTable } from './metrics.ts'
 

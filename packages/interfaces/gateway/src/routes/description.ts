@@ -2,7 +2,7 @@
 // that are not described, and docs/reference/http-api.md is generated from the descriptions.
 import { unescape as percentDecoded } from 'node:querystring'
 import { TRACKER_PREFIX } from '@halley/model'
-import type { Need } from '../admission/tokens.ts'
+import type { Need } from '../access/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 import type { BodyLimit } from '../limits.ts'
 

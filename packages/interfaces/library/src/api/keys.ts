@@ -35,7 +35,7 @@ const PAGE_BYTES = 64 * YIELD_EVERY_BYTES
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
 export async function listKeys(storage: Storage, options: KeysOptions, now: Millis): Promise<KeysPage> {
   const { prefix, after, limit } = checkKeysOptions(options)
-  // A caller that awaits one short page after the other would never give the event loop a turn.
+  // A caller that awaits one short page after the other would never yield to the event loop.
   if (after !== '') await setImmediate()
   const keys: ListedKey[] = []
   const unread: Key[] = []

@@ -22,7 +22,7 @@ import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
-/** Objects on a page of a scan. A page is made in one turn of the event loop, so one with their records has fewer. */
+/** Objects on a page of a scan. A page is made in one iteration of the event loop, so one with their records has fewer. */
 const PAGE_OBJECTS = { keysOnly: 1_000, withRecords: 250 }
 
 /** The bytes of rows after which a page of an export ends. */

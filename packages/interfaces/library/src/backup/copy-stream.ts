@@ -108,7 +108,7 @@ class Copy extends Readable {
       const frame = this.#nextFrame()
       if (frame === undefined) return null
       this.#frame = frame
-      // A socket that a fast client drains takes every write at once, and would never give the event loop a turn.
+      // A socket that a fast client drains takes every write at once, and would never yield to the event loop.
       await setImmediate()
     }
     const piece = this.#frame.subarray(0, PIECE_BYTES)

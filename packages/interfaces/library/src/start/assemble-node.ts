@@ -519,7 +519,7 @@ function keepAddressBook(
     void write()
   }, MEETING_MS).unref()
   const versions = onDemand(ADDRESS_BOOK_MS, () => void writeVersions())
-  driver.onTurnEnded = () => versionsFile.lacks(node.peers.versions.stored) && versions.request()
+  driver.onIterationEnded = () => versionsFile.lacks(node.peers.versions.stored) && versions.request()
   const ends = [
     () => clearTimeout(settling),
     everyChange(network, ADDRESS_BOOK_MS, () => void write()),

@@ -10,7 +10,7 @@ import type { CallOptions, Classes, QueryOptions } from './api.ts'
 type Callable = Pick<Classes, 'call' | 'watch'>
 
 /** One call in the queue of an instance. */
-interface Turn {
+interface QueuedCall {
   /** A call on an idle instance gets no key, because the nodes have to store the answer of each call that has one. */
   readonly idempotencyKey: string | undefined
   readonly sent: Promise<void>
@@ -19,7 +19,7 @@ interface Turn {
 }
 
 /** For each node and instance: its latest calls, until all have run. */
-const queues = new WeakMap<Callable, Map<string, Turn[]>>()
+const queues = new WeakMap<Callable, Map<string, QueuedCall[]>>()
 
 /** The calls on one instance that are in flight at once. */
 const PIPELINED = 64
@@ -34,18 +34,18 @@ export function objectOf<T = AnyClass>(
   const key = `${name}/${id}`
 
   async function call(method: string, given: readonly unknown[]): Promise<Value> {
-    const turns = ofNode.get(key) ?? []
-    const [earlier, farAhead] = [turns.at(-1), turns.at(-PIPELINED)]
+    const queue = ofNode.get(key) ?? []
+    const [earlier, farAhead] = [queue.at(-1), queue.at(-PIPELINED)]
     const args = (earlier === undefined ? given : copyOf(given, 0)) as Value[]
     const [sent, ran] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const idempotencyKey = earlier === undefined || options.idempotencyKey ? undefined : randomUUID()
-    const turn = { idempotencyKey, sent: sent.promise, ran: ran.promise }
-    ofNode.set(key, turns)
-    if (turns.push(turn) > PIPELINED) turns.shift()
+    const queued = { idempotencyKey, sent: sent.promise, ran: ran.promise }
+    ofNode.set(key, queue)
+    if (queue.push(queued) > PIPELINED) queue.shift()
     // Lets the next calls go, once this one has ended, or has run and only waits for a later reply (`onWaiting`).
     const release = async (): Promise<void> => {
       if (earlier !== undefined) await earlier.ran
-      if (ofNode.get(key)?.at(-1) === turn) ofNode.delete(key)
+      if (ofNode.get(key)?.at(-1) === queued) ofNode.delete(key)
       sent.resolve()
       ran.resolve()
     }

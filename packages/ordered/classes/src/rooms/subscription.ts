@@ -214,7 +214,7 @@ export class Subscription implements Upstream {
   async #announce(): Promise<void> {
     const { self, sleep, stopping } = this.#parts
     this.#isAnnouncing = true
-    // Yields once, so that other changes of this turn of the event loop go into the same announcement.
+    // Yields once, so that other changes of this iteration of the event loop go into the same announcement.
     await undefined
     while (this.#changed.size + this.#leaves.size > 0 && !stopping.aborted) {
       const connections = this.#nextChanged()

@@ -31,7 +31,7 @@ export class EventReader {
 
   read(run: Run): ReadObject | Failure {
     const { request } = run
-    run.refusal = this.#turnFailure(run)
+    run.refusal = this.#orderFailure(run)
     if (run.refusal !== undefined) return run.refusal
     // Loading decides whether the object has expired, so the event's time must not be later.
     const at = this.#parts.store.time
@@ -74,7 +74,7 @@ export class EventReader {
   }
 
   /** Refuses a request whose predecessor has not run. The predecessor need not be committed: its changes come first in the log. */
-  #turnFailure({ identified }: Run): Failure | undefined {
+  #orderFailure({ identified }: Run): Failure | undefined {
     if (identified?.after === undefined || this.#parts.term.isOver) return undefined
     try {
       return this.#parts.receipts.isInTurn(identified) ? undefined : OUT_OF_TURN

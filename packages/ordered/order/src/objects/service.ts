@@ -1,7 +1,7 @@
 // Serves the ordered objects of a Raft group for one term of its leader. This file connects the parts that do the work, and hands each query,
 // tick and heartbeat to the right one. A client's request takes this way:
 //
-//   admission.ts       answers a retry from its receipt, or begins an event (run.ts). Timers, messages and rooms begin events too
+//   deduplicator.ts    answers a retry from its receipt, or begins an event (run.ts). Timers, messages and rooms begin events too
 //   event-reader.ts    reads the object. packages/dht/objects then runs its handlers, as it does for all objects
 //   event-drafter.ts   checks their changes
 //   event-logger.ts    puts those into a log entry, and responds when that is committed
@@ -22,8 +22,8 @@ import type { OutboxParts } from '../outbox/parts.ts'
 import type { NodeTransport } from '../outbox/transport.ts'
 import { failed, isRoomQuery, NOT_HERE, type Query, type Result } from '../questions.ts'
 import { Rooms } from '../rooms/rooms.ts'
-import { Admission } from './admission.ts'
 import { ConsistentSnapshots } from './consistent-snapshots.ts'
+import { Deduplicator } from './deduplicator.ts'
 import { EventDrafter } from './event-drafter.ts'
 import { EventLogger } from './event-logger.ts'
 import { EventReader } from './event-reader.ts'
@@ -62,7 +62,7 @@ export class Service {
   readonly #timers: Timers
   readonly #inbox: Inbox
   readonly #watches: Watches
-  readonly #admission: Admission
+  readonly #deduplicator: Deduplicator
   readonly #reader: EventReader
   readonly #drafter: EventDrafter
   readonly #logger: EventLogger
@@ -119,7 +119,7 @@ export class Service {
       rooms: this.rooms,
       cuts: this.#cuts
     }
-    this.#admission = new Admission(eventParts, this.#steps)
+    this.#deduplicator = new Deduplicator(eventParts, this.#steps)
     this.#reader = new EventReader(eventParts)
     this.#drafter = new EventDrafter(eventParts, this.#reader)
     this.#logger = new EventLogger(eventParts, this.#drafter)
@@ -237,7 +237,7 @@ export class Service {
   #serveRequest(requester: Requester, { request, caller }: Query<'request'>): void {
     if (!this.#hasCapacity) return this.#requesters.fail(requester, BACKLOG_FULL)
     if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)
-    this.#admission.admit(requester, request, caller)
+    this.#deduplicator.submit(requester, request, caller)
   }
 
   #serveOther(requester: Requester, query: Exclude<Query, Query<'index' | 'request'>>, sender: NodeId): void {
@@ -277,7 +277,7 @@ export class Service {
     if (this.#term.isOver) return
     const { request, requester, draft, waiting } = run
     if (!mayShareEntry(run, this.#cuts)) this.#store.seal()
-    this.#admission.ended(run)
+    this.#deduplicator.ended(run)
     const failure = this.#reasonToDiscard(run, response)
     if (failure !== undefined) this.#requesters.fail(requester, failure)
     else this.#logger.log(run, response)
@@ -285,7 +285,7 @@ export class Service {
     if (request.op === 'tick') this.#timers.ended(request.key, draft !== undefined)
     run.ended?.(failure === undefined ? response : undefined)
     this.#init.touched()
-    for (const admit of waiting) admit()
+    for (const resume of waiting) resume()
   }
 
   /** A discarded event leaves nothing in the log, not even a receipt. */

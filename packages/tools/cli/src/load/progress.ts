@@ -39,7 +39,7 @@ export class Progress {
   /** Whether an earlier load has written to it. */
   readonly hasBegun: boolean
   readonly #handle: FileHandle
-  /** The sync that the slots of this turn of the event loop share. */
+  /** The sync that the slots of this iteration of the event loop share. */
   #sync: Promise<void> | undefined
 
   /** @throws CliError FILE_UNWRITABLE, FILE_INVALID */

@@ -20,7 +20,7 @@ import type { TurnParts } from './parts.ts'
 
 type ClassOf = (key: Key) => ClassVersion | undefined
 
-export class Admission {
+export class Arrivals {
   readonly #parts: TurnParts
   readonly #classOf: ClassOf | undefined
   readonly #visitors = new Visitors()
@@ -31,7 +31,7 @@ export class Admission {
   }
 
   /** @param after the id of a turn of the same object that has to run first */
-  admit(
+  accept(
     id: number,
     request: TurnRequest,
     caller: Caller,

@@ -15,7 +15,7 @@ import type { CheckPage, SetHeader } from './foreign-pages.ts'
 import type { Credential, CurrentTokens, Right, Tokens } from './tokens.ts'
 
 /** The rules of one listening address. */
-export interface AdmissionRules {
+export interface AccessRules {
   readonly isStopping: () => boolean
   readonly checkPage: CheckPage
   readonly tokens: CurrentTokens
@@ -40,28 +40,28 @@ interface UncheckedRequest {
  * @throws the reason for a refusal
  */
 export function admit(
-  gate: AdmissionRules,
+  rules: AccessRules,
   need: RequestNeed,
   credential: Credential,
   http?: UncheckedRequest
 ): Answer | undefined {
-  const { tokens, connections } = gate
+  const { tokens, connections } = rules
   // `retryAfterMs` tells the client of a WebSocket that the request was not started.
-  if (gate.isStopping())
+  if (rules.isStopping())
     throw new HalleyError('STOPPING', 'this node is shutting down', http ? {} : { retryAfterMs: 0 })
-  const preflight = http && gate.checkPage(http.request, need, http.setHeader)
+  const preflight = http && rules.checkPage(http.request, need, http.setHeader)
   if (preflight !== undefined) return preflight
   if (http && tokens) bindToToken(connections, http, need, credential, tokens)
   const refusal = credential.refusal(need)
   if (refusal !== undefined) throw refusal
   // The slot is checked after the token, so that a client without a token cannot take another client's slot.
   if (http) requireSlot(connections, http, need.isForClass ? 'write' : need.right)
-  checkPublic(gate, need.right)
+  checkPublic(rules, need.right)
   return undefined
 }
 
 /** @throws GatewayError ADMIN_ONLY */
-export function checkPublic({ isPublic }: AdmissionRules, needed: Right | 'none'): void {
+export function checkPublic({ isPublic }: AccessRules, needed: Right | 'none'): void {
   if (isPublic && (needed === 'monitor' || needed === 'operate'))
     throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
 }

@@ -4,7 +4,7 @@
 // response to such a request (receipts.ts). The first row that matches decides:
 //
 //   the request is not identified          it begins at once
-//   an earlier attempt is in progress      it waits for that attempt to end, and is then admitted again
+//   an earlier attempt is in progress      it waits for that attempt to end, and is then submitted again
 //   its receipt has a response             it gets that response, once the leader is confirmed
 //   its predecessor is in progress         it begins after the predecessor
 //   otherwise                              it begins at once
@@ -38,7 +38,7 @@ interface Repeat {
   readonly response: ClientResponse
 }
 
-export class Admission {
+export class Deduplicator {
   readonly #parts: EventParts
   readonly #steps: RunSteps
   /** The identified requests in progress, under each of their names. */
@@ -51,7 +51,7 @@ export class Admission {
     this.#steps = steps
   }
 
-  admit(requester: Requester, request: ClientRequest, caller: Caller): void {
+  submit(requester: Requester, request: ClientRequest, caller: Caller): void {
     const { attempt } = caller
     const run = new Run(this.#steps, request, caller)
     run.requester = requester
@@ -60,7 +60,7 @@ export class Admission {
     run.identified = identified
 
     const earlier = this.#attemptInProgress(identified)
-    if (earlier !== undefined) return this.#admitAfter(earlier, requester, request, caller)
+    if (earlier !== undefined) return this.#submitAfter(earlier, requester, request, caller)
 
     let response: ClientResponse | undefined
     try {
@@ -73,7 +73,7 @@ export class Admission {
       // The first attempt had no effect, so its response was not kept.
       run.isRerun = true
     }
-    this.#beginInTurn(run, identified)
+    this.#beginInOrder(run, identified)
   }
 
   /** The event is no longer in progress. From now on, its receipt answers the retries. */
@@ -90,13 +90,13 @@ export class Admission {
   }
 
   /** An earlier attempt at the request is in progress. */
-  #admitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
+  #submitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
     if (earlier.waiting.length >= WAITING_ATTEMPTS) return this.#parts.requesters.fail(requester, REPEATED)
     earlier.whenEnded(() => {
       // The earlier attempt gave up on a unique key. If this one waited as long, its client would time out without learning that nothing was done.
       if (earlier.claim?.failure?.code === 'BUSY')
         this.#parts.requesters.fail(requester, earlier.claim.failure)
-      else this.admit(requester, request, caller)
+      else this.submit(requester, request, caller)
     })
   }
 
@@ -121,7 +121,7 @@ export class Admission {
     })
   }
 
-  #beginInTurn(run: Run, identified: IdentifiedRequest): void {
+  #beginInOrder(run: Run, identified: IdentifiedRequest): void {
     const predecessor = identified.after === undefined ? undefined : this.#inProgress.get(identified.after)
     if (predecessor !== undefined && predecessor.waiting.length >= WAITING_ATTEMPTS)
       return this.#parts.requesters.fail(run.requester, REPEATED)

@@ -1,5 +1,5 @@
-// Admission control: holds back a peer's streams until it has shown that it belongs to this node's cluster. The rest of the network uses this
-// folder through the gate. ../peers/presence.ts takes each new connection through three steps:
+// Access control: holds back a peer's streams until it has shown that it belongs to this node's cluster. The rest of the network uses this
+// folder through this class. ../peers/presence.ts takes each new connection through three steps:
 //
 //   introduce   the two nodes tell each other their versions, protocols and addresses (introduction.ts)
 //   admits      the handshake admits or refuses the peer (handshakes.ts, peer-states.ts)
@@ -37,7 +37,7 @@ import { Handshakes } from './handshakes.ts'
 import { type Introduced, Introductions } from './introduction.ts'
 import { Mismatches } from './mismatches.ts'
 import { OwnGreeting } from './own-greeting.ts'
-import type { GateEvents, GateParts } from './parts.ts'
+import type { AccessEvents, AccessParts } from './parts.ts'
 import { PeerStates } from './peer-states.ts'
 import { keyOf } from './secret.ts'
 import { TrustedPeers } from './trusted-peers.ts'
@@ -51,9 +51,9 @@ const ANY_CLUSTER: ClusterOptions = {
   keep: () => {}
 }
 
-export class Gate {
+export class AccessControl {
   readonly #host: Host
-  readonly #parts: GateParts
+  readonly #parts: AccessParts
   readonly #peers: PeerStates
   readonly #introductions: Introductions
   readonly #clusterId: ClusterId
@@ -66,7 +66,7 @@ export class Gate {
   constructor(
     host: Host,
     tuning: NetworkTuning,
-    events: GateEvents,
+    events: AccessEvents,
     role: OwnRole,
     agent: string,
     options: ClusterOptions = ANY_CLUSTER
