@@ -1,7 +1,6 @@
 // Adds the user's credentials to the client's requests: a signature (a "proof", see user.ts) or a JWT. It sends the requests for one key in the
 // order in which they were made. The methods for objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
-import { Queue } from './call-queue.ts'
 import {
   type HttpRequest,
   type Reply,
@@ -12,6 +11,7 @@ import {
 import { checked, errorOf, foundOrNot, type HalleyError, knowsNoUndefined } from './errors.ts'
 import { areOfTwoUsers, type JwtSource, Jwts } from './jwt.ts'
 import type { States } from './states.ts'
+import { Queue } from './turns.ts'
 import { type Terms as Claims, type OwnerIntent, prove, proveOwner, type Signed, type User } from './user.ts'
 import { Watch, type Watched } from './watch.ts'
 
@@ -95,21 +95,21 @@ export class Caller {
   }
 
   /**
-   * Calls a method, in order with the other calls on its instance.
+   * Calls a method, in its turn among the calls on its instance.
    * @param earlier the same call for nodes of earlier releases, which do not support `undefined` as an argument
    */
   async call({ http, signed }: Post, earlier: Post | undefined, given: RequestOptions): Promise<Reply> {
     const { key } = signed
     const queue = this.#queues.get(key) ?? new Queue(() => this.#queues.delete(key))
     this.#queues.set(key, queue)
-    const place = queue.join(given.wait !== undefined)
+    const turn = queue.join(given.wait !== undefined)
     try {
-      return await this.ask(http, signed, { ...given, place })
+      return await this.ask(http, signed, { ...given, turn })
     } catch (error) {
       if (earlier === undefined || !knowsNoUndefined(error)) throw error
-      return await this.ask(earlier.http, earlier.signed, { ...given, place })
+      return await this.ask(earlier.http, earlier.signed, { ...given, turn })
     } finally {
-      queue.leave(place)
+      queue.leave(turn)
       queue.advance()
     }
   }
@@ -158,7 +158,7 @@ export class Caller {
     return this.#send(http, key, headersOf(fresh), terms, leftMs)
   }
 
-  /** Signing and getting a JWT take varying times, so a request waits until earlier ones for its key are sent. Calls are ordered by call-queue.ts. */
+  /** Signing and getting a JWT take varying times, so a request waits until earlier ones for its key are sent. Calls are ordered by turns.ts. */
   async #send(
     http: HttpRequest,
     key: string,
@@ -166,7 +166,7 @@ export class Caller {
     terms: RequestOptions,
     leftMs: () => number
   ): Promise<Reply> {
-    if (terms.place === undefined) {
+    if (terms.turn === undefined) {
       const prepared = Promise.allSettled([this.#preparing.get(key), credentials]).then(() => {
         if (this.#preparing.get(key) === prepared) this.#preparing.delete(key)
       })
@@ -203,7 +203,7 @@ export class Caller {
 }
 
 /** Returns a function that tells how many milliseconds a request has left. A call's time starts again whenever a call in its queue has run. */
-function countdown({ timeoutMs, place }: RequestOptions): () => number {
+function countdown({ timeoutMs, turn }: RequestOptions): () => number {
   const startMs = steadyMs()
-  return () => Math.max(startMs, place?.queue.progressMs ?? startMs) + timeoutMs - steadyMs()
+  return () => Math.max(startMs, turn?.queue.progressMs ?? startMs) + timeoutMs - steadyMs()
 }

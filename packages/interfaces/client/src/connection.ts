@@ -11,11 +11,11 @@
 
 import { steadyMs } from '@halley/clock'
 import { backoffMs, causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
-import type { Place } from './call-queue.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
 import { type Channel, Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
+import type { Turn } from './turns.ts'
 
 export type { Reply }
 
@@ -60,7 +60,7 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   /** How long the node waits for a later reply. */
   readonly wait?: string | number | undefined
   /** For a call: its place among the calls on its instance. */
-  readonly place?: Place | undefined
+  readonly turn?: Turn | undefined
   readonly signal: AbortSignal | undefined
 }
 

@@ -6,13 +6,12 @@
 //
 // The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
 //
-// A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (call-queue.ts).
-// It has a `place` in that queue; other requests have none. `place.lead` is its attempt in flight that the next call may follow, and
-// `place.waits` says that it may be answered long after it has run. The queue calls `place.proceed` whenever the call may be able to move on.
+// A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (turns.ts).
+// Its `turn` is its place in that queue; other requests have none. `turn.lead` is its attempt in flight that the next call may follow, and
+// `turn.waits` says that it may be answered long after it has run. The queue calls `turn.proceed` whenever the call may be able to move on.
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
-import type { Lead, Place } from './call-queue.ts'
 import {
   clientClosed,
   type HttpRequest,
@@ -29,6 +28,7 @@ import {
   unknownOutcome
 } from './connection.ts'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
+import type { Lead, Turn } from './turns.ts'
 
 /** Milliseconds without an answer after which the next node is asked as well. */
 const HEDGE_MS = 1_000
@@ -122,15 +122,15 @@ class Call {
   }
 
   start(): Promise<Reply> {
-    const { timeoutMs, place } = this.#terms
+    const { timeoutMs, turn } = this.#terms
     this.#expireIn(timeoutMs)
-    if (place === undefined) this.#send()
+    if (turn === undefined) this.#send()
     else {
-      place.proceed = () => this.#proceed(place)
+      turn.proceed = () => this.#proceed(turn)
       // Deferred, so that all calls which the program makes in the same task are in the queue first.
       queueMicrotask(() => {
-        place.proceed?.()
-        place.queue.advance()
+        turn.proceed?.()
+        turn.queue.advance()
       })
     }
     return this.#outcome.promise
@@ -139,7 +139,7 @@ class Call {
   /** Sets the deadline. That of a call moves while the calls in front of it keep running. */
   #expireIn(ms: number): void {
     const expire = () => {
-      const leftMs = (this.#terms.place?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
+      const leftMs = (this.#terms.turn?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
       if (leftMs > 0) this.#expireIn(leftMs)
       else this.#giveUp()
     }
@@ -151,7 +151,7 @@ class Call {
    * The queue has moved, or the predecessor has been sent. A call that reaches the front begins like a new request. If it has a pipelined attempt
    * in flight, it is only hedged: at once if that attempt is not at the preferred node, and otherwise after HEDGE_MS.
    */
-  #proceed({ previous }: Place): void {
+  #proceed({ previous }: Turn): void {
     if (previous !== undefined) {
       if (previous.lead !== this.#followed) this.#follow(previous)
     } else if (!this.#isAtFront) {
@@ -165,7 +165,7 @@ class Call {
   }
 
   /** Pipelines the call: sends it to the node that has the predecessor's attempt, and names the predecessor in `Halley-After`. */
-  #follow({ lead, waits }: Place): void {
+  #follow({ lead, waits }: Turn): void {
     if (lead === undefined || this.#attempts.has(lead.at) || this.#refusals >= REFUSALS) return
     const isPipelined = !this.#nodes.unpipelined.has(lead.at)
     // An older node does not report when a call that waits for a later reply has run. That reply may depend on this call, so this call is sent anyway.
@@ -199,7 +199,7 @@ class Call {
   }
 
   #send(): void {
-    const previous = this.#terms.place?.previous
+    const previous = this.#terms.turn?.previous
     if (previous !== undefined) return this.#follow(previous)
     const { connections } = this.#nodes
     const at = connections
@@ -213,27 +213,27 @@ class Call {
 
   #attempt(at: number, after: HttpRequest['headers'] = {}): void {
     const { connections } = this.#nodes
-    const { idempotencyKey, onPart, place } = this.#terms
+    const { idempotencyKey, onPart, turn } = this.#terms
     this.#startMs ??= steadyMs()
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
     const elapsedMs = this.#isInDoubt ? sinceMs : 0
     // No call may follow a retry or a hedge, because all pipelined calls would fail with it. `leads`: the next call may follow this attempt.
     const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
-    const leads = place !== undefined && (place.waits || !isAlone)
+    const leads = turn !== undefined && (turn.waits || !isAlone)
     // `Halley-Elapsed: 0` tells the node that this is the first attempt. The node then keeps no receipt if the call changes nothing, and no other
     // call could follow it. So an attempt that others will follow is not marked as the first.
-    const isFirst = elapsedMs === 0 && !(leads && (place.waits || place.next !== undefined))
+    const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
     const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
     const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
     const http = { ...this.#http, headers: { ...this.#http.headers, ...id, ...after } }
     const lead = leads && idempotencyKey !== undefined ? { at, idempotencyKey } : undefined
-    if (place !== undefined) place.lead = lead
+    if (turn !== undefined) turn.lead = lead
     const attempt = new AbortController()
     this.#attempts.set(at, attempt)
     const ended = (outcome: Reply | HalleyError) => {
       if (this.#attempts.get(at) !== attempt) return
       this.#attempts.delete(at)
-      if (place !== undefined && place.lead === lead) place.lead = undefined
+      if (turn !== undefined && turn.lead === lead) turn.lead = undefined
       this.#ended(at, outcome, idempotencyKey !== undefined && isFirst, 'halley-after' in after)
     }
     // The answers of a watch. If its node has no leader, the watch ends there, so that it can continue at another node.
@@ -246,9 +246,9 @@ class Call {
     }
     // A method that will reply later has run, so the next calls need not wait for its reply.
     const waiting = () => {
-      place?.queue.ran(place)
-      place?.queue.leave(place)
-      place?.queue.advance()
+      turn?.queue.ran(turn)
+      turn?.queue.leave(turn)
+      turn?.queue.advance()
     }
     const terms = {
       isRepeatable: false,
@@ -257,7 +257,7 @@ class Call {
       timeoutMs: this.#terms.timeoutMs === Infinity ? Infinity : Number.MAX_SAFE_INTEGER,
       signal: attempt.signal,
       ...(onPart && { onPart: watched }),
-      ...(place?.waits && { onPart: waiting })
+      ...(turn?.waits && { onPart: waiting })
     }
     connections[at]?.ask(http, terms).then(ended, ended)
   }
@@ -266,7 +266,7 @@ class Call {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
       this.#send()
-      this.#terms.place?.queue.advance()
+      this.#terms.turn?.queue.advance()
     }, ms)
   }
 
@@ -276,7 +276,7 @@ class Call {
    * @param hasFollowed the attempt named its predecessor
    */
   #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean, hasFollowed: boolean): void {
-    const { place } = this.#terms
+    const { turn } = this.#terms
     if (outcome instanceof Error) {
       const isLost = retryOf(outcome) === 'now'
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
@@ -290,7 +290,7 @@ class Call {
         if (!isOlder) this.#refusals++
         this.#mayHaveRun ||= error.details.outcome !== undefined
         this.#next = this.#nodes.preferred
-        if (isOlder || place?.previous === undefined) this.#sendIn(0)
+        if (isOlder || turn?.previous === undefined) this.#sendIn(0)
         return
       }
     }
@@ -319,7 +319,7 @@ class Call {
       return this.#sendIn(0)
     }
     this.#nodes.preferred = at
-    if (error === undefined) place?.queue.ran(place)
+    if (error === undefined) turn?.queue.ran(turn)
     this.#stop()
     this.#outcome.resolve(outcome)
   }
@@ -332,7 +332,7 @@ class Call {
     // A newer node may have codes that this client does not know.
     this.#mayHaveRun ||= effectOf(error) === 'unknown' || causeOf(error) === undefined
     if (this.#reason === undefined || saysMore(error, this.#reason)) this.#reason = error
-    const queue = this.#terms.place?.queue
+    const queue = this.#terms.turn?.queue
     if (queue !== undefined) queue.failure = this.#reason
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
@@ -347,7 +347,7 @@ class Call {
 
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
-    if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.place?.queue.failure))
+    if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.turn?.queue.failure))
     // A query function changes nothing, so its outcome is never in doubt.
     if (this.#http.path.startsWith(QUERIES_PATH))
       return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
@@ -361,8 +361,8 @@ class Call {
   #stop(): void {
     clearTimeout(this.#timer)
     clearTimeout(this.#deadline)
-    const { place } = this.#terms
-    if (place !== undefined) place.lead = place.proceed = undefined
+    const { turn } = this.#terms
+    if (turn !== undefined) turn.lead = turn.proceed = undefined
     for (const attempt of this.#attempts.values()) attempt.abort()
     this.#attempts.clear()
   }

@@ -1,4 +1,4 @@
-// Keeps a client's calls on one instance in the order in which they were made. Each call has a place in the queue of its instance, from the
+// Keeps a client's calls on one instance in the order in which they were made. Each call has a place (a `Turn`) in the queue of its instance, from the
 // moment it is made until it has run or failed. That includes the time for signing it, for getting a JWT, and for all retries.
 //
 // The first call of a queue is sent like any request. A later one is pipelined: it follows an attempt of its predecessor to the same node, and
@@ -23,8 +23,8 @@ export class Queue {
   progressMs = Number.NEGATIVE_INFINITY
   /** Why calls of the queue have failed since then. */
   failure: HalleyError | undefined
-  #first: Place | undefined
-  #last: Place | undefined
+  #first: Turn | undefined
+  #last: Turn | undefined
   readonly #onEmpty: () => void
 
   constructor(onEmpty: () => void) {
@@ -32,17 +32,17 @@ export class Queue {
   }
 
   /** @param waits the call may be answered long after it has run */
-  join(waits: boolean): Place {
-    const place: Place = { queue: this, waits, previous: this.#last }
-    if (this.#last !== undefined) this.#last.next = place
-    this.#first ??= place
-    this.#last = place
-    return place
+  join(waits: boolean): Turn {
+    const turn: Turn = { queue: this, waits, previous: this.#last }
+    if (this.#last !== undefined) this.#last.next = turn
+    this.#first ??= turn
+    this.#last = turn
+    return turn
   }
 
   /** Records that the call has run. All calls in front of it have then run too, and leave the queue. */
-  ran(place: Place): void {
-    for (let earlier = place.previous; earlier !== undefined; earlier = place.previous) {
+  ran(turn: Turn): void {
+    for (let earlier = turn.previous; earlier !== undefined; earlier = turn.previous) {
       this.leave(earlier)
       // The response to the earlier call may have been lost.
       earlier.proceed?.()
@@ -51,35 +51,32 @@ export class Queue {
     this.failure = undefined
   }
 
-  leave(place: Place): void {
-    const { previous, next } = place
-    if (previous === undefined && this.#first !== place) return
+  leave(turn: Turn): void {
+    const { previous, next } = turn
+    if (previous === undefined && this.#first !== turn) return
     if (previous === undefined) this.#first = next
     else previous.next = next
     if (next === undefined) this.#last = previous
     else next.previous = previous
-    place.previous = place.next = undefined
+    turn.previous = turn.next = undefined
     if (this.#first === undefined) this.#onEmpty()
   }
 
   /** Lets the calls at the front be sent, in their order. */
   advance(): void {
-    for (
-      let [place, count] = [this.#first, 0];
-      place !== undefined && count < PIPELINED;
-      place = place.next
-    ) {
-      place.proceed?.()
-      if (!place.waits) count++
+    for (let [turn, count] = [this.#first, 0]; turn !== undefined && count < PIPELINED; turn = turn.next) {
+      turn.proceed?.()
+      if (!turn.waits) count++
     }
   }
 }
 
-export interface Place {
+/** A call's place in its queue. It is unrelated to a node's turns, and keeps its name because the client's published types show it. */
+export interface Turn {
   readonly queue: Queue
   readonly waits: boolean
-  previous: Place | undefined
-  next?: Place | undefined
+  previous: Turn | undefined
+  next?: Turn | undefined
   lead?: Lead | undefined
   /** Sends the call if it may be sent now. Absent while the call is being prepared. */
   proceed?: (() => void) | undefined
