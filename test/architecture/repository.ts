@@ -56,7 +56,7 @@ export function readAllManifests(): Manifest[] {
 
 export function documents(): string[] {
   return find(
-    '{*.md,{docs,benchmarks/tables}/**/*.md,{sandbox,test,examples/*}/README.md,packages/dht/model/wire.md}'
+    '{*.md,{docs,benchmarks/tables}/**/*.md,{sandbox,test,examples/*}/README.md,packages/{dht/model/wire,interfaces/gateway/operator-api}.md}'
   )
 }
 

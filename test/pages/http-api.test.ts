@@ -1,4 +1,4 @@
-// Runs each curl line of docs/reference/http-api.md in order, against a member of a ring.
+// Runs each curl line of docs/reference/http-api.md and then of the gateway's operator-api.md, against a member of a ring.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -45,7 +45,9 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   await node.releases.add({ classes: ['approve'] })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
-  const { text, blocks } = pageOf('docs/reference/http-api.md')
+  const pages = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].map(pageOf)
+  const text = pages.map((page) => page.text).join('\n')
+  const blocks = pages.flatMap((page) => page.blocks)
   const routes = text.match(/^## [A-Z]+ \//gm) ?? []
   const commands = blocks.filter((block) => block.text.startsWith('curl '))
   assert.ok(routes.length > 10 && commands.length === routes.length)

@@ -1,5 +1,7 @@
-// Generates docs/reference/http-api.md from the description that each route of the gateway carries.
+// Generates the reference of the HTTP API from the description that each route of the gateway carries. The manual has the routes that
+// applications use. Those for operators, who usually reach them through commands, have a page beside the gateway.
 
+import { posix } from 'node:path'
 import { RIGHTS } from '../../../packages/interfaces/gateway/src/access/tokens.ts'
 import { STATUSES } from '../../../packages/interfaces/gateway/src/errors/statuses.ts'
 import {
@@ -9,6 +11,9 @@ import {
 import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
+
+const APPLICATION_ROUTES = 'docs/reference/http-api.md'
+const OPERATOR_ROUTES = 'packages/interfaces/gateway/operator-api.md'
 
 const PARAMETERS = ['parameter', 'in', 'meaning']
 
@@ -22,9 +27,10 @@ const LINKED_FROM_WORDS = 6
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
+ * @returns the text of each page, by its path from the root of the repository
  * @throws Error if any of that, or an error code, is undocumented
  */
-export function httpApiPage(routes: readonly Route[], lines: readonly string[]): string {
+export function httpApiPages(routes: readonly Route[], lines: readonly string[]): Map<string, string> {
   const described = routes.flatMap(({ method, path, about }) => {
     // HEAD is a GET without the body.
     if (method === 'HEAD') return []
@@ -39,6 +45,19 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
     )
   const common = commonParameters(described)
+  const forApplications = described.filter((route) => !isForOperators(route))
+  return new Map([
+    [APPLICATION_ROUTES, applicationPage(forApplications, common)],
+    [OPERATOR_ROUTES, operatorPage(described.filter(isForOperators), common)]
+  ])
+}
+
+function isForOperators({ about }: Described): boolean {
+  return about.right === 'operate' || about.right === 'monitor'
+}
+
+function applicationPage(routes: readonly Described[], common: ReadonlyMap<string, string[]>): string {
+  const operatorRoutes = posix.relative(posix.dirname(APPLICATION_ROUTES), OPERATOR_ROUTES)
   return `# HTTP API
 
 ${MADE}
@@ -46,6 +65,9 @@ ${MADE}
 A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
 [tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. The token must have the scope of the route, or a later one in
 the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:CLASS\` allows only the routes that name it.
+
+This page has the routes that applications use. [Routes for operators](${operatorRoutes}) has those for deploys, listings, monitoring, backups and
+trackers.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, responses have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
@@ -56,16 +78,7 @@ the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
-${table(
-  ['route', 'scope', 'what it does'],
-  described.map((route) => [
-    `[\`${titleOf(route)}\`](#${idOf(route)})`,
-    route.about.right +
-      (route.about.isForVisitors ? ', or call' : '') +
-      (route.about.isForOwnedKeys ? ', or owned' : ''),
-    firstSentence(route.about.does)
-  ])
-)}
+${overview(routes)}
 
 ## Common parameters
 
@@ -73,7 +86,7 @@ Each route says which of these it takes.
 
 ${table(PARAMETERS, [...common.values()])}
 
-${described.map((route) => section(route, described, common)).join('\n\n')}
+${routes.map((route) => section(route, routes, common)).join('\n\n')}
 
 ${ROOMS_ON_A_WEBSOCKET}
 
@@ -87,6 +100,43 @@ ${table(
   Object.entries(ERRORS_OF).map(([group, codes]) => [`${anchor(groupId(group))}${group}`, linked(codes)])
 )}
 `
+}
+
+function operatorPage(routes: readonly Described[], common: ReadonlyMap<string, string[]>): string {
+  const text = `# HTTP routes for operators
+
+${MADE}
+
+These routes need the scope \`monitor\` or \`operate\`. The \`halley\` commands and the console call them for you. The [HTTP API](http-api.md) has the
+rules that all routes share, and the routes that applications use.
+
+${overview(routes)}
+
+${routes.map((route) => section(route, routes, common)).join('\n\n')}
+`
+  const ownAnchors = new Set(routes.map((route) => `#${idOf(route)}`))
+  return text.replace(/(?<=\]\()[^):\s]+(?=\))/g, (link) => (ownAnchors.has(link) ? link : fromOperatorPage(link)))
+}
+
+/** Descriptions write their links as if they stood on the page for applications. */
+function fromOperatorPage(link: string): string {
+  const target = link.startsWith('#')
+    ? APPLICATION_ROUTES + link
+    : posix.join(posix.dirname(APPLICATION_ROUTES), link)
+  return posix.relative(posix.dirname(OPERATOR_ROUTES), target)
+}
+
+function overview(routes: readonly Described[]): string {
+  return table(
+    ['route', 'scope', 'what it does'],
+    routes.map((route) => [
+      `[\`${titleOf(route)}\`](#${idOf(route)})`,
+      route.about.right +
+        (route.about.isForVisitors ? ', or call' : '') +
+        (route.about.isForOwnedKeys ? ', or owned' : ''),
+      firstSentence(route.about.does)
+    ])
+  )
 }
 
 type Described = Route & { readonly about: RouteDescription }

@@ -6,7 +6,7 @@ import { settingsSchema } from '../../../packages/tools/cli-kit/src/settings/set
 import type { Survey } from '../report.ts'
 import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'
-import { httpApiPage } from './http-api.ts'
+import { httpApiPages } from './http-api.ts'
 import { labPage } from './lab.ts'
 import { libraryPages } from './library.ts'
 import type { SitePage } from './markdown.ts'
@@ -31,7 +31,7 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
       text: settingsSchema(withStartFlags(new Command()))
     },
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
-    { path: join(DOCS, 'reference/http-api.md'), text: httpApiPage(routes, lines) },
+    ...[...httpApiPages(routes, lines)].map(([path, text]) => ({ path: join(DOCS, '..', path), text })),
     { path: join(DOCS, 'reference/lab.md'), text: labPage(join(DOCS, 'reference/lab.md')) },
     { path: join(DOCS, 'reference/tuning.md'), text: tuningPage(declared.options) }
   ]

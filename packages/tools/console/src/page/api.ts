@@ -3,7 +3,7 @@
 import { type Client, createClient } from '@halley/client'
 import { bareKey, isOrdered } from './keys.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: docs/reference/http-api.md says what each route answers
+// biome-ignore lint/suspicious/noExplicitAny: the reference of the HTTP API says what each route answers
 export type Json = any
 
 export interface Answer {
