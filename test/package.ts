@@ -200,7 +200,7 @@ function checkManual(terminal: Terminal, home: string): void {
   assertNone(pages.flatMap((page) => checkLinks(page, read(page)!, read)))
 
   writeFileSync(join(home, 'seats.ts'), pageOf('docs/build/classes.md').blocks[0]!.text)
-  const tests = pageOf('docs/build/testing.md').blocks
+  const tests = pageOf('docs/build/testing.md').blocks.filter(({ language }) => language === 'js')
   for (const [at, { text }] of tests.entries()) writeFileSync(join(home, `manual-${at}.test.mjs`), text)
   terminal.test(home, 'node', '--test', '--test-concurrency=1', 'manual-*.test.mjs')
 }

@@ -1,4 +1,4 @@
-// Follows docs/build/react.md and the README of its project in Chromium: from an empty folder to Vite, and on to nodes that serve the page.
+// Follows docs/build/pages.md and the README of its project in Chromium: from an empty folder to Vite, and on to nodes that serve the page.
 import assert from 'node:assert/strict'
 import { readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { get } from 'node:http'
@@ -38,7 +38,7 @@ test('a React application, from the first line to production and back', {
   }
   const port = await freePorts(10)
 
-  const [init = ''] = commandsOf(pageOf('docs/build/react.md').blocks)
+  const [init = ''] = commandsOf(pageOf('docs/build/pages.md').blocks)
   assert.equal((await checkout.run(init)).code, 0)
   await run('npx tsc')
 

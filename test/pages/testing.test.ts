@@ -9,7 +9,7 @@ import { pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 test('the tests of the page pass unchanged', { skip: NO_SHELL }, async (t) => {
-  const shown = pageOf('docs/build/testing.md').blocks
+  const shown = pageOf('docs/build/testing.md').blocks.filter(({ language }) => language === 'js')
   const [seats] = pageOf('docs/build/classes.md').blocks
   const checkout = await openCheckout(t, {})
   await writeFile(join(checkout.folder, 'examples/seats.ts'), seats!.text)

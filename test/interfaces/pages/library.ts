@@ -12,8 +12,8 @@ const MODULES: Readonly<Record<string, string>> = {
   'halley-dht/object':
     '[`comet`](../build/objects/host.md), and everything else that a class or an object imports',
   'halley-dht/testing': 'the [test network](../build/testing.md)',
-  'halley-dht/react': '[hooks](../build/react.md#hooks) for React',
-  'halley-dht/vite': 'the [plugin](../build/react.md) that starts nodes with Vite',
+  'halley-dht/react': '[hooks](../build/pages.md#hooks) for React',
+  'halley-dht/vite': 'the [plugin](../build/pages.md#react-and-vite) that starts nodes with Vite',
   'halley-dht/yjs': 'the provider of a [Yjs document](../build/yjs.md)',
   'halley-dht/yjs/object': 'the class that stores a Yjs document',
   'halley-dht/steps':

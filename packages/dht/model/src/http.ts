@@ -62,7 +62,7 @@ export const EXCHANGE_BYTES = BODY_BYTES + 256 * 1024
 /** How long an attempt may take, unless its destination has a `timeout`. */
 export const REQUEST_TIMEOUT_MS = 600_000
 
-/** The generated method of a class that answers HTTP (docs/build/http.md). Its call may have EXCHANGE_BYTES. */
+/** The generated method of a class that answers HTTP (docs/build/classes.md). Its call may have EXCHANGE_BYTES. */
 export const HTTP_METHOD = 'http.onRequest'
 
 export function headerOf(headers: HeaderList, name: string): string | undefined {

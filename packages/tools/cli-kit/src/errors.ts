@@ -111,12 +111,12 @@ export const CLI_ERRORS = {
   SAVE_ABSENT: {
     means: '`halley undo` has found no save of this cluster in its folder',
     advice:
-      'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../operate/undo.md#from-a-backup) from a backup.'
+      'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../build/deploying.md#undoing-from-a-backup) from a backup.'
   },
   UNDO_UNSAFE: {
     means:
       '`halley undo` or `restore --class` with `--yes` may lose a message or deliver it twice, and nothing was changed; details: instances',
-    advice: 'Choose [`--all` or `--force`](../operate/undo.md#messages).'
+    advice: 'Choose [`--all` or `--force`](../build/deploying.md#messages).'
   },
   LEAVE_UNKNOWN: {
     means: 'a node stopped answering while it was leaving the ring; details: node',

@@ -1,4 +1,4 @@
-// halley-dht/react: hooks for a watched method, a query, a run, a room and the user (docs/build/react.md).
+// halley-dht/react: hooks for a watched method, a query, a run, a room and the user (docs/build/pages.md).
 'use client'
 import { type AnyClass, ORIGIN, type Origin, type Watched } from '@halley/aso/remote'
 import type { EventsOf, RoomHandle, RoomOptions } from '@halley/aso/room'

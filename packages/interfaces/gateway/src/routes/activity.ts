@@ -30,7 +30,7 @@ const LOGS: RouteDescription = {
 }
 
 const SUMMARY: RouteDescription = {
-  does: 'Counts the calls and [failures](../build/debugging.md#failures) of a class at all nodes, since each node started.',
+  does: 'Counts the calls and [failures](../build/testing.md#failures) of a class at all nodes, since each node started.',
   right: 'operate',
   path: PATH,
   statuses: { 200: 'there is such a class' },

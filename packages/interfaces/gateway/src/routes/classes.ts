@@ -113,7 +113,7 @@ const RESUME: RouteDescription = {
 }
 
 const HOLD: RouteDescription = {
-  does: 'Holds back the calls of a class, as [`halley undo`](../operate/undo.md#what-is-lost) does. They wait a few seconds, and then fail with `BUSY`.',
+  does: 'Holds back the calls of a class, as [`halley undo`](../build/deploying.md#what-is-lost) does. They wait a few seconds, and then fail with `BUSY`.',
   ...OWNERS_CHANGE,
   body: {
     leaseMs: 'the hold ends after this time, unless it is renewed. At most an hour; 0 ends it',

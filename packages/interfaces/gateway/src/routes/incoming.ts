@@ -1,4 +1,4 @@
-// The route by which anybody reaches a class that answers HTTP (docs/build/http.md). Each client counts as a visitor.
+// The route by which anybody reaches a class that answers HTTP (docs/build/classes.md). Each client counts as a visitor.
 import { BODY_BYTES } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -7,7 +7,7 @@ import type { RouteDescription } from './description.ts'
 import { CALL_ERRORS, shown } from './methods.ts'
 
 const INCOMING: RouteDescription = {
-  does: `Hands the request to \`onRequest\` of an instance, if its class [answers HTTP](../build/http.md). The path may continue after the id. Any query and any body of up to ${BODY_BYTES} bytes are allowed, and so are GET, HEAD, PUT, PATCH, DELETE and OPTIONS.`,
+  does: `Hands the request to \`onRequest\` of an instance, if its class [answers HTTP](../build/classes.md#answering-http). The path may continue after the id. Any query and any body of up to ${BODY_BYTES} bytes are allowed, and so are GET, HEAD, PUT, PATCH, DELETE and OPTIONS.`,
   right: 'none',
   bodyLimit: { bytes: BODY_BYTES, values: 0 },
   isForClass: true,

@@ -263,7 +263,7 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'a list. Each item has `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/debugging.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
+      'a list. Each item has `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/testing.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
     replicas:
       'a list. Each item has `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
@@ -274,7 +274,7 @@ const INSPECT: RouteDescription = {
     outbox:
       'if [messages or webhooks](../build/outbox.md) of the object wait or have failed: `size`, the first 20 `waiting` and the last 20 `failed`. Each send has `id`, `kind`, `to`, `method`, `sentAt`, `attempts`, `isAnswered` and `error`',
     stuck:
-      'if the object is [stuck](../build/debugging.md#stuck-objects). For each cause: `kind` (`siblings`, `merge` or `timer`), `since`, `code`, `cause`, `remedy`, and the `message` of the error',
+      'if the object is [stuck](../build/testing.md#stuck-objects). For each cause: `kind` (`siblings`, `merge` or `timer`), `since`, `code`, `cause`, `remedy`, and the `message` of the error',
     revision: REVISION,
     coordinator: WORK.coordinator
   },

@@ -85,7 +85,7 @@ const CUTS: RouteDescription = {
 }
 
 const TRAFFIC: RouteDescription = {
-  does: 'Counts the messages that have taken effect between classes. [`halley undo`](../operate/undo.md#messages) compares these counts.',
+  does: 'Counts the messages that have taken effect between classes. [`halley undo`](../build/deploying.md#messages) compares these counts.',
   right: 'operate',
   answer: { counts: 'by `SENDER/RECEIVER`, the names of two classes' },
   errors: ['NO_MAJORITY', 'ORDERED_UNSUPPORTED']

@@ -66,13 +66,13 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   readonly topics: Topics
   /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
-  /** The [logs, failures and calls](../build/debugging.md) of classes, from all nodes. */
+  /** The [logs, failures and calls](../build/testing.md#finding-errors) of classes, from all nodes. */
   readonly activity: Activity
   /** The signed entries of [owned keys](../build/owned.md). */
   readonly owned: OwnedEntries
   /** Deploys and manages [classes](../build/classes.md). */
   readonly classes: Classes
-  /** The deploys of the whole application, and its [page](../build/pages.md). */
+  /** The deploys of the whole application, and its [page](../build/pages.md#serving-the-page). */
   readonly releases: Releases
   /**
    * Verifies a JWT of the [identity provider](../build/client.md#signing-in), and returns what methods get as `comet.caller.user` and `claims`.

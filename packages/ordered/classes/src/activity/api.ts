@@ -1,5 +1,5 @@
 // The public types of `node.activity`: what the instances of a class have logged, how they have failed, and how their methods are used
-// (docs/build/debugging.md).
+// (docs/build/testing.md).
 import type { LogLine } from '@halley/local-client'
 
 /** Each method asks all nodes. @throws HalleyError CLASS_UNKNOWN, REQUEST_INVALID */

@@ -1,4 +1,4 @@
-// Takes an HTTP request to an instance whose class has asked for that (docs/build/http.md). It travels as a call, and so is a transaction.
+// Takes an HTTP request to an instance whose class has asked for that (docs/build/classes.md). It travels as a call, and so is a transaction.
 //
 // The gateway serves the response from the origin of the console and of the API. So the headers are filtered here, in both directions.
 

@@ -1,5 +1,5 @@
 // halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and shows the errors of classes in Vite's
-// overlay (docs/build/react.md). The page reaches the nodes through that server, so it needs no other origin.
+// overlay (docs/build/pages.md). The page reaches the nodes through that server, so it needs no other origin.
 import { existsSync, readFileSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
 import type { ErrorPayload, Plugin, ProxyOptions, ViteDevServer } from 'vite'
