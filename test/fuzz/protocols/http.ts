@@ -133,8 +133,8 @@ export function requestBytes(random: Prng, { method, path, headers, body }: Requ
 
 // ── routes ──
 
-const SECTIONS = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].flatMap((page) =>
-  readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8').split(/^## /m)
+const SECTIONS = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].flatMap(
+  (page) => readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8').split(/^## /m)
 )
 const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameters')).flatMap(parametersIn)
 

@@ -115,7 +115,9 @@ ${overview(routes)}
 ${routes.map((route) => section(route, routes, common)).join('\n\n')}
 `
   const ownAnchors = new Set(routes.map((route) => `#${idOf(route)}`))
-  return text.replace(/(?<=\]\()[^):\s]+(?=\))/g, (link) => (ownAnchors.has(link) ? link : fromOperatorPage(link)))
+  return text.replace(/(?<=\]\()[^):\s]+(?=\))/g, (link) =>
+    ownAnchors.has(link) ? link : fromOperatorPage(link)
+  )
 }
 
 /** Descriptions write their links as if they stood on the page for applications. */
