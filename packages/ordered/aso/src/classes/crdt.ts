@@ -8,8 +8,9 @@ import { getOrInsert } from '@halley/model'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/object-imports.ts'
-import { descendantsOf, keyOf } from '../syntax/tree.ts'
-import { type Declared, membersIn } from './chain.ts'
+import { namesIn } from '../syntax/scopes.ts'
+import { keyOf, walk } from '../syntax/tree.ts'
+import type { Declared } from './chain.ts'
 
 const INITIAL = '__initialOfCrdtField'
 const IMPORT = `\nimport { initialOfCrdtField as ${INITIAL} } from 'halley:guest/crdt.js'`
@@ -20,14 +21,61 @@ export interface CrdtField {
   readonly value: Node
 }
 
+/** @throws SourceError if a constructor or a method uses `crdt`. Every call would fail, and the class would have been deployed as an ordered one */
 export function crdtFieldsIn(chain: readonly Declared[]): CrdtField[] {
-  return membersIn(chain).flatMap(({ module, member }) => {
+  // A base class from a package may be in a very large file.
+  return chain.filter(({ module }) => module.text.includes('crdt')).flatMap(crdtFieldsOf)
+}
+
+function crdtFieldsOf({ module, node }: Declared): CrdtField[] {
+  const helpers = helpersIn(module)
+  return node.body.body.flatMap((member) => {
+    const isMethod = member.type === 'ClassMethod' || member.type === 'ClassPrivateMethod'
+    const misplaced = isMethod ? useOfCrdt(module, member, new Set()) : undefined
+    if (misplaced !== undefined)
+      throw module.mistake(
+        misplaced,
+        'crdt declares a field, as in "likes = crdt.counter()". In a constructor or a method, use an ordinary value'
+      )
     const isField = member.type === 'ClassProperty' || member.type === 'ClassPrivateProperty'
     const [name, value] = isField && !member.static ? [keyOf(member), member.value] : []
-    const usesCrdt = (node: Node): boolean =>
-      node.type === 'MemberExpression' && isOurs(module, node.object, 'crdt')
-    return name !== undefined && value && descendantsOf(value).some(usesCrdt) ? { name, module, value } : []
+    const isTyped = name !== undefined && value && useOfCrdt(module, value, helpers)
+    return isTyped ? { name, module, value } : []
   })
+}
+
+/** The first place that calls a function of `crdt`, or names one of the helpers. */
+function useOfCrdt(module: Module, code: Node, helpers: ReadonlySet<string>): Node | undefined {
+  let use: Node | undefined
+  walk(code, (node, parent) => {
+    const isCall = node.type === 'MemberExpression' && isOurs(module, node.object, 'crdt')
+    const isHelper = node.type === 'Identifier' && helpers.has(node.name) && isVariable(node, parent)
+    if (isCall || isHelper) use ??= node
+  })
+  return use
+}
+
+function isVariable(name: Node, parent: Node | undefined): boolean {
+  if (parent?.type === 'TSTypeReference' || parent?.type === 'TSTypeQuery') return false
+  if (parent === undefined || ('computed' in parent && parent.computed)) return true
+  return !('key' in parent && parent.key === name) && !('property' in parent && parent.property === name)
+}
+
+/** The constants and functions at the top level of a file that make types, such as `stats` in `const stats = () => ({ hits: crdt.counter() })`. */
+function helpersIn(module: Module): Set<string> {
+  const definitions = module.declarations.flatMap<{ names: string[]; value: Node }>((node) => {
+    if (node.type === 'FunctionDeclaration') return { names: namesIn(node.id), value: node.body }
+    const variables = node.type === 'VariableDeclaration' ? node.declarations : []
+    return variables.flatMap(({ id, init }) => (init ? { names: namesIn(id), value: init } : []))
+  })
+  const helpers = new Set<string>()
+  for (let known = -1; known < helpers.size; ) {
+    known = helpers.size
+    for (const { names, value } of definitions)
+      if (isOurs(module, value, 'crdt') || useOfCrdt(module, value, helpers))
+        for (const name of names) helpers.add(name)
+  }
+  return helpers
 }
 
 function keyOfInitialiser(name: string): string {
