@@ -274,4 +274,5 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   const siblings = '[{"count": 11, "tags": []}, {"count": 13, "tags": ["a", "b"]}]'
   const merged = JSON.parse((await tried('--event', 'merge', '--siblings', siblings, '--json')).out)
   assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
+  assert.match((await tried('--event', 'merge', '--siblings', siblings)).out, /accept: .*the merge/)
 })

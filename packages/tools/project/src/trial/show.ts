@@ -96,7 +96,7 @@ function withoutOrigin(message: string, { file, line, column }: Readonly<Record<
 }
 
 const MEANINGS = {
-  accept: 'the put, the upgrade or the deletion is carried out',
+  accept: 'the put, the upgrade, the merge or the deletion is carried out',
   keep: 'the object stays, with the state below',
   refuse: 'nothing changes, and the client gets an error'
 } as const
