@@ -6,7 +6,7 @@
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { aroundCopies, onLoaded, report } from '../host.js'
 import { constructField, crdtTypes, hasTypes, readField } from './types.js'
-import { beginWatching, endWatching, whileUnwatched } from './watching.js'
+import { beginWatching, endWatching, refuseProperties, whileUnwatched } from './watching.js'
 
 /** A compiled class has the initialisers of its typed fields under this key (packages/ordered/aso/src/guest/crdt.js). */
 const INITIALISERS = Symbol.for('halley.crdt')
@@ -20,21 +20,27 @@ const WRITING = ['onUpdate', 'onGet', 'onTimer', 'onMessage', 'onAnswer']
 /** Whether a handler is running. It may call another one as a method. */
 let isRunning = false
 
-/** @param {Function} handler @param {(state: Fields) => void} before @param {() => void} after */
-const wrapped = (handler, before, after) => {
+/** @param {Function} handler @param {string} name @param {FieldDeclaration} declaration */
+const wrapped = (handler, name, declaration) => {
   const end = () => {
     isRunning = false
-    after()
+    const written = endWatching()
+    if (CREATING.includes(name)) report({ type: 'crdt', declaration })
+    else if (written.length > 0) report({ type: 'crdt', written })
   }
   /** @this {Fields} @param {unknown[]} args */
   return function (...args) {
     if (isRunning) return handler.apply(this, args)
     isRunning = true
+    const checked = (/** @type {unknown} */ returned) => {
+      refuseProperties(this, declaration)
+      return returned
+    }
     let result
     try {
-      before(this)
+      if (WRITING.includes(name)) beginWatching(this, declaration)
       result = handler.apply(this, args)
-      return result instanceof Promise ? result.finally(end) : result
+      return result instanceof Promise ? result.then(checked).finally(end) : checked(result)
     } finally {
       if (!(result instanceof Promise)) end()
     }
@@ -61,21 +67,12 @@ onLoaded((object) => {
   if (Object.keys(fields).length === 0) return
   /** @type {FieldDeclaration} */
   const declaration = { type: 'record', fields }
-  const declare = () => report({ type: 'crdt', declaration })
-  const watchState = (/** @type {Fields} */ state) => beginWatching(state, declaration)
-  const reportWrites = () => {
-    const written = endWatching()
-    if (written.length > 0) report({ type: 'crdt', written })
-  }
-  for (const name of [...CREATING, ...WRITING]) {
+  for (const name of [...CREATING, ...WRITING, 'onMerge']) {
     const handler = object[name]
-    if (typeof handler !== 'function') continue
-    object[name] = CREATING.includes(name)
-      ? wrapped(handler, () => {}, declare)
-      : wrapped(handler, watchState, reportWrites)
+    if (typeof handler === 'function') object[name] = wrapped(handler, name, declaration)
   }
   // The host runs this one for an event that creates the state without a handler.
-  object[CRDT_MARK] = declare
+  object[CRDT_MARK] = () => report({ type: 'crdt', declaration })
   // The node has merged the fields before onMerge runs, so there may be nothing left to do.
   object.onMerge ??= () => {}
   // Without an onGet, a node would reply with the stored state, which includes the bookkeeping.

@@ -27,7 +27,7 @@ let isConstructing = false
 const typed = (declaration, initial) => {
   if (!isLoading() && !isConstructing)
     throw new TypeError(
-      `crdt.${declaration.type}() declares a field, so it belongs in that field's initial value. In a handler, use an ordinary value`
+      `crdt.${declaration.type}() declares a field, so it belongs in that field's initial value. In a handler, use an ordinary value. A class cannot get the type from a function in another file`
     )
   hasTypes = true
   return new CrdtType(declaration, initial)
@@ -36,6 +36,9 @@ const typed = (declaration, initial) => {
 /** @param {unknown} value @returns {value is Fields} */
 const isPlain = (value) =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+
+/** @param {unknown} value */
+const isKey = (value) => value === null || ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
 
 /** @param {unknown} value @returns {boolean} */
 const containsType = (value) => {
@@ -100,12 +103,14 @@ export const crdtTypes = {
   max: extreme('max'),
   min: extreme('min'),
   set(elements = /** @type {unknown[]} */ ([])) {
-    if (!Array.isArray(elements))
-      throw new TypeError('crdt.set() takes nothing, or an array of its first elements')
-    return typed({ type: 'set' }, new Set(/** @type {unknown[]} */ (withoutTypes(elements))))
+    if (!Array.isArray(elements) || !elements.every(isKey))
+      throw new TypeError('crdt.set() takes nothing, or an array of its first elements, such as strings')
+    const initial = new Set(elements)
+    return typed({ type: 'set', initial: initial.size > 0 ? [...initial] : undefined }, initial)
   },
-  /** @param {unknown} entry */
-  map(entry) {
+  /** @param {unknown} entry @param {unknown} [entries] */
+  map(entry, entries) {
+    if (entries !== undefined) throw new TypeError('crdt.map() begins empty. Set its first entries in onPut')
     if (entry === undefined || typeof entry === 'function')
       throw new TypeError('crdt.map() needs the type of its values, as in crdt.map(crdt.counter())')
     return typed({ type: 'map', of: readPart(entry, true)[0] }, new Map())

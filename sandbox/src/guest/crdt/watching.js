@@ -117,6 +117,22 @@ export const beginWatching = (state, declaration) => watch(state, declaration)
 /** @param {Watch} watch @returns {unknown[]} */
 const pathOf = ({ parent, key }) => (parent === undefined ? [] : [...pathOf(parent), key])
 
+/**
+ * Refuses `this.items[key] = value` on a Map or a Set, because the property would not be stored. Code that has kept a plain object or an array in the
+ * field before makes this mistake easily.
+ * @param {Fields} state @param {FieldDeclaration} declaration
+ */
+export const refuseProperties = (state, declaration) => {
+  watch(state, declaration)
+  for (const [part, own] of watches) {
+    if (!(part instanceof Map || part instanceof Set) || Object.keys(part).length === 0) continue
+    const [kind, remedy] = part instanceof Map ? ['Map', 'set(key, value)'] : ['Set', 'add(element)']
+    throw new TypeError(
+      `a ${kind} in the field ${pathOf(own)[0]} was given a property, which would be lost. Use ${remedy}`
+    )
+  }
+}
+
 /** Returns the path and the written keys of each container that has any. */
 export const endWatching = () => {
   untrap()

@@ -21,6 +21,7 @@ import {
 import {
   areEqualParts,
   baseOf,
+  countOf,
   isEmpty,
   isPresent,
   type Mark,
@@ -163,9 +164,11 @@ class Recorder {
   }
 
   #count(node: TreeNode, initial: number, value: number, isWritten: boolean, place: Place): boolean {
+    if (value === countOf(node, initial) && !isWritten) return false
     const base = baseOf(node, initial)
+    // After an overflow, no difference would give the value exactly.
+    if (!Number.isSafeInteger(base + sumOf(node.spans))) node.spans = asRemoved(node.spans, this.#write)
     const difference = value - (base + sumOf(node.spans))
-    if (difference === 0 && !isWritten) return false
     if (this.#kind === 'baseline') node.marks = marksOf(place.writes, 0, base + difference)
     else node.spans = withIncrement(node.spans, this.#write, difference)
     const parts = [difference, baseOf(node, initial), ...node.spans.map(({ sum }) => sum)]

@@ -18,7 +18,7 @@ export const CRDT_TOO_NEW: Failure = {
 export type Declaration =
   | { readonly type: 'counter'; readonly initial: number }
   | { readonly type: 'latest' | 'max' | 'min'; readonly initial?: Value }
-  | { readonly type: 'set' }
+  | { readonly type: 'set'; readonly initial?: EntryKey[] }
   | { readonly type: 'map'; readonly of: Declaration }
   | RecordDeclaration
 
@@ -56,8 +56,9 @@ function isType(value: unknown, depth: number): boolean {
     case 'min':
       return isComparable(value.initial)
     case 'latest':
-    case 'set':
       return true
+    case 'set':
+      return value.initial === undefined || (Array.isArray(value.initial) && value.initial.every(isKey))
     case 'map':
       return isType(value.of, depth + 1)
     case 'record':
@@ -98,6 +99,7 @@ export function containerOf({ type }: Declaration, entries: readonly (readonly [
 
 export function initialOf(declaration: Declaration): Part {
   if (!isContainer(declaration)) return declaration.initial
+  if (declaration.type === 'set') return converted(declaration, declaration.initial ?? [])
   const fields = declaration.type === 'record' ? Object.entries(declaration.fields) : []
   return containerOf(
     declaration,
@@ -212,7 +214,8 @@ const NOT_A_KEY = 'that is an object, which no later call could find. Use a stri
 
 function describe(value: Part): string {
   if (value === undefined) return 'missing'
-  if (typeof value === 'number') return Number.isInteger(value) ? 'a whole number' : 'a fraction'
+  if (Number.isSafeInteger(value)) return 'a whole number'
+  if (typeof value === 'number') return Number.isInteger(value) ? 'a number beyond 53 bits' : 'a fraction'
   if (typeof value !== 'object') return `a ${typeof value}`
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'an array'

@@ -69,8 +69,14 @@ export function baseOf({ marks: [mark] }: TreeNode, initial: number): number {
   return typeof mark?.value === 'number' ? mark.value : initial
 }
 
+/** A merge cannot refuse a sum that is too large. It stops at the limit, because a value that does not fit its type would fail every later write. */
+export function countOf(node: TreeNode, initial: number): number {
+  const sum = baseOf(node, initial) + sumOf(node.spans)
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER))
+}
+
 export function valueOfNode(node: TreeNode, declaration: Declaration): Part {
-  if (declaration.type === 'counter') return baseOf(node, declaration.initial) + sumOf(node.spans)
+  if (declaration.type === 'counter') return countOf(node, declaration.initial)
   if (!isContainer(declaration)) return node.marks.length > 0 ? node.marks[0]?.value : declaration.initial
   const fields = declaration.type === 'record' ? Object.keys(declaration.fields) : []
   const nodes = new Map(fields.map((name) => [idOf(name), newNode(name)]))

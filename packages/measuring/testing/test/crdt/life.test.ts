@@ -118,6 +118,30 @@ test('a deploy that moves a field keeps the writes of both sides', async () => {
   assert.deepEqual(await sides.answers(), [{ stats: { hits: 14 }, labels: new Set() }])
 })
 
+test('moved counters with equal values are told apart by their order', async () => {
+  const [like, flag, star] = ['this.likes += n', 'this.flags += n', 'this.stars += n']
+  await using sides = await twoSides(objectWith('likes: crdt.counter(), flags: crdt.counter()', [like, flag]))
+  await act(sides.left, like, 1)
+  await act(sides.right, flag, 2)
+  await sides.split()
+  const onUpgrade = 'onUpgrade({ likes, flags }) { this.stars = likes; this.reports = flags }'
+  const code = objectWith('stars: crdt.counter(), reports: crdt.counter()', [star], onUpgrade)
+  await sides.left.deploy('k', { code })
+  await act(sides.left, star, 10)
+  await act(sides.right, like, 1)
+  await sides.heal()
+  assert.deepEqual(await sides.answers(), [{ stars: 12, reports: 2 }])
+})
+
+test('a set that a deploy adds to the entries of a map has its initial elements', async () => {
+  await using sides = await twoSides(undefined)
+  await sides.left.put('k', { code: 'export default { x: crdt.map({ text: "" }) }', value: { x: { a: {} } } })
+  await sides.left.deploy('k', {
+    code: 'export default { x: crdt.map({ text: "", labels: crdt.set(["new"]) }) }'
+  })
+  assert.deepEqual(await sides.answers(), [{ x: new Map([['a', { text: '', labels: new Set(['new']) }]]) }])
+})
+
 test('what an upgrade does on both sides counts once, and brings back no entry', async () => {
   const [add, remove] = ['this.users.set(n, { name: "u" + n, points: n })', 'this.users.delete(n)']
   await using sides = await twoSides(
@@ -254,6 +278,37 @@ test('a class with crdt fields is always-writable, and an instance may begin on 
   await sides.heal()
   const items = new Map(Object.entries({ tea: 3, cake: 1 }))
   assert.deepEqual(await right.show(), ['Party', items, 104])
+})
+
+test('a class may get its types from constants and functions of its file', async () => {
+  await using sides = await twoSides(undefined)
+  const code = await classCode(`import { crdt } from 'halley-dht/object'
+    function stats() { return { calls: counter() } }
+    const { counter } = crdt
+    const SEEN = { tags: crdt.set() }
+    export default class Tally {
+      count = counter()
+      stats = stats()
+      seen = SEEN
+      begun = { stats: Date.now() } as typeof SEEN | { stats: number }
+      hasBegun = 'stats' in this.begun && this.begun.stats > 0
+      add(tag: string) { this.count++; this.stats.calls++; this.seen.tags.add(tag) }
+      show() { return [this.count, this.stats.calls, [...this.seen.tags].sort(), this.hasBegun] }
+    }`)
+  await sides.left.classes.deploy('tally', { code })
+  const at = (node: TestNode) => node.object<{ add(tag: string): void; show(): unknown }>('tally', 'one')
+  await at(sides.right).add('a')
+  await sides.split()
+  await at(sides.left).add('b')
+  await at(sides.right).add('c')
+  await sides.heal()
+  assert.deepEqual(await at(sides.right).show(), [3, 3, ['a', 'b', 'c'], true])
+})
+
+test('a class that makes a type in its constructor is refused', async () => {
+  const code = classCode(`import { crdt } from 'halley-dht/object'
+    export default class Tally { count: number; constructor() { this.count = crdt.counter() } }`)
+  await assert.rejects(code, /class\.ts:2:\d+.*crdt declares a field/)
 })
 
 test('a class adopts the types by a deploy, and in an ordered one they are plain data', async () => {

@@ -17,6 +17,13 @@ const CASES: Record<string, [fields: string, before: string, left: string, right
     'equal increments both count': [COUNTER, '', 'this.x++', 'this.x++', 12],
     'a counter goes up and down': [COUNTER, 'this.x += 5', 'this.x -= 20', 'this.x += 1', -4],
     'assigning to a counter adds the difference': [COUNTER, '', 'this.x = 0', 'this.x += 3', 3],
+    'a sum that is too large stops at the limit': [
+      COUNTER,
+      '',
+      'this.x = 2 ** 52 + 9',
+      'this.x = 2 ** 52 + 9',
+      Number.MAX_SAFE_INTEGER
+    ],
     'a removed element does not return': [SET, '', 'this.x.delete("a")', 'this.x.add("b")', new Set(['b'])],
     'adding an element again beats its removal': [
       SET,
@@ -92,6 +99,20 @@ const CASES: Record<string, [fields: string, before: string, left: string, right
       'this.x.clear()',
       'this.x.set("b", 0)',
       new Map([['b', 0]])
+    ],
+    'a counter is reset by removing its entry': [
+      CART,
+      'this.x.set("a", 10)',
+      'this.x.delete("a")',
+      'this.x.delete("a")',
+      new Map()
+    ],
+    'removing an entry and setting it again in one event is an assignment': [
+      CART,
+      'this.x.set("a", 10)',
+      'this.x.delete("a"); this.x.set("a", 11)',
+      'this.x.clear(); this.x.set("a", 10)',
+      new Map([['a', 11]])
     ],
     // The left side has counted the first three, so these two cases are the two results of Riak's anomaly.
     'a removal undoes only the counts that it has seen': [
@@ -207,6 +228,7 @@ test('an async handler and a timer write like any other', async () => {
 test('a value that does not fit its type fails the event, and changes nothing', async () => {
   const WRONG = {
     'this.count = 0.5': 'the state.count is a fraction, but a crdt.counter() holds a safe integer',
+    'this.count = 2 ** 53': 'the state.count is a number beyond 53 bits',
     'delete this.count': 'the state.count is missing',
     'this.count = Number.MAX_SAFE_INTEGER': 'add up to more than a safe integer',
     'this.tags = []': 'the state.tags is an array, but a crdt.set() holds a Set',
@@ -239,6 +261,8 @@ test('a wrong declaration is refused with its cause', async () => {
     'crdt.counter(0.5)': /begins with an integer/,
     'crdt.max(-Infinity)': /null for no value yet/,
     'crdt.set("ab")': /an array of its first elements/,
+    'crdt.set([{}])': /an array of its first elements, such as strings/,
+    'crdt.map(0, [["a", 1]])': /begins empty/,
     'crdt.map()': /needs the type of its values/,
     'crdt.map(crdt.counter)': /needs the type of its values/,
     '[crdt.counter()]': /can stand only in a field/,
@@ -247,4 +271,35 @@ test('a wrong declaration is refused with its cause', async () => {
     [`${'crdt.map('.repeat(20)}0${')'.repeat(20)}`]: /nested too deeply/
   }))
     await assert.rejects(sides.left.put('k', { code: `export default { x: ${field} }` }), cause)
+})
+
+test('after a merge has overflowed a counter, the object takes writes, and the counter can be set', async () => {
+  const [add, tag, set] = ['this.count += n', 'this.tags.add(n)', 'this.count = n']
+  await using sides = await twoSides(objectWith('count: crdt.counter(), tags: crdt.set()', [add, tag, set]))
+  await sides.split()
+  for (const node of [sides.left, sides.right]) await act(node, add, Number.MIN_SAFE_INTEGER)
+  await sides.heal()
+  await act(sides.right, tag, 1)
+  assert.deepEqual(await sides.answers(), [{ count: Number.MIN_SAFE_INTEGER, tags: new Set([1]) }])
+  await act(sides.right, set, 7)
+  await sides.split()
+  for (const node of [sides.left, sides.right]) await act(node, add, 1)
+  await sides.heal()
+  assert.deepEqual(await sides.answers(), [{ count: 9, tags: new Set([1]) }])
+})
+
+test('a handler fails if it gives a Map or a Set a property, which would not be stored', async () => {
+  const fields = 'cart: crdt.map(crdt.counter()), lists: crdt.map(crdt.set())'
+  const [inMap, inEntry] = ['this.cart.tea = 1', 'this.lists.get("a")[0] = 1']
+  const ofCart = /a Map in the field cart was given a property.*Use set\(key, value\)/
+  await using sides = await twoSides(undefined)
+  const { left } = sides
+  await left.put('k', { code: objectWith(fields, [inMap, inEntry]), value: { lists: { a: [] } } })
+  await assert.rejects(act(left, inMap), ofCart)
+  await assert.rejects(act(left, inEntry), /a Set in the field lists .*Use add\(element\)/)
+  const upgrading = objectWith(fields, [], `async onUpgrade() { await null; ${inMap} }`)
+  await assert.rejects(left.deploy('k', { code: upgrading }), ofCart)
+  const more = `onMerge() { ${inMap} }`
+  const siblings = await cross({ fields, left: 'this.cart.set(1, 1)', right: 'this.cart.set(2, 2)', more })
+  assert.equal(siblings.length, 2)
 })
