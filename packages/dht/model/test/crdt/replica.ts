@@ -61,6 +61,8 @@ function recordedInFull(state: Uint8Array, value: Value, written: Written, now: 
 // biome-ignore lint/suspicious/noExplicitAny: see above
 type Loose = any
 
+export type Change = (state: Loose) => void
+
 export class Replica {
   version: Version
   starts = 0
@@ -73,7 +75,7 @@ export class Replica {
     this.version = version
   }
 
-  write(now: number, change: (state: Loose) => void, written: [Path, Path][] = []): void {
+  write(now: number, change: Change, written: [Path, Path][] = []): void {
     const { state } = this.version
     const value = plainOf(state)
     change(value)

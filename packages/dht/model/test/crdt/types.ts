@@ -3,7 +3,7 @@ import type { Declaration, RecordDeclaration } from '../../src/crdt/declaration.
 
 export const COUNTER: Declaration = { type: 'counter', initial: 0 }
 export const SET: Declaration = { type: 'set' }
-const LATEST: Declaration = { type: 'latest', initial: 0 }
+export const LATEST: Declaration = { type: 'latest', initial: 0 }
 // Each begins with a value that any assignment beats.
 const MAX: Declaration = { type: 'max', initial: -9 }
 const MIN: Declaration = { type: 'min', initial: 9 }
