@@ -66,6 +66,11 @@ export class OwnRole {
     return this.#isVisitor
   }
 
+  /** False if the node was started as a visiting node, and so never becomes a home. */
+  get mayStore(): boolean {
+    return this.#options.stores
+  }
+
   /** Whether the first node of the cluster has answered, or the role was clear from the start. */
   get isDecided(): boolean {
     return this.#isDecided

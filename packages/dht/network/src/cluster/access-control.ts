@@ -282,7 +282,7 @@ export class AccessControl {
       name: this.#parts.options.name,
       secret,
       withoutSecret: secret && new Set(unproven).size,
-      misfit: this.#exclusion.reason
+      misfit: this.#exclusion.fault
     })
   }
 

@@ -25,9 +25,9 @@ export class Exclusion {
     this.#parts = parts
   }
 
-  /** Why this node is excluded, if it is. */
-  get reason(): string | undefined {
-    return this.#reason
+  /** Why this node is excluded, if its operator has to act. A visiting node that is outvoted follows the homes' quorum, which is no fault. */
+  get fault(): string | undefined {
+    return this.#parts.role.mayStore || this.#standing.is === 'refused' ? this.#reason : undefined
   }
 
   /** Records that a peer has been enrolled as a node of this cluster. */

@@ -241,10 +241,12 @@ export class Handshakes {
   }
 
   #compareQuorums(peer: PeerState, own: Greeting, other: Greeting): void {
-    const { exclusion, mismatches } = this.#parts
+    const { exclusion, mismatches, role } = this.#parts
     // A new peer has no vote until it is enrolled.
     if (peer.isEnrolled) exclusion.check()
     if (own.quorum?.join() === other.quorum?.join()) return
+    // The requests of a visiting node use the homes' quorum, so its own may differ. A node on probation still reports the difference itself.
+    if (!role.mayStore || other.role === 'visitor') return
     mismatches.report(peer.id, 'quorum', explainMismatch('quorum', own, other, peer.description))
   }
 

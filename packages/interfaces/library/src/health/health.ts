@@ -382,7 +382,11 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       }))
       this.#seen = { of: listed, peers }
     }
-    return { peers: this.#seen.peers, isVisitor: node.standing?.isVisitor(network.self), quorum }
+    return {
+      peers: this.#seen.peers,
+      isVisitor: node.standing?.isVisitor(network.self),
+      quorum: node.standing?.smallerQuorum ?? quorum
+    }
   }
 
   #snapshotOf(monitored: MonitoredNode): Snapshot {
