@@ -80,6 +80,11 @@ test('the first requests for ordered objects load Raft, and keep their order', a
   assert.deepEqual(seen, { result: [3, 'aborted', false], parts: ['raft'] })
 })
 
+test('a question to the leader of a group loads Raft too', async (t) => {
+  const seen = await visit(await startHome(t), `return node.ordered.rows('seat').catch(({ code }) => code)`)
+  assert.deepEqual(seen, { result: 'NOT_FOUND', parts: ['raft'] })
+})
+
 test('a visiting node learns of the groups of its network without a request', async (t) => {
   const home = await startHome(t)
   await home.ordered.put('seat', { value: 1 })
