@@ -1,7 +1,7 @@
 // `topics.join` between laptops behind routers.
 //
-//   npm run nat -- swarm-pair [FOLDER]     a slow line, a gap, a crash, and peers that have only a relay. The server may run that checkout
-//   npm run nat -- swarm-crowd [PEERS]     fifty peers lose a third of their number, and then a relay
+//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay. The server may run that checkout of 0.8.0
+//   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number, and then a relay
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -101,13 +101,17 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   await expect('a socket moves to a punched connection', ann, { isDirect: true })
   await expect('peers of different IP versions meet at a relay', eve, { isDirect: false })
 
-  // A relay of 0.8.0 gives up a silent client after five seconds.
-  const endGaps = (checkout ? [slow] : [slow, four]).map(({ router }) => internet.interrupt(router))
+  const endGaps = [slow, four].map(({ router }) => internet.interrupt(router))
   await Promise.all([write(ann, 1_000), write(eve, 1_000)])
   await pause(20_000)
   for (const endGap of endGaps) endGap()
   await expect('a punched socket outlasts a gap', ben, { bytes: 1_000, end: 'open' })
-  await expect('a relayed socket outlasts a gap', joe, { bytes: 1_000, end: 'open' })
+  if (checkout) {
+    // A relay of 0.8.0 gives up a silent client after five seconds.
+    await expect('a socket that the relay has cut is replaced', eve, {}, { end: 'open' })
+    await write(eve, 1_000)
+    await expect('the new socket works', joe, {}, { bytes: 1_000, end: 'open' })
+  } else await expect('a relayed socket outlasts a gap', joe, { bytes: 1_000, end: 'open' })
 
   ben.kill()
   const restarted = await start(fast, { data })
@@ -123,7 +127,8 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   for (const { router } of [slow, four]) internet.throttle(router)
   await Promise.all([ann, eve].map((sender) => sender.run(sendAndStop, FILE_BYTES)))
   assert.deepEqual(await socketsOf(restarted), [{ bytes: FILE_BYTES, isDirect: true, end: 'complete' }])
-  assert.deepEqual(await socketsOf(joe), [{ bytes: 1_000 + FILE_BYTES, isDirect: false, end: 'complete' }])
+  const relayed = (await socketsOf(joe)).slice(checkout ? 1 : 0)
+  assert.deepEqual(relayed, [{ bytes: 1_000 + FILE_BYTES, isDirect: false, end: 'complete' }])
   console.log(`a stop has delivered ${FILE_BYTES} bytes at 1 Mbit/s, directly and through the relay`)
 }
 
