@@ -8,10 +8,12 @@ import { Readable } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
 import { type TestContext, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { CreateNodeOptions, HalleyNode, Swarm, SwarmSocket } from 'halley'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { libp2pChannels } from '../../packages/dht/network/src/libp2p/channels.ts'
 import { Secret } from '../../packages/interfaces/library/src/topics/swarm/greeting.ts'
 import { until } from '../support/wait.ts'
 import { startNode } from './nodes.ts'
@@ -188,17 +190,40 @@ test('a socket moves from a relay to a direct connection in the middle of a tran
   for (const bytes of await received) assert.ok(bytes.equals(FILE))
 })
 
-test('the connection to a peer that has refused is closed', async (t) => {
-  const { home, ann, ben } = await start(t)
-  let asked = 0
-  const server = await ann.topics.join('photos', { dial: false, refuse: () => ++asked > 0 })
-  await server.ready()
-  const client = await ben.topics.join('photos', { accept: false })
-  await client.ready()
-  assert.deepEqual([asked, connectionsOf(ben, ann).length], [1, 1])
-  await client.leave()
-  await until(() => connectionsOf(ben, ann).length === 0)
-  assert.equal(connectionsOf(ben, home).length, 1)
+for (const [route, ofVisitors] of Object.entries({ direct: {}, relayed: { listen: [] } }))
+  test(`the ${route} connection to a peer that has refused is closed, and neither node restores it`, async (t) => {
+    // A ping for the coordinates that crosses the close would open a connection too.
+    const { home, ann, ben } = await start(
+      t,
+      {},
+      { ...ofVisitors, tuning: { coordinatesEveryMs: 36_000_000 } }
+    )
+    let [asked, opened] = [0, 0]
+    ben.libp2p.addEventListener('connection:open', () => opened++)
+    const server = await ann.topics.join('photos', { dial: false, refuse: () => ++asked > 0 })
+    await server.ready()
+    const client = await ben.topics.join('photos', { accept: false })
+    await client.ready()
+    assert.deepEqual([asked, connectionsOf(ben, ann).length], [1, 1])
+    await client.leave()
+    await once(connectionsOf(ben, ann)[0]!, 'close', { signal: AbortSignal.timeout(25_000) })
+    // A redial would begin at once, and a probe after 250 ms.
+    await pause(2_000)
+    assert.deepEqual([opened, connectionsOf(ben, ann).length, connectionsOf(ben, home).length], [1, 0, 1])
+  })
+
+test('the connection of an aborted dial is closed, and so is one that opens just after that', async (t) => {
+  const { ann, ben } = await start(t)
+  const channels = libp2pChannels(ben.libp2p, () => false)
+  const [dial, addresses] = [new AbortController(), ann.libp2p.getMultiaddrs()]
+  // libp2p joins the two dials, and continues for the one that is left.
+  const dials = [ben.libp2p.dial(addresses), channels.open(ann.id, addresses, dial.signal)] as const
+  dial.abort()
+  const [connection] = await Promise.all([dials[0], assert.rejects(dials[1])])
+  await until(() => connection.status === 'closed')
+  // As a hole punch would that was in flight.
+  const late = await ben.libp2p.dial(addresses)
+  await until(() => late.status === 'closed')
 })
 
 test('a program ends by itself once its nodes have stopped', async () => {

@@ -386,6 +386,7 @@ class Libp2pNetwork implements Network {
     const upgradeToDirect = directUpgrader(host, this.#links, this.#punch)
     this.#presence = new Presence(host, this.#access, this.#roster, routingTableOf(dht), tuning, {
       events,
+      mayStore: this.#role.mayStore,
       onConnection: (peer) => this.#links.endBackoff(peer),
       probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
       onAdmitted: (connection, identified) => {

@@ -181,7 +181,7 @@ export interface NetworkEvents {
   onConnected(peer: NodeId, agent: string): void
   /** The last connection to the peer is gone. */
   onDisconnected(peer: NodeId): void
-  /** Called instead of `onDisconnected` if both nodes have closed their connection as idle. The next frame opens another. */
+  /** Called instead of `onDisconnected` if both nodes have closed their connection as idle, or are visiting nodes. The next frame opens another. */
   onParted?(peer: NodeId): void
   /** A peer has passed the handshake, but has yet to show that it is a node. Its frames arrive meanwhile, and the answers must suit its release. */
   onProbing?(peer: NodeId, agent: string): void

@@ -10,6 +10,7 @@ import { checkAlive } from './heartbeats.ts'
 import { acceptance } from './optimistic.ts'
 import { carriesProgram, isLive, isStalled, onStall } from './stalls.ts'
 import { storedPeer } from './transient-peers.ts'
+import { hasUnconfirmedWrites } from './unconfirmed.ts'
 
 /** An ordered stream of bytes to an authenticated peer. No method throws: a failure shows as the end of the stream. */
 export interface Channel {
@@ -55,35 +56,42 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
   const dialled = new Map<string, NodeJS.Timeout>()
   const direct = (peer: PeerId): Connection | undefined => host.getConnections(peer).find(isOpenAndDirect)
 
+  function closeLater(peer: PeerId, isRepeat = false): void {
+    clearTimeout(dialled.get(`${peer}`))
+    dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer, isRepeat), LINGER_MS).unref())
+  }
+
   // Nothing else closes the connections between visiting nodes, so each peer that was ever tried would keep one, and a place at a relay.
-  async function closeIfUnused(peer: PeerId): Promise<void> {
+  async function closeIfUnused(peer: PeerId, isRepeat: boolean): Promise<void> {
     const isTagged = ((await storedPeer(host.peerStore, peer))?.tags.size ?? 0) > 0
     const connections = host.getConnections(peer)
-    if (connections.some(carriesProgram)) return void dialled.get(`${peer}`)?.refresh()
+    if (connections.some(carriesProgram)) return closeLater(peer)
     dialled.delete(`${peer}`)
-    if (isTagged || isHome(`${peer}`)) return
+    if (isTagged || isHome(`${peer}`) || connections.length === 0) return
     for (const one of connections) one.close().catch((error: Error) => hangUp(one, error.message))
+    // A hole punch or a ping that is in flight may open another connection. A peer that comes back again needs this node.
+    if (!isRepeat) closeLater(peer, true)
   }
 
   async function connect(peer: PeerId, addresses: readonly Multiaddr[], signal: AbortSignal) {
-    const isNew = host.getConnections(peer).length === 0
+    const isNew = !host.getConnections(peer).some(({ status }) => status === 'open')
     try {
       return await host.dial(addresses.length > 0 ? [...addresses] : peer, { signal })
     } finally {
       // A dial that was aborted may have connected all the same.
-      if (isNew && !dialled.has(`${peer}`))
-        dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer), LINGER_MS).unref())
+      if (isNew) closeLater(peer)
     }
   }
 
   const watched = new WeakSet<Connection>()
 
-  /** Pings the connection for as long as it has channels. */
+  /** Pings the connection for as long as it has channels, and until their last bytes are confirmed. It cannot be closed before that. */
   async function watch(connection: Connection): Promise<void> {
     watched.add(connection)
     for (;;) {
       await pause(PING_MS, undefined, { ref: false })
-      if (!connection.streams.some(({ protocol }) => protocol === SWARM_PROTOCOL)) break
+      const hasChannel = connection.streams.some(({ protocol }) => protocol === SWARM_PROTOCOL)
+      if (connection.status !== 'open' || !(hasChannel || hasUnconfirmedWrites(connection))) break
       if (isLive(connection)) await checkAlive(connection, SILENT_MS)
     }
     watched.delete(connection)
@@ -100,6 +108,8 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
       host.getConnections().forEach(follow)
       host.addEventListener('connection:open', ({ detail }) => {
         follow(detail)
+        // The first channel of this connection has yet to arrive.
+        dialled.get(`${detail.remotePeer}`)?.refresh()
         if (detail.direct) onChange()
       })
       await host.handle(SWARM_PROTOCOL, (...from) => onChannel(watchedChannel(...from)), streamLimit(STREAMS))

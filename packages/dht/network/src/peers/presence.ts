@@ -37,6 +37,8 @@ import { Redialer } from './redialer.ts'
 
 export interface PresenceParent {
   readonly events: NetworkEvents
+  /** False if this node was started as a visiting node. */
+  readonly mayStore: boolean
   /** A connection to the peer was opened, whichever protocols the peer supports. */
   onConnection(peer: NodeId): void
   /** Resolves to whether a peer that speaks Halley answers the probe. */
@@ -87,7 +89,7 @@ export class Presence {
   readonly #agents = new WeakMap<Connection, string | undefined>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
-  readonly #expected = new Set<NodeId>()
+  readonly #expected = new Map<NodeId, 'relayed' | 'moved'>()
   readonly #stopExpiry: () => void
   /** For each peer that was found at a bootstrap address: that address. */
   readonly #bootstrapOf = new Map<NodeId, string>()
@@ -219,7 +221,7 @@ export class Presence {
 
   /** The connection to the peer is about to be closed, because this machine has moved. */
   expect(peer: NodeId): void {
-    this.#expected.add(peer)
+    this.#expected.set(peer, 'moved')
   }
 
   /** Redials at once after this machine has moved to another network, where unreachable peers may now answer. */
@@ -449,7 +451,7 @@ export class Presence {
   /** Keeps a relayed peer in `#expected` unless it is refused. Otherwise it would be redialled and refused again, forever. */
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
-    this.#expected.add(id)
+    this.#expected.set(id, 'relayed')
     if ((await this.#access.decisionOn(relayed)) === false) this.#expected.delete(id)
   }
 
@@ -470,7 +472,10 @@ export class Presence {
   /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */
   async #onDisconnect(id: NodeId): Promise<void> {
     const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
-    if (!this.#expected.delete(id) || isPlain || this.#stopped) return this.#onLost(id)
+    const expected = this.#expected.get(id)
+    this.#expected.delete(id)
+    const isNeedless = expected === 'relayed' && !this.#needs(id)
+    if (expected === undefined || isNeedless || isPlain || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
     const source = this.#roster.get(id)?.source
     const isGone = (): boolean => this.#libp2p.getConnections(peer).every(isStalled)
@@ -482,6 +487,11 @@ export class Presence {
     if (isGone()) this.#onLost(id)
   }
 
+  /** Only their programs need a connection between two visiting nodes. If the nodes restored it, a program could never close it. */
+  #needs(id: NodeId): boolean {
+    return this.#parent.mayStore || this.#roster.has(id) || this.#bootstrapOf.has(id)
+  }
+
   #onLost(id: NodeId): void {
     const agent = this.#identified.get(id)
     const wasReported = this.#paused.delete(id)
@@ -489,7 +499,11 @@ export class Presence {
     if (this.#stopped) return
     this.#roster.lost(id, steadyMs())
     if (this.#parent.hasParted(id)) return this.#onParted(id)
-    if (agent !== undefined && !wasReported) this.#parent.events.onDisconnected(id)
+    // A peer that is reported as disconnected gets a probe, which would open another connection.
+    if (agent !== undefined && !wasReported) {
+      if (this.#needs(id)) this.#parent.events.onDisconnected(id)
+      else this.#onParted(id)
+    }
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
     if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)
