@@ -76,6 +76,20 @@ describe('frames', () => {
     }
   })
 
+  it('that are unfinished keep none of their chunks, and take little of the announced memory', (t) => {
+    const frame = Buffer.alloc(MAX, 7)
+    const wire = encoded([frame])
+    const [decoder, into] = [new FrameDecoder(MAX), [] as Uint8Array[]]
+    const allocations = t.mock.method(Buffer, 'allocUnsafe').mock
+    // One chunk brings each of the first bytes, so a view of it would change.
+    const chunk = new Uint8Array(65_536)
+    for (const byte of wire.subarray(0, 100)) decoder.push(chunk.fill(byte).subarray(0, 1), into)
+    assert.ok(allocations.calls.every(({ arguments: [bytes] }) => bytes <= MAX / 4))
+    chunk.fill(0)
+    decoder.push(wire.subarray(100), into)
+    assert.deepEqual(into, [frame])
+  })
+
   it('cost time in proportion to their size when they arrive in tiny pieces', () => {
     const decoder = new FrameDecoder(1 << 20)
     const wire = encoded([new Uint8Array(1 << 20)])

@@ -2,8 +2,8 @@
 //
 //     00 00 00 05 68 65 6c 6c 6f        the frame "hello"
 //
-// The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
-// for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
+// The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory grows only
+// with the bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
 import type { Stream, StreamMessageEvent } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -15,6 +15,11 @@ export const HEADER_BYTES = 4
 
 /** Frames up to this many bytes are copied into one buffer. Larger ones are written without copying. */
 const COPY_BELOW = 8192
+
+/** The buffer of an unfinished frame has at most this many times the bytes that have arrived. A frame that comes in full chunks is copied only once. */
+const GROWTH = 32
+
+const NO_BYTES = Buffer.alloc(0)
 
 /** Its `then` costs less than `queueMicrotask`, which creates an async resource. */
 const SETTLED = Promise.resolve()
@@ -96,8 +101,8 @@ interface Receiver {
 export class FrameDecoder {
   readonly #maxFrameBytes: number
   readonly #headerBytes: number
-  /** The bytes of an unfinished frame, as they arrived. */
-  #parts: Uint8Array[] = []
+  /** Begins with a copy of the bytes of an unfinished frame. A view would keep its whole chunk alive, which a peer can pad to 64 KiB for each byte. */
+  #unfinished = NO_BYTES
   #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
   #wanted: number
@@ -132,10 +137,10 @@ export class FrameDecoder {
     )
   }
 
-  // The kept pieces are a whole header, or a whole frame. Only they are copied, not the bytes that follow.
+  // The buffer is full: it has a whole header, or a whole frame.
   #complete(into: Receiver): void {
-    const bytes = Buffer.concat(this.#parts, this.#bufferedBytes)
-    this.#parts = []
+    const bytes = this.#unfinished
+    this.#unfinished = NO_BYTES
     this.#bufferedBytes = 0
     this.#extractFrames(bytes, into)
   }
@@ -157,8 +162,14 @@ export class FrameDecoder {
   }
 
   #buffer(bytes: Uint8Array): void {
-    this.#parts.push(bytes)
-    this.#bufferedBytes += bytes.length
+    const needed = this.#bufferedBytes + bytes.length
+    if (needed > this.#unfinished.length) {
+      const larger = Buffer.allocUnsafe(Math.min(GROWTH * needed, this.#wanted))
+      this.#unfinished.copy(larger, 0, 0, this.#bufferedBytes)
+      this.#unfinished = larger
+    }
+    this.#unfinished.set(bytes, this.#bufferedBytes)
+    this.#bufferedBytes = needed
   }
 
   // How long the header at `at` and its frame are together.
