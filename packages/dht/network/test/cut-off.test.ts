@@ -4,8 +4,10 @@ import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
+import { AbstractStream, streamPair } from '@libp2p/utils'
 import { until } from '../../../../test/support/wait.ts'
 import { hangUp } from '../src/faults.ts'
+import { cutOff } from '../src/libp2p/cut-off.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { RELAY_PROTOCOL } from '../src/protocol.ts'
 import { BandwidthLimit } from '../src/reach/relay.ts'
@@ -151,4 +153,17 @@ it('a relay passes on the bytes that it holds back when their sender stops', {
   await near.network.stop()
   throttle.mock.restore()
   assert.deepEqual(await read(reader), { bytes: 100_003, hasFailed: false })
+})
+
+it("the streams of a program's own multiplexer fail too, although their class is another copy", async (t) => {
+  const [closing] = await streamPair()
+  const [writer, reader] = await streamPair()
+  Object.defineProperty(AbstractStream, Symbol.hasInstance, { value: () => false, configurable: true })
+  t.after(() => Reflect.deleteProperty(AbstractStream, Symbol.hasInstance))
+
+  closing.writeStatus = 'closing'
+  hangUp({ streams: [closing], abort() {} } as unknown as Connection, 'the peer is gone')
+  cutOff(writer)
+  assert.deepEqual([closing.status, writer.status], ['reset', 'reset'])
+  assert.deepEqual(await read(reader), { bytes: 0, hasFailed: true })
 })

@@ -3,7 +3,7 @@
 //
 // A reset is used, and not an abort, because it leaves the reader the bytes that have arrived.
 import type { Stream, StreamMuxer } from '@libp2p/interface'
-import { AbstractStream, AbstractStreamMuxer } from '@libp2p/utils'
+import { type AbstractStream, AbstractStreamMuxer } from '@libp2p/utils'
 import { isOwnProtocol } from '../protocol.ts'
 
 /**
@@ -42,7 +42,7 @@ export function resetUnsent(streams: readonly Stream[]): void {
 
 /** Ends a stream with an error at both ends. */
 export function cutOff(stream: Stream): void {
-  if (!(stream instanceof AbstractStream) || stream.status !== 'open') return
+  if (!isResettable(stream) || stream.status !== 'open') return
   stream.sendReset(new Error('the node stops before all bytes are sent'))
   stream.onRemoteReset()
 }
@@ -53,5 +53,10 @@ export function resetClosing(streams: readonly Stream[]): void {
 }
 
 function resettable(streams: readonly Stream[]): AbstractStream[] {
-  return streams.filter((stream) => stream instanceof AbstractStream)
+  return streams.filter(isResettable)
+}
+
+/** `instanceof` would miss the streams of a program's own multiplexer, because the package has its own copy of their class. */
+function isResettable(stream: Stream): stream is AbstractStream {
+  return 'sendReset' in stream && 'onRemoteReset' in stream
 }
