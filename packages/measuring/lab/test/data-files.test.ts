@@ -61,6 +61,14 @@ test('round trips: a row with a spreadsheet error for a host is skipped with a w
   }
 })
 
+test('round trips: the name of a host may begin with #', (t) => {
+  const rows = ['day,from,to,rtt', 'Mon,#1,#2,10', 'Mon,#1,#FRA,20', 'Mon,#2,#FRA,30']
+  assert.deepEqual(told(t, readMatrix)(rows), {
+    line: 'a list of pairs with 3 hosts, round trips for 3 of 3 pairs, mean 20 ms',
+    warnings: ''
+  })
+})
+
 test('round trips: the warning names the first row with an error, and a short comment is no row', (t) => {
   const read = told(t, readMatrix)
   const { line, warnings } = read(['from,to,rtt', 'a,#REF!,9', '# since,2024', '#REF!,a,9', ...PAIRS])

@@ -183,6 +183,9 @@ function areNames(cells: readonly (string | undefined)[]): boolean {
   return cells.every((cell) => !isTime(cell)) || cells.every((cell, at) => cell === String(start + at))
 }
 
+/** In any language, such as `#REF!`, `#BEZUG!`, `#N/A` and `#NV`. The name of a host may begin with `#` too. */
+const SPREADSHEET_ERROR = /^#(?:\S+[!?]|\p{Lu}\/\p{Lu}|NV)$/u
+
 /** Reads the lines as pairs of hosts with their round trip. Repeated measurements of a pair are averaged. */
 function asPairs(lines: readonly Line[], titles: readonly string[], path: string): Measured {
   const first = lines[0] as Line
@@ -193,8 +196,8 @@ function asPairs(lines: readonly Line[], titles: readonly string[], path: string
   const hosts = new Map<string, number>()
   const numberOf = (name: string): number => hosts.get(name) ?? hosts.set(name, hosts.size).size - 1
   const rows = lines.slice(hasHeader ? 1 : 0)
-  // Errors begin with # in every language, and no host can, because its rows would be comments.
-  const isBroken = ({ cells }: Line) => [from, to].some((column) => cells[column]?.startsWith('#'))
+  const isBroken = ({ cells }: Line) =>
+    [from, to].some((column) => SPREADSHEET_ERROR.test(cells[column] ?? ''))
   const pairs = rows
     .filter((row) => !isBroken(row))
     .map(({ number, cells }) => {
