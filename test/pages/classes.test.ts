@@ -93,7 +93,7 @@ test('the tags of the page on consistency are added on each side that has a quor
   network.heal()
   await network.advance('2m')
   const states = network.replicas('tags/a').flatMap(({ versions }) => versions.map(({ state }) => state))
-  assert.deepEqual(states, Array(3).fill({ tags: ['tag 0', 'tag 1', 'tag 2'] }))
+  assert.deepEqual(states, Array(3).fill({ tags: new Set(['tag 0', 'tag 1', 'tag 2']) }))
 })
 
 test('the profile of the page on new versions keeps its name through two upgrades', async () => {
