@@ -18,8 +18,10 @@ export class SwarmCache {
     this.#prefix = prefix
   }
 
+  /** Empty swarms that no client has asked for are left out, or each torrent would count twice. */
   get size(): { readonly swarms: number; readonly peers: number } {
-    return { swarms: this.#swarms.size, peers: this.#peers }
+    const swarms = this.#swarms.values().filter(({ isIncidental, counted }) => !isIncidental || counted > 0)
+    return { swarms: swarms.reduce((sum) => sum + 1, 0), peers: this.#peers }
   }
 
   /** The swarm, if it is cached. This does not count as a use. */

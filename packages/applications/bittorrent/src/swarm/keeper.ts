@@ -260,7 +260,9 @@ export class SwarmKeeper implements Swarms {
       if (cached === undefined) return []
       cached.root.viewedAt = this.#now()
     }
-    const swarm = this.#swarm(infoHash, want.family)
+    const isIncidental =
+      this.isChosen && want.family !== familyOf(requester.ip) && cached?.isIncidental !== false
+    const swarm = this.#swarm(infoHash, want.family, isIncidental)
     if (this.isPerClient) return this.#askFor(swarm, requester, want)
     const age = this.#now() - swarm.root.viewedAt
     const mustWait = age > VIEW_STALE_MS || swarm.hasNewcomer || swarm.catchingUp !== undefined
@@ -357,8 +359,10 @@ export class SwarmKeeper implements Swarms {
 
   // ── the cache ──
 
-  #swarm(infoHash: Uint8Array, family: Family): Swarm {
-    return this.#cache.use(infoHash, family, this.#now())
+  #swarm(infoHash: Uint8Array, family: Family, isIncidental = false): Swarm {
+    const swarm = this.#cache.use(infoHash, family, this.#now())
+    swarm.isIncidental = isIncidental
+    return swarm
   }
 
   /** Caches the answer of one object. @param askedAt when its get began */

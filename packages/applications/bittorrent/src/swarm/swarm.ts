@@ -47,6 +47,8 @@ export class Swarm {
   isPublic = false
   /** The part of `cached` that cache.ts has added to its total of cached peers. */
   counted = 0
+  /** It is cached only because a tracker has looked for peers for a client of the other IP version. */
+  isIncidental = false
   refreshing: Promise<void> | undefined
   /** Whether the objects have to be asked if they offer a peer that has joined here. */
   hasNewcomer = false
