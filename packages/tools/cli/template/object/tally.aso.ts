@@ -3,6 +3,11 @@ import { type ActiveObject, comet, crdt, type Local } from 'halley-dht/object'
 
 declare const local: Local<{ gets: number }>
 
+interface Tally {
+  count: number
+  total(): number
+}
+
 /** What clients put over a tally: {"add": 2}. They can send anything, so it is checked before it is used. */
 type Incoming = { add?: unknown } | null
 
@@ -26,7 +31,7 @@ export default {
     local.gets = (local.gets ?? 0) + 1 // the state of this replica alone
     return { total: this.total(), gets: local.gets }
   }
-} satisfies ActiveObject<{ count: number; total(): number }, unknown, Incoming>
+} satisfies ActiveObject<Tally, unknown, Incoming>
 
 /** A huge amount would fill the counter. */
 function isAmount(add: unknown): add is number {

@@ -23,7 +23,7 @@ test('gets new code from its maker, and from nobody else', async (t) => {
   const [maker, other] = network.nodes
   await maker!.deploy('tally', { code })
   await other!.put('tally', { value: { add: 7 } })
-  const newer = code.replace('total: this.total()', 'sum: this.total()')
+  const newer = code.replace('total:', 'sum:')
   await assert.rejects(other!.deploy('tally', { code: newer }), { code: 'REFUSED' })
   await maker!.deploy('tally', { code: newer })
   assert.deepEqual((await other!.get('tally')).value, { sum: 7, gets: 1 })
