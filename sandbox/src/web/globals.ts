@@ -37,6 +37,9 @@ const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|t
 
 const CRDT_NAME = /\bcrdt\b/
 
+/** Code that defines a global of this name must go on finding none, as in `globalThis.crdt ??= {}`. */
+const OWN_CRDT = /\bglobalThis\.crdt\s*(?:\?\?|\|\|)?=(?!=)/
+
 const LOCALE_NAMES = /toLocale|localeCompare/
 
 export interface Globals {
@@ -68,7 +71,7 @@ export function globalsFor(code: string): Globals {
   })
   if (isStandard && groups.includes('run') && LOCALE_NAMES.test(code))
     installers.push(guestScript('workflows/locales'))
-  const hasCrdt = CRDT_NAME.test(code)
+  const hasCrdt = CRDT_NAME.test(code) && !OWN_CRDT.test(code)
   if (hasCrdt) installers.push(guestScript('crdt/main'))
   return { installers, rules, hasStandardStreams, hasCrdt }
 }

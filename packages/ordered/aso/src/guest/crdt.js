@@ -3,10 +3,14 @@
 
 const CRDT_KEY = /* @__PURE__ */ Symbol.for('halley.crdt')
 
+function refuseOlderNode() {
+  throw new Error('crdt fields need Halley 0.9.0 or later, and this node is older')
+}
+
+/** An older node fails only at the first use, because `import * as` brings this into a bundle that has no such field. */
 function crdtOfSandbox() {
   const { crdt } = /** @type {{ crdt?: Record<PropertyKey, Function> }} */ (globalThis)
-  if (crdt === undefined) throw new Error('crdt fields need Halley 0.9.0 or later, and this node is older')
-  return crdt
+  return crdt ?? /** @type {Record<PropertyKey, Function>} */ (new Proxy({}, { get: refuseOlderNode }))
 }
 
 export const crdtTypesOfSandbox = /* @__PURE__ */ crdtOfSandbox()
@@ -20,4 +24,7 @@ export function addDefaultMerge({ prototype }) {
 }
 
 /** Names the typed fields for the sandbox. @param {Handlers} object @param {Record<string, () => unknown>} initialisers */
-export const withCrdtFields = (object, initialisers) => Object.assign(object, { [CRDT_KEY]: initialisers })
+export function withCrdtFields(object, initialisers) {
+  if (!(CRDT_KEY in crdtTypesOfSandbox)) refuseOlderNode()
+  return Object.assign(object, { [CRDT_KEY]: initialisers })
+}
