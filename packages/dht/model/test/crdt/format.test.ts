@@ -108,6 +108,11 @@ test('the bookkeeping is found at any place in a state, and only by its first by
     assert.deepEqual(splitState(state), { plain: state, bookkeeping: undefined })
 })
 
+test('a state has one plain array, because events compare states by identity', () => {
+  const stored = withBookkeeping(encodeValue({ count: 1 }), MAGIC)
+  assert.equal(splitState(stored).plain, splitState(stored).plain)
+})
+
 test('a write is sealed once, and other states stay as they are', () => {
   const open = createdState(record({ count: COUNTER }), encodeValue({ count: 1 }), undefined, 100)
   const sealed = seal(open, ACTOR, 5, false)
@@ -122,13 +127,15 @@ test('an excerpt has only the entries that differ, and a stand-in for a large va
   const type = record({ tags: SET })
   const tags = Array.from({ length: 100 }, (_, index) => `tag ${index}`)
   const state = { tags: new Set(tags), text: 'a'.repeat(300) }
-  const before = encodeValue(state)
+  const before = encodeValue({ gone: 1, ...state })
   const after = encodeValue({ ...state, tags: new Set([...tags.toSpliced(50, 1), 'new']) })
   // Data that the object was given belongs to a line, so its nodes are settled.
   const stored = upgradedState(type, { state: before, writtenAt: 100 }, false, before)
-  const { node } = readHeadOfTree(splitState(stored).bookkeeping!)
+  const { node, read } = readHeadOfTree(splitState(stored).bookkeeping!)
   const excerpt = excerptOf(type, { before, after, node }, undefined)
-  assert.deepEqual(decodeValue(excerpt.before), { tags: new Set(['tag 50']), text: '\0unchanged' })
+  assert.deepEqual(decodeValue(excerpt.before), { gone: 1, tags: new Set(['tag 50']), text: '\0unchanged' })
+  const { root } = read(excerpt.node, decodeValue(excerpt.before))
+  assert.deepEqual([...root.entries!.keys()], ['gone', 'tags', 'text'])
   assert.deepEqual(decodeValue(excerpt.after), { tags: new Set(['new']), text: '\0unchanged' })
 })
 

@@ -91,6 +91,13 @@ test('entries may lack fields unless those would make the state far larger', () 
   assert.throws(() => conform(70, {}), /lack most of their declared fields/)
 })
 
+test('a missing field counts towards that limit even if it has no initial value', () => {
+  const fields = Array.from({ length: 1_000 }, (_, name) => [`f${name}`, { type: 'latest' }])
+  const type = record({ x: map(record(Object.fromEntries(fields))) })
+  const x = new Map(Array.from({ length: 20 }, (_, key) => [key, {}]))
+  assert.throws(() => conformedState(type, encodeValue({ x })), /lack most of their declared fields/)
+})
+
 test('two creations share the given data, add up their own counts, and undo no assignment', () => {
   const type = record({ count: COUNTER, title: LATEST })
   const create = (digit: string, now: number, title: number) => {
@@ -171,6 +178,13 @@ test('what an upgrade changes in an entry goes with that entry, and loses to an 
   assert.deepEqual(merged(after, one, other), { x: mapOf({ b: entry(-2, 11) }), y: new Map() })
 })
 
+test('what an upgrade adds to a counter outside a map stays, although the other side lacks it', () => {
+  const type = record({ count: COUNTER })
+  const first = written(type, created(type, START), 1, (state) => state.count++)
+  const other = written(type, first, 2, (state) => state.count++)
+  assert.deepEqual(merged(type, upgraded(type, first, { count: 101 }), other), { count: 102 })
+})
+
 test('the same change of an onMerge counts once, and different ones add up', () => {
   const type = record({ count: COUNTER })
   const { state } = merge(type, [created(type, START)])
@@ -214,14 +228,14 @@ test('null loses against any maximum and minimum, and dates compare by their tim
   assert.deepEqual(merged(type, ...sides), { high: -5, low: new Date(5) })
 })
 
-test('assignments at the same instant merge to the same bytes in either order', () => {
-  const type = record({ x: LATEST })
+test('writes at the same instant merge to the same bytes in either order', () => {
+  const type = record({ x: LATEST, count: COUNTER })
   const sides = [1, 2, 2].map((x, database) => {
     const replica = new Replica(type, database, created(type, START))
-    replica.write(START + 1, (state) => Object.assign(state, { x }))
+    replica.write(START + 1, (state) => Object.assign(state, { x, count: x }))
     return replica.version
   })
-  assert.deepEqual(merged(type, ...sides), { x: 2 })
+  assert.deepEqual(merged(type, ...sides), { x: 2, count: 5 })
   assert.deepEqual(merge(type, sides).state, merge(type, sides.toReversed()).state)
 })
 

@@ -31,7 +31,7 @@ test('a write continues a line only if it has seen all of that line, and its dat
   assert.equal(writers.addLast(actorOf(1), 6, 15 * DAY + 1, true).since, 15 * DAY + 1)
 })
 
-test('a period keeps the four lines that were written last, and archives nothing beside siblings', () => {
+test('a period keeps the four lines that were written last, and up to 256 beside siblings', () => {
   const writers = new Writers()
   const write = (start: number, at: number, isAlone: boolean) =>
     writers.addLast(actorOf(1, start), 1, at, isAlone)
@@ -45,8 +45,10 @@ test('a period keeps the four lines that were written last, and archives nothing
     [60, 60],
     [70, 70]
   ])
-  for (let start = 8; start < 300; start++) write(start, 10 * start, false)
-  assert.ok(writers.lines.length <= 257, `${writers.lines.length} lines`)
+  for (let start = 8; start <= 258; start++) write(start, 10 * start, false)
+  assert.equal(writers.lines.length, 256)
+  write(259, 2_590, false)
+  assert.equal(writers.lines.length, 5)
 })
 
 test('a line that began first and still continues holds the archive back', () => {
@@ -76,4 +78,13 @@ test('the archive of everybody has seen the periods that ended within it, and no
     [true, false, false]
   )
   assert.equal(own.latest, 50)
+})
+
+test("a write in the other side's archive of everybody counts as seen if any line here covers its stamp", () => {
+  const line = { actor: '', first: 0, since: 0, from: 10, to: 50 }
+  const isSeen = new Writers([lineOf(1, 20, 30)]).seen(new Writers([line]))
+  assert.deepEqual(
+    [19, 20, 30, 31].map((at) => isSeen({ line, at })),
+    [false, true, true, false]
+  )
 })
