@@ -66,9 +66,18 @@ type MessageContent =
    * A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first.
    *
    * `knows`: the writes of the reader's own copy. If the other copy has the same, the answer is `same` instead of `record`.
+   * `brief`: the reader gets the object from another node, so the answer may be `history`.
    */
-  | { readonly type: 'read'; readonly key: Key; readonly background?: true; readonly knows?: CausalHistory }
+  | {
+      readonly type: 'read'
+      readonly key: Key
+      readonly background?: true
+      readonly knows?: CausalHistory
+      readonly brief?: true
+    }
   | { readonly type: 'same' }
+  /** The versions of the copy, without their values. */
+  | { readonly type: 'history'; readonly history: CausalHistory }
   | {
       readonly type: 'record'
       readonly record: ObjectRecord

@@ -222,7 +222,7 @@ describe('a message is refused', () => {
   it('with a flag that nobody knows', () => {
     const bytes = encodeMessage({ type: 'read', id: 1, key: 'k', background: true })
     assert.throws(
-      () => decodeMessage(Uint8Array.of(...bytes.subarray(0, 2), 5, ...bytes.subarray(3))),
+      () => decodeMessage(Uint8Array.of(...bytes.subarray(0, 2), 9, ...bytes.subarray(3))),
       /flags/
     )
   })

@@ -318,6 +318,8 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
       }
     }
   ],
+  ['a read for the history', { type: 'read', id: 12, key: 'k', brief: true }],
+  ['a history', { type: 'history', id: 12, history: { context: {}, siblings: [] } }],
   ['that a copy is the same', { type: 'same', id: 12 }],
   ['a record', { type: 'record', id: 13, record: record('{a2 b1} a2=x!get/3.2.2 b1=†') }],
   ['the record of a full node', { type: 'record', id: 13, record: record('{a1} a1=x'), full: true }],

@@ -129,7 +129,7 @@ function mayJoin({ request, target, discards, isAlone, facts, startedAt }: Turn,
     return false
   // The turn's handler must not see a time from before its arrival.
   if (facts === undefined && startedAt > first.readAt) return false
-  // These run with fewer rights: without side effects (events/direct.ts), or on this node's copy alone.
+  // These run with fewer rights: without side effects (events/restricted.ts), or on this node's copy alone.
   if (request.restriction !== undefined || request.alone) return false
   // A call that may have to create or upgrade its instance runs more than its method.
   if (request.op === 'call') return !isBehind((first.facts as EventFacts).live, request.instance)

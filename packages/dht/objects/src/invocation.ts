@@ -220,7 +220,7 @@ export function hasSideEffects(outcome: Succeeded): boolean {
 }
 
 /**
- * Whether this was an optimistic run that the coordinator has to repeat (events/direct.ts). Such a run is not reported.
+ * Whether this was an optimistic run that the coordinator has to repeat (events/restricted.ts). Such a run is not reported.
  *
  * An ordered object has no optimistic runs; its `local` is always withheld. A watcher's side effects are discarded at any node, so they are
  * no reason to repeat the run.

@@ -171,7 +171,7 @@ export function invoke(
   const failure = putTooLarge(facts, source, event, parts, isDeployed)
   if (failure !== undefined) return { do: 'fail', failure }
   const { request, caller, now, seed, outcomes } = facts
-  // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
+  // A merge must be the same at all replicas, so it gets no `local`. A restricted get (events/restricted.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
   // Rivals are objects that were created under one key without knowing of each other, and each has its own part of `local` (rivals.ts). `rival` is the

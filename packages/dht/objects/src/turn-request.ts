@@ -29,7 +29,7 @@ interface RequestAtNode {
   readonly options: { readonly isClosed?: boolean }
 }
 
-/** The request of an event. events/direct.ts explains `restriction`. The last three have no client. */
+/** The request of an event. events/restricted.ts explains `restriction`. The last three have no client. */
 export type TurnRequest =
   | (ClientRequest & { readonly restriction?: 'no-side-effects' })
   | MergeRequest

@@ -1,6 +1,6 @@
 // @halley/replication: the core for quorum reads and writes, hinted handoff and anti-entropy. Start reading at replication.ts.
 export type { BackgroundInput, ComparisonState } from './background.ts'
-export { Hedging, ResponseTimes } from './coordinate/response-times.ts'
+export type { Check } from './coordinate/short-reads.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'
 export type { StuckAtNode } from './duties/stuck-peers.ts'
 export type { Collected, Collection, ReplicationEffect } from './effects.ts'

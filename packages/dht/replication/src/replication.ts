@@ -36,6 +36,7 @@ import {
 import { Background } from './background.ts'
 import { type OriginKnowledge, Reads } from './coordinate/reads.ts'
 import { SharedReads } from './coordinate/shared-reads.ts'
+import type { Check } from './coordinate/short-reads.ts'
 import { Writes } from './coordinate/writes.ts'
 import { REPLICATION_COUNTS } from './counts.ts'
 import type { ReplicationEffect, UptimeRecord } from './effects.ts'
@@ -82,6 +83,8 @@ export interface ReplicationInit {
   readonly isStalled?: Parts['isStalled']
   /** Whether the node's release can answer a read with `same`. Default: yes. */
   readonly comparesCopies?: (node: NodeId) => boolean
+  /** Whether the node's release can answer a read with `history`. Default: yes. */
+  readonly tellsHistory?: (node: NodeId) => boolean
   /** Default: yes. */
   readonly movesInBulk?: Parts['movesInBulk']
   /** Whether the node's release knows the message `end`. Default: yes. */
@@ -240,6 +243,7 @@ export class Replication {
       ...requestParts,
       isAlone: init.isAlone ?? (() => true),
       comparesCopies: init.comparesCopies ?? (() => true),
+      tellsHistory: init.tellsHistory ?? (() => true),
       emit: (effect) => {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
@@ -295,6 +299,13 @@ export class Replication {
     if (scope.shared && this.#sharedReads.joins(turn, key, now)) return
     this.#background.requestBegan()
     this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, origin)
+  }
+
+  /** Begins to read the other homes beside a get that the coordinator answers from its own copy. Returns undefined if too few are up. */
+  check(key: Key, list: PreferenceList, coordinator: NodeId, now: Millis): Check | undefined {
+    this.#now = now
+    const { quorum, requestTimeoutMs } = this.#options
+    return this.#reads.check(key, list.slice(0, quorum.n), coordinator, now + requestTimeoutMs)
   }
 
   /** Reads this node's own copy again. Answered by the effect `refreshed` or `unread`. */

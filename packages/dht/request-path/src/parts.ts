@@ -2,7 +2,7 @@
 import type { Coordinate, Failure, Message, Millis, NodeId } from '@halley/model'
 import type { Objects } from '@halley/objects'
 import type { Replication, Standings } from '@halley/replication'
-import type { KeyHints } from './request/key-hints.ts'
+import type { KeyTraits } from './request/key-traits.ts'
 import type { Way } from './request/plan.ts'
 import type { Proofs } from './request/proofs.ts'
 import type { Stalls } from './stalls.ts'
@@ -12,7 +12,7 @@ export interface Parts {
   readonly objects: Objects
   readonly replication: Replication
   readonly standings: Standings
-  readonly hints: KeyHints
+  readonly traits: KeyTraits
   readonly proofs: Proofs
   readonly now: () => Millis
   readonly wall: () => Millis

@@ -1,7 +1,7 @@
 // When the coordinator asks for permission to write, and what the objects core is told.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { KeyHints } from '../src/request/key-hints.ts'
+import { KeyTraits } from '../src/request/key-traits.ts'
 import { Permissions } from '../src/request/permission.ts'
 
 const GET = { op: 'get', key: 'k' } as const
@@ -9,7 +9,7 @@ const GET = { op: 'get', key: 'k' } as const
 function begun({ isIdle = true, isBlocked = false } = {}) {
   const said: string[] = []
   const permissions = new Permissions({
-    hints: new KeyHints(),
+    traits: new KeyTraits(),
     ask: (turn) => said.push(`ask ${turn}`),
     onDecision: (turn, granted) => said.push(`${turn} ${granted ? 'may' : 'may not'}`),
     objects: { eventsOf: () => (isIdle ? 0 : 2), isBlocked: () => isBlocked }

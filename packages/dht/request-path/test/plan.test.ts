@@ -2,27 +2,28 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Caller, ClientRequest, Quorum } from '@halley/model'
-import type { Hint } from '../src/request/key-hints.ts'
+import type { Trait } from '../src/request/key-traits.ts'
 import { plan } from '../src/request/plan.ts'
 
 interface Case {
   readonly caller?: Partial<Caller>
   readonly quorum?: Quorum
-  readonly hint?: Hint
+  readonly trait?: Trait
   readonly down?: string
   readonly parted?: string
   readonly tried?: string
-  readonly triedDirect?: boolean
+  readonly triedItself?: boolean
   readonly checkable?: number
   readonly redirect?: string
 }
 
 const GET = { op: 'get', key: 'k' } as const
 const PUT = { op: 'put', key: 'k', value: new Uint8Array(1) } as const
-const DECLINED = { hint: 'get declined' } as const
+const DECLINED = { trait: 'get declined' } as const
 const attempt = (elapsedMs: number): Case => ({ caller: { attempt: { id: 'x', scope: '', elapsedMs } } })
 
-const [DIRECT, LOCAL, FORWARDED, WITH_COPY] = ['direct', 'local', 'forwarded A', 'with-copy A']
+const [LOCAL, FORWARDED, WITH_COPY] = ['local', 'forwarded A', 'with-copy A']
+const [SHORT, CHECKED, AT_HOME] = ['short true', 'short A', 'local true']
 
 /** The way at A, at B and at D. */
 const CASES: readonly (readonly [
@@ -31,37 +32,35 @@ const CASES: readonly (readonly [
   given: Case,
   ways: readonly string[]
 ])[] = [
-  ['a get', GET, {}, [LOCAL, DIRECT, DIRECT]],
-  ['a get without a connection to C', GET, { parted: 'C' }, [LOCAL, DIRECT, FORWARDED]],
-  ['a get after the direct way', GET, { triedDirect: true }, [LOCAL, WITH_COPY, 'checked A B']],
-  ['a get of a key with handlers', GET, DECLINED, [LOCAL, WITH_COPY, 'checked A B']],
+  ['a get', GET, {}, [LOCAL, SHORT, SHORT]],
+  ['a get without a connection to C', GET, { parted: 'C' }, [LOCAL, SHORT, FORWARDED]],
+  ['a get that its origin has declined', GET, { triedItself: true }, [LOCAL, WITH_COPY, CHECKED]],
+  ['a get of a key with handlers', GET, DECLINED, [LOCAL, WITH_COPY, CHECKED]],
   [
     'a get with side effects',
     GET,
-    { triedDirect: true, hint: 'check declined' },
+    { triedItself: true, trait: 'check declined' },
     [LOCAL, WITH_COPY, FORWARDED]
   ],
   ['the 16th checkable get', GET, { ...DECLINED, checkable: 15 }, [LOCAL, WITH_COPY, 'forwarded A true']],
-  ['a get while B is down', GET, { ...DECLINED, down: 'B' }, [LOCAL, WITH_COPY, 'checked A C']],
-  ['a get without a second home', GET, { ...DECLINED, down: 'BC' }, [LOCAL, WITH_COPY, 'forwarded A true']],
   ['a get with R = 1', GET, { quorum: { n: 3, r: 1, w: 2 } }, [LOCAL, FORWARDED, FORWARDED]],
-  ['a get with R = 3', GET, { ...DECLINED, quorum: { n: 3, r: 3, w: 1 } }, [LOCAL, WITH_COPY, FORWARDED]],
+  ['a get with R = 3', GET, { ...DECLINED, quorum: { n: 3, r: 3, w: 1 } }, [LOCAL, WITH_COPY, CHECKED]],
   ['a get without overlap', GET, { quorum: { n: 3, r: 2, w: 1 } }, [LOCAL, WITH_COPY, FORWARDED]],
-  ['the first attempt at a get', GET, attempt(0), [LOCAL, DIRECT, DIRECT]],
+  ['the first attempt at a get', GET, attempt(0), [LOCAL, SHORT, SHORT]],
   ['a retry of a get', GET, attempt(1), [LOCAL, WITH_COPY, FORWARDED]],
   ['a get that waits for a reply', GET, { caller: { capability: 'x' } }, [LOCAL, WITH_COPY, FORWARDED]],
   ['an object’s get of itself', GET, { caller: { object: 'k' } }, [LOCAL, WITH_COPY, FORWARDED]],
-  ['a watcher’s get', { ...GET, watching: true }, DECLINED, [LOCAL, DIRECT, DIRECT]],
+  ['a watcher’s get', { ...GET, watching: true }, DECLINED, [LOCAL, SHORT, SHORT]],
   [
     'a declined watcher’s get',
     { ...GET, watching: true },
-    { hint: 'watch declined' },
+    { trait: 'watch declined' },
     [LOCAL, WITH_COPY, FORWARDED]
   ],
   ['a get of the source', { ...GET, source: true }, {}, [LOCAL, FORWARDED, FORWARDED]],
-  ['a plain put', PUT, DECLINED, [LOCAL, DIRECT, FORWARDED]],
-  ['a put to a key with handlers', PUT, { hint: 'put declined' }, [LOCAL, WITH_COPY, FORWARDED]],
-  ['a put with its own N', { ...PUT, quorum: { n: 4, r: 3, w: 2 } }, {}, [LOCAL, DIRECT, DIRECT]],
+  ['a plain put', PUT, DECLINED, [LOCAL, AT_HOME, FORWARDED]],
+  ['a put to a key with handlers', PUT, { trait: 'put declined' }, [LOCAL, WITH_COPY, FORWARDED]],
+  ['a put with its own N', { ...PUT, quorum: { n: 4, r: 3, w: 2 } }, {}, [LOCAL, AT_HOME, AT_HOME]],
   ['a put with code', { ...PUT, code: 'x' }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with conditions', { ...PUT, conditions: {} }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with an id', PUT, attempt(0), [LOCAL, WITH_COPY, FORWARDED]],
@@ -79,24 +78,23 @@ const CASES: readonly (readonly [
 
 for (const [what, request, given, ways] of CASES)
   test(`the way of ${what}`, () => {
-    const { quorum = { n: 3, r: 2, w: 2 }, down = '', triedDirect = false, checkable = 0 } = given
+    const { quorum = { n: 3, r: 2, w: 2 }, down = '', triedItself = false, checkable = 0 } = given
     const chosen = ['A', 'B', 'D'].map((self) =>
       plan(
         {
           request,
           caller: { id: self, ...given.caller },
           list: [...'ABCD'],
-          triedDirect,
+          triedItself,
           tried: new Set(given.tried)
         },
         {
           self,
           quorum,
           checkable,
-          hints: { has: (_, hint) => hint === given.hint },
+          traits: { has: (_, trait) => trait === given.trait },
           hasParted: (node: string) => given.parted === node,
-          isDown: (node) => node !== self && down.includes(node),
-          fastest: ([first]) => first
+          isDown: (node) => node !== self && down.includes(node)
         },
         given.redirect
       )

@@ -16,7 +16,7 @@ import {
   showResponse
 } from '../../replication/test/scenario.ts'
 import { BROKEN, local } from '../../replication/test/words.ts'
-import { KeyHints } from '../src/request/key-hints.ts'
+import { KeyTraits } from '../src/request/key-traits.ts'
 import { Origin } from '../src/request/origin.ts'
 import { answerPermission, type Requester, requestPermission } from '../src/request/permission.ts'
 
@@ -35,14 +35,14 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
     const origin: Origin = new Origin({
       ...link,
       self: 'A',
-      hints: new KeyHints(),
+      traits: new KeyTraits(),
       limits: 'usual',
       isEarlier: () => false,
       levelOf: (node) => levels.get(node),
       took: () => {},
       broken: (message) => say(`broken: ${message}`),
-      serve: (id, { op, key }, _, via) =>
-        say(`coordinate ${id}: ${op} ${key}${via === 'direct' ? ' directly' : ''}`),
+      serve: (id, { op, key }, _, isRestricted) =>
+        say(`coordinate ${id}: ${op} ${key}${isRestricted ? ' directly' : ''}`),
       answer: (id, response) => say(`answer ${id}: ${showResponse(response)}`)
     })
     return (input, next) => {

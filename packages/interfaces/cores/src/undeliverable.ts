@@ -16,7 +16,7 @@ export function undeliverable(
     type === 'response' || type === 'request'
       ? { type: 'response', id, response: { ok: false, failure } }
       : { type: 'failed', id, failure }
-  if (type === 'response' || type === 'record' || type === 'same')
+  if (type === 'response' || type === 'record' || type === 'same' || type === 'history')
     return { type: 'message.send', to, message }
   if (type === 'request' || type === 'write' || type === 'read')
     return { type: 'message.received', from: to, message }

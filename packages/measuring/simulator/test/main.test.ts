@@ -36,11 +36,11 @@ const PASSED = { failed: [], first: '', requests: 1, writes: 1, ways: [] }
 test('300 seeds fail if some way was never taken', (t) => {
   const log = t.mock.method(console, 'log', () => {})
   const tally = new Tally({ fair: false, family: '', from: 1 })
-  const ways = ['direct', 'local', 'with-copy', 'forwarded', 'one-replica'] as const
+  const ways = ['local', 'with-copy', 'forwarded', 'one-replica'] as const
   for (let seed = 1; seed <= 300; seed++) tally.note({ ...PASSED, seed: String(seed), ways })
   assert.equal(tally.conclude(), 1)
-  assert.deepEqual(log.mock.calls.at(-2)?.arguments, ['no request took these ways: checked'])
-  tally.note({ ...PASSED, seed: '301', ways: ['checked'] })
+  assert.deepEqual(log.mock.calls.at(-2)?.arguments, ['no request took these ways: short'])
+  tally.note({ ...PASSED, seed: '301', ways: ['short'] })
   assert.equal(tally.conclude(), 0)
 })
 

@@ -50,7 +50,8 @@ const TYPES = {
   unlock: 35,
   same: 37,
   end: 40,
-  ended: 41
+  ended: 41,
+  history: 42
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */
@@ -60,7 +61,7 @@ const [FULL_RECORD, EARLY_RECORD] = [31, 36]
 const FETCHING_SUMS = 38
 
 /** The second flag is `hint` in a write, and `knows` in a read. */
-const [BACKGROUND, HINT, KNOWS] = [1, 2, 2]
+const [BACKGROUND, HINT, KNOWS, BRIEF] = [1, 2, 2, 4]
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
@@ -74,10 +75,14 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'confirm':
       return to.varint(message.request)
     case 'read':
-      to.byte((message.background ? BACKGROUND : 0) | (message.knows === undefined ? 0 : KNOWS))
+      to.byte(
+        (message.background ? BACKGROUND : 0) | (message.knows ? KNOWS : 0) | (message.brief ? BRIEF : 0)
+      )
       to.text(message.key)
       if (message.knows !== undefined) writeCausalHistory(to, message.knows)
       return
+    case 'history':
+      return writeCausalHistory(to, message.history)
     case 'record':
       return record(to, message.record)
     case 'write':
@@ -124,6 +129,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return readRead(from, id)
     case TYPES.same:
       return { type: 'same', id }
+    case TYPES.history:
+      return { type: 'history', id, history: readCausalHistory(from) }
     case TYPES.record:
       return { type: 'record', id, record: readRecord(from, true) }
     case FULL_RECORD:
@@ -154,9 +161,10 @@ function readRare(from: Reader, byte: number, id: number): Message {
 }
 
 function readRead(from: Reader, id: number): Message {
-  const flags = from.flags('the read', BACKGROUND | KNOWS)
+  const flags = from.flags('the read', BACKGROUND | KNOWS | BRIEF)
   const read: Mutable<Message & { type: 'read' }> = { type: 'read', id, key: readKey(from) }
   if (flags & BACKGROUND) read.background = true
+  if (flags & BRIEF) read.brief = true
   if (flags & KNOWS) read.knows = readCausalHistory(from)
   return read
 }

@@ -49,6 +49,9 @@ export interface ServingInit extends BackgroundParts {
 
 type Rpc<T extends Message['type']> = Message & { type: T }
 
+/** A write has usually reached all homes after this time. */
+const SETTLED_MS = 1_000
+
 export class Serving {
   readonly #init: ServingInit
   readonly queue: BackgroundQueue
@@ -107,8 +110,8 @@ export class Serving {
     this.queue.answered(to, message.id)
   }
 
-  /** Answered by `record`, `same` or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
-  #read(from: NodeId, { id, key, background, knows }: Rpc<'read'>): void {
+  /** Answered by `record`, `same`, `history` or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
+  #read(from: NodeId, { id, key, background, knows, brief }: Rpc<'read'>): void {
     const { replica, roles, standings } = this.#init
     replica.read(key, {
       onCopy: ({ record }) =>
@@ -117,12 +120,20 @@ export class Serving {
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else if (replica.isFull) this.#answer(from, { type: 'record', id, record, full: true })
           else if (knows !== undefined && sameRecord(record, knows)) this.#answer(from, { type: 'same', id })
+          else if (brief && this.#isSettled(record))
+            this.#answer(from, { type: 'history', id, history: record })
           else if (isEmptyRecord(record) && standings.isEarly(from))
             this.#answer(from, { type: 'record', id, record, early: true })
           else this.#answer(from, { type: 'record', id, record })
         }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })
+  }
+
+  /** Whether the other homes probably have the record too. A reader that misses a recent write would otherwise have to ask again for its value. */
+  #isSettled({ siblings }: ObjectRecord): boolean {
+    const settledAt = this.#init.wall() - SETTLED_MS
+    return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt < settledAt)
   }
 
   /** Why this node does not confirm that there is no object. A visiting node may have handed its copy over. */

@@ -1,12 +1,12 @@
-// A request at the node that serves it: its coordinator or, on the `direct` way, the node that the client asked (its origin). plan.ts
+// A request at the node that serves it: its coordinator, or the node that the client asked (its origin). plan.ts
 // explains these roles. Each request gets a turn: one event of one object in the objects core, which runs the handlers.
 //
 //   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
 //      └──► answered from memory, if it is a retry (receipts.ts)
 //      └──► locking (locks.ts) ──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
 //
-// The ways `direct` and `checked` (plan.ts) restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a
-// second coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
+// A turn is restricted if this node is not the coordinator, or answers a checked get (dht/objects/src/events/restricted.ts). It then has no side effects
+// that a retry or a second coordinator could repeat, so it skips the memory of answers and does not ask for permission early.
 //
 // To "decline" is to fail a request without having done anything, so that the origin can safely ask the next node (declining.ts). The failure
 // carries a mark, which the next node receives as `caller.declined`:
@@ -118,11 +118,11 @@ export class Coordinator {
   readonly #recentWrites = new LruMap<string, true>(WRITES_REMEMBERED)
 
   constructor(init: CoordinatorInit) {
-    const { self, options, objects, hints, wall } = init
+    const { self, options, objects, traits, wall } = init
     this.#init = init
     this.#admission = new Admission(options, SHARE_OF_ONE_PEER)
     this.permissions = new Permissions({
-      hints,
+      traits,
       ask: (turn) => this.#askPermission(turn),
       onDecision: (turn, granted) => objects.permitted(turn, granted),
       objects
@@ -148,14 +148,14 @@ export class Coordinator {
   // ── arrived ──
 
   /** A request whose origin is this node. */
-  fromClient(client: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local'): void {
+  fromClient(client: number, request: ClientRequest, caller: Caller, isRestricted: boolean): void {
     const { declines, answer, nextTurn, now } = this.#init
-    const failure = declines(via === 'direct' || 'ownCopy' in request)
+    const failure = declines(isRestricted || 'ownCopy' in request)
     if (failure !== undefined) return answer(client, { ok: false, failure })
     const turn = nextTurn()
     this.#turns.set(turn, { requester: { client }, request, receivedAt: now(), effect: 'none' })
-    if (via === 'local') this.repeats.arrive(turn, request, caller, now())
-    else this.#runRestricted(turn, request, caller)
+    if (isRestricted) this.#runRestricted(turn, request, caller)
+    else this.repeats.arrive(turn, request, caller, now())
   }
 
   /** A request from another node. Answered by a `response`. */
@@ -190,7 +190,7 @@ export class Coordinator {
     })
   }
 
-  /** Begins the way `direct` or `checked`. A stalled node refuses both, and the request then takes an ordinary way. */
+  /** A stalled node refuses a restricted turn, and the request then takes another way. */
   #runRestricted(turn: number, request: ClientRequest, caller: Caller): void {
     const { stalls, objects, now } = this.#init
     const { failure } = stalls

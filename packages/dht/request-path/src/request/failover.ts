@@ -13,10 +13,10 @@ import { effectOf } from '@halley/model/retries'
 import type { Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
 import { isLimit, isNodesOwn, OUT_OF_SERVICE, TROUBLE, unmarked } from './declining.ts'
-import { declinedHint } from './key-hints.ts'
+import { declinedTrait } from './key-traits.ts'
 import { isInDoubt, type Route } from './route.ts'
 
-interface FailoverInit extends Pick<Parts, 'self' | 'hints' | 'limits'> {
+interface FailoverInit extends Pick<Parts, 'self' | 'traits' | 'limits'> {
   readonly options: Pick<ReplicationOptions, 'quorum' | 'requestTimeoutMs'>
   readonly replication: Pick<Replication, 'counts'>
 }
@@ -28,8 +28,8 @@ export type Decision =
   | { readonly do: 'ask next'; readonly redirect?: NodeId }
   | { readonly do: 'fail'; readonly failure: Failure }
 
-/** Failures of the direct way that might not recur at the coordinator. Nothing was written. */
-const DIRECT_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
+/** Failures of an origin that serves a request itself, which might not recur at the coordinator. Nothing was written. */
+const ORIGIN_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
 
 /** Failures that do not promise the client that nothing was written. */
 const INCONCLUSIVE: ReadonlySet<string> = new Set([
@@ -64,8 +64,8 @@ export class Failover {
       if (failure.details?.outcome !== undefined) route.isOutcomeUnknown = true
     }
 
-    if (route.state === 'direct' && (isDecline || DIRECT_FAILURES.has(failure.code)))
-      return this.#directFailed(route, failure, mark)
+    if (route.state === 'serving' && (isDecline || ORIGIN_FAILURES.has(failure.code)))
+      return this.#originFailed(route, failure, mark)
     const decider = failure.code === 'NO_REPLICA' ? failure.details?.decides : undefined
     if (typeof decider === 'string') return this.#redirected(route, decider, failure)
 
@@ -91,10 +91,10 @@ export class Failover {
     return this.#declined(route, by, failure, TROUBLE)
   }
 
-  #directFailed(route: Route, failure: Failure, mark: string | undefined): Decision {
-    const { hints, replication } = this.#init
+  #originFailed(route: Route, failure: Failure, mark: string | undefined): Decision {
+    const { traits, replication } = this.#init
     // If the key's handlers need their coordinator, later requests go there at once.
-    if (failure.code === HEDGE_DECLINED) hints.set(route.request.key, declinedHint(route.request))
+    if (failure.code === HEDGE_DECLINED) traits.set(route.request.key, declinedTrait(route.request))
     else route.refusal = failure
     if (mark !== TROUBLE) route.mark = mark
     replication.counts.add('directDeclined')

@@ -1,7 +1,7 @@
 // A request at its origin, the node that the client asked. The origin tries one route ("way") after another until it has an answer. Usually it
-// asks the key's coordinator. Read the table in plan.ts first: it defines the ways, including the shortcuts `direct` and `checked`.
+// asks the key's coordinator. Read the table in plan.ts first: it defines the ways.
 //
-//   locating ──► direct ───────────────────────────────────┐
+//   locating ──► serving ──────────────────────────────────┐
 //      │           │ declined                              │
 //      │           ▼                                       ▼
 //      └───────► asking ──► permitted ────────────────► answered
@@ -27,7 +27,6 @@ import {
   Deadlines,
   type Failure,
   type GetRequest,
-  type GetResponse,
   LEVELS,
   type Millis,
   type NodeId,
@@ -38,9 +37,8 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
-import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
+import type { Check, PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
-import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
 import { DeclineStreaks } from './decline-streaks.ts'
 import { type Decision, Failover } from './failover.ts'
 import { type OriginView, plan } from './plan.ts'
@@ -48,9 +46,9 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
 
 export interface OriginInit
-  extends Pick<Parts, 'self' | 'hints' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
+  extends Pick<Parts, 'self' | 'traits' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
-  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
+  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'check' | 'expire'>
   /** The protocol level that the node has announced, if it has. */
   readonly levelOf: (node: NodeId) => number | undefined
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
@@ -59,13 +57,13 @@ export interface OriginInit
   readonly demandedQuorum?: () => Quorum | undefined
   readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
-  readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
+  readonly serve: (id: number, request: ClientRequest, caller: Caller, isRestricted: boolean) => void
   readonly answer: (id: number, response: ClientResponse) => void
 }
 
 /** What is to happen to a request at a deadline. */
 type Due =
-  | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home' }
+  | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' }
   | { readonly id: number; readonly what: 'join'; readonly failure: Failure }
   | { readonly id: number; readonly what: 'forward'; readonly to: NodeId }
 
@@ -110,9 +108,8 @@ export class Origin {
   readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #failover: Failover
-  readonly #checks: CheckedReads
   readonly #streaks: DeclineStreaks
-  /** What plan.ts knows of this node. `checkable` counts the gets that could be `checked`; one in 16 is forwarded instead, for read repair. */
+  /** What plan.ts knows of this node. `checkable` counts the gets that could be checked; one in 16 is forwarded instead, for read repair. */
   readonly #view: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
@@ -120,10 +117,9 @@ export class Origin {
   #backlogUntil: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: OriginInit) {
-    const { self, options, hints, replication } = init
+    const { self, options, traits, replication } = init
     this.#init = init
     this.#failover = new Failover(init)
-    this.#checks = new CheckedReads(init)
     this.#streaks = new DeclineStreaks(self, options.quorum.n)
     this.#view = {
       self,
@@ -132,10 +128,9 @@ export class Origin {
         return options.isOpenNetwork
       },
       knowsOnlyHomes: options.isVisitor && options.placement === 'xor',
-      hints,
+      traits,
       isDown: replication.shared.isDown,
       hasParted: init.hasParted,
-      fastest: (homes) => this.#checks.fastest(homes),
       checkable: 0
     }
   }
@@ -167,10 +162,10 @@ export class Origin {
     const { attempt: _, ...caller } = route.caller
     route.state = 'asking'
     route.asked = this.#init.self
-    this.#init.serve(route.id, { ...request, alone: true }, caller, 'local')
+    this.#init.serve(route.id, { ...request, alone: true }, caller, false)
   }
 
-  // ── direct, asking ──
+  // ── serving, asking ──
 
   /**
    * Sends the request on the next way that plan.ts chooses.
@@ -179,12 +174,13 @@ export class Origin {
    */
   #tryNext(route: Route, after?: 'silence' | 'refusal', redirect?: NodeId): void {
     const { id, request } = route
-    const { self, replication, serve, took } = this.#init
+    const { self, replication, serve, took, now } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
     if (after !== undefined) route.list = replication.shared.preferences.latest(request.key) ?? route.list
     const delivery = plan(route, this.#view, redirect)
-    if (delivery?.via === 'direct' && this.#streaks.predict(route) === 'skip') {
-      route.triedDirect = true
+    const isRestricted = delivery !== undefined && 'isRestricted' in delivery
+    if (isRestricted && this.#streaks.predict(route) === 'skip') {
+      route.triedItself = true
       return this.#tryNext(route, after, redirect)
     }
     // After a decline, nodes that are down are not tried. The client gets the refusal instead.
@@ -197,22 +193,20 @@ export class Origin {
     if (after !== undefined) replication.counts.add(after === 'refusal' ? 'movedOnRefusal' : 'movedOnSilence')
     route.check = undefined
     route.asked = 'to' in delivery ? delivery.to : self
-    if (delivery.via === 'direct') {
+    if (isRestricted) {
       replication.counts.add('answeredDirectly')
-      route.state = 'direct'
-      route.triedDirect = true
+      route.state = 'serving'
+      route.triedItself = true
     } else {
       route.state = 'asking'
       route.tried.add(route.asked)
     }
 
+    if (!('to' in delivery)) return serve(id, request, this.#callerOf(route), isRestricted)
     switch (delivery.via) {
-      case 'direct':
-      case 'local':
-        return serve(id, request, this.#callerOf(route), delivery.via)
-      case 'checked':
+      case 'short':
         this.#view.checkable++
-        this.#readSecondHome(route, delivery.second)
+        route.check = replication.check(request.key, route.list, delivery.to, now())
         return this.#forward(route, delivery.to)
       case 'with-copy':
         return replication.shared.replica.read(request.key, {
@@ -337,45 +331,22 @@ export class Origin {
 
   // ── asking, for a checked get ──
 
-  #readSecondHome(route: Route, home: NodeId): void {
-    const check: Check = { secondHome: home }
-    route.check = check
-    const lateMs = this.#checks.read(check, route.request.key, () => {
-      cancel()
-      this.#compare(route, check)
-    })
-    const due = { id: route.id, what: 'second home' } as const
-    const cancel = this.#deadlines.set(this.#init.now() + lateMs, 'a second home is late', due)
-  }
-
+  /** Accepts a reply from the coordinator's own copy if the other homes know nothing newer. Otherwise the get is sent again, unchecked. */
   #answeredChecked(route: Route, by: NodeId, check: Check, response: ClientResponse): void {
-    if (response.ok && response.op === 'get' && response.alone) {
-      const { alone: _, ...got } = response
-      check.answer = got
-      return this.#compare(route, check)
+    const { traits, replication } = this.#init
+    if (!response.ok || response.op !== 'get' || !response.alone) {
+      // The coordinator has read a quorum after all, so its answer needs no check.
+      traits.set(route.request.key, 'check declined')
+      return this.answered(route.id, by, response)
     }
-    // The coordinator has read a quorum after all, so its answer needs no check.
-    this.#init.hints.set(route.request.key, 'check declined')
-    this.answered(route.id, by, response)
-  }
-
-  #giveUpSecondHome(route: Route): void {
-    const { check } = route
-    if (check === undefined) return
-    const hasGivenUp = this.#checks.giveUp(check)
-    if (hasGivenUp) this.#compare(route, check)
-  }
-
-  /** Once both answers are in, accepts the coordinator's if the second home knows nothing newer. Otherwise the get is sent again, unchecked. */
-  #compare(route: Route, check: Check): void {
-    const { id, asked } = route
-    const isValid = isCurrent(check)
-    if (isValid === undefined || asked === undefined || route.check !== check) return
-    route.check = undefined
-    // `getsSeconded` counts the checked gets whose answer was valid.
-    this.#init.replication.counts.add(isValid ? 'getsSeconded' : 'getsRepeated')
-    if (isValid) this.answered(id, asked, check.answer as GetResponse)
-    else this.#forward(route, asked)
+    const { alone: _, ...got } = response
+    check({ context: got.context, siblings: got.replies }, (isCurrent) => {
+      if (route.asked !== by || route.check !== check) return
+      route.check = undefined
+      replication.counts.add(isCurrent ? 'getsSeconded' : 'getsRepeated')
+      if (isCurrent) this.answered(route.id, by, got)
+      else this.#forward(route, by)
+    })
   }
 
   // ── permitted ──
@@ -401,7 +372,7 @@ export class Origin {
   answered(id: number, by: NodeId, response: ClientResponse): void {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
-    if (route.state === 'direct') this.#streaks.record(route, response)
+    if (route.state === 'serving') this.#streaks.record(route, response)
     if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
     this.#follow(route, this.#failover.failed(route, by, response.failure))
   }
@@ -531,8 +502,6 @@ export class Origin {
         return this.#pingCoordinator(route)
       case 'ping homes':
         return this.#pingHomes(route)
-      case 'second home':
-        return this.#giveUpSecondHome(route)
     }
   }
 }

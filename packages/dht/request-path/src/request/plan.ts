@@ -8,17 +8,12 @@
 //
 //   way          condition                                what happens                        trips  on failure
 //   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
-//   direct       The origin is not the coordinator, and   The origin reads a quorum and       1      If the handler has side effects or
-//                R + W > N. An ordinary get; or, at       answers. If there is an onGet, only a      the quorum is unmet, the request
-//                a home, a put of a plain value.          home does (any node, for a watcher).       takes one of the ways below.
+//   local        The origin is the coordinator. Or it is  It reads a quorum and runs the      1      The next coordinator is asked.
+//                a home, for a put of a plain value.      handlers.
 //
-//   local        The origin is the coordinator.           It reads a quorum and runs the      1      The next coordinator is asked.
-//                                                         handlers.
-//
-//   checked      An ordinary get, the origin is not       The coordinator runs onGet on its   1      If the second home knows more or is
-//                a home, and R = 2. One get in 16 is      own copy. Meanwhile the origin             late, the get is forwarded. If onGet
-//                forwarded instead, for read repair.      reads a second home and compares.          has side effects, the coordinator
-//                                                                                                    treats the get as forwarded.
+//   short        An ordinary get, and R + W > N.          The origin asks R homes at once.    1      If onGet has side effects, or the
+//                                                         One supplies the object, and the           homes disagree with a reply, the
+//                                                         others confirm its versions.               get takes one of the ways below.
 //
 //   with-copy    An ordinary get, a put or a delete,      As `forwarded`, but the origin      1      The next coordinator is asked.
 //                the origin is a home, and R > 1.         sends its versions along, and
@@ -38,17 +33,21 @@
 //   own-copy     The client asks for the copy of its      The origin answers from its copy,   0      The client gets the failure.
 //                own node.                                if that changes nothing.
 //
-// `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
-// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). It also skips `direct`
-// if that was declined for many keys in a row (decline-streaks.ts). In a network that is open to
-// strangers only homes may read copies, so an origin that is not a home takes neither. Nor does it if it would have to dial a home: a
-// connection costs far more than they save. A visiting node of the overlay looks up only the homes, which is not enough for `direct`.
+// Handlers run only at homes, except a watcher's. So on the short way an origin that is no home can use a copy only of a plain value. For
+// an object with an onGet, it asks the coordinator for the reply from its own copy instead (a "checked" get). One such get in 16 is
+// forwarded, for read repair. replication/coordinate/short-reads.ts asks the homes in both cases.
+//
+// Only the coordinator may run a handler with side effects, so the short way and a put at another home are optimistic. Neither takes a
+// retry, a request with conditions, or one that waits for a later reply. When a key's handlers turn out to rule one out, the origin
+// remembers it (key-traits.ts), and after many such keys in a row it stops trying (decline-streaks.ts). In a network that is open to
+// strangers only homes may read copies, so an origin that is no home forwards its gets. So does one that would have to dial a home: a
+// connection costs far more than the short way saves. A visiting node of the overlay looks up only the homes, so it always asks for the reply.
 //
 // Invariant: `plan` changes nothing, and never chooses the same coordinator twice unless another one redirects to it.
 //
 // The other files of this folder, in the order in which a request passes them:
 //
-//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (route.ts, plan.ts, checked-read.ts)
+//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (route.ts, plan.ts)
 //   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
 //   at the origin again  failover.ts and declining.ts, if it has failed; replies.ts, if the client waits for a later reply
 import {
@@ -60,14 +59,15 @@ import {
   type Quorum
 } from '@halley/model'
 import type { PreferenceList } from '@halley/replication'
-import { declinedHint, type KeyHints } from './key-hints.ts'
+import { declinedTrait, type KeyTraits } from './key-traits.ts'
 
 export type Delivery =
-  | { readonly via: 'direct' }
-  | { readonly via: 'local' }
-  | { readonly via: 'checked'; readonly to: NodeId; readonly second: NodeId }
+  /** `isRestricted`: the origin is not the coordinator, so the request may have no side effects. */
+  | { readonly via: 'local' | 'short'; readonly isRestricted?: true }
+  /** The coordinator supplies its reply. */
+  | { readonly via: 'short'; readonly to: NodeId }
   | { readonly via: 'with-copy'; readonly to: NodeId }
-  /** `isCheckable`: the get qualifies for `checked`, but it is the one in 16, or no second home is up. */
+  /** `isCheckable`: the get could be checked, but it is the one in 16. */
   | { readonly via: 'forwarded'; readonly to: NodeId; readonly isCheckable?: true }
 
 export type Way = Delivery['via'] | 'one-replica'
@@ -80,12 +80,11 @@ export interface OriginView {
   readonly isOpenNetwork?: boolean | undefined
   /** The origin is a permanent visiting node of the overlay, and so looks up only a key's homes. */
   readonly knowsOnlyHomes?: boolean | undefined
-  readonly hints: Pick<KeyHints, 'has'>
+  readonly traits: Pick<KeyTraits, 'has'>
   readonly isDown: (node: NodeId) => boolean
   /** Whether a message to the node would have to open a connection. Default: no. */
   readonly hasParted?: ((node: NodeId) => boolean) | undefined
-  readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
-  /** How many gets have qualified for `checked` so far. */
+  /** How many gets could have been checked so far. */
   readonly checkable: number
 }
 
@@ -94,7 +93,8 @@ export interface Progress {
   readonly request: ClientRequest
   readonly caller: Caller
   readonly list: PreferenceList
-  readonly triedDirect: boolean
+  /** Whether the origin has tried to serve it without being the coordinator. */
+  readonly triedItself: boolean
   /** Coordinators that were asked. */
   readonly tried: ReadonlySet<NodeId>
 }
@@ -108,9 +108,10 @@ const UNCHECKED_EVERY = 16
  * @param redirect the coordinator that another one has named
  */
 export function plan(progress: Progress, view: OriginView, redirect?: NodeId): Delivery | undefined {
-  if (mayGoDirect(progress, view)) return { via: 'direct' }
-
   const { request, list, tried } = progress
+  if (mayServeItself(progress, view))
+    return { via: request.op === 'put' ? 'local' : 'short', isRestricted: true }
+
   const { self, quorum, isDown } = view
   // Nodes that seem to be down are tried last.
   const to =
@@ -130,8 +131,7 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
   const isCheckable = mayReadCopies(homes, view) && homes.includes(to) && mayBeChecked(progress, view)
   if (!isCheckable) return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
-  const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
-  return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
+  return isSample ? { via: 'forwarded', to, isCheckable: true } : { via: 'short', to }
 }
 
 /** Whether an origin that is not among the homes may ask them for their copies. */
@@ -139,10 +139,11 @@ function mayReadCopies(homes: readonly NodeId[], { isOpenNetwork, hasParted }: O
   return !isOpenNetwork && !(hasParted && homes.some(hasParted))
 }
 
-function mayGoDirect(progress: Progress, view: OriginView): boolean {
-  const { self, quorum, knowsOnlyHomes, hints, isDown } = view
-  const { request, caller, list, triedDirect, tried } = progress
-  if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
+/** Whether an origin that is not the coordinator may read the copies, and answer from them. */
+function mayServeItself(progress: Progress, view: OriginView): boolean {
+  const { self, quorum, knowsOnlyHomes, traits, isDown } = view
+  const { request, caller, list, triedItself, tried } = progress
+  if (triedItself || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
@@ -151,12 +152,12 @@ function mayGoDirect(progress: Progress, view: OriginView): boolean {
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!isOrdinaryGet(request) && !isPlainPut) return false
   const coordinator = list.find((node) => !isDown(node))
-  return coordinator !== self && !hints.has(request.key, declinedHint(request))
+  return coordinator !== self && !traits.has(request.key, declinedTrait(request))
 }
 
-function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, hints }: OriginView): boolean {
-  if (r !== 2 || r + w <= n || needsCoordinator(request, caller)) return false
-  return isOrdinaryGet(request) && !('watching' in request) && !hints.has(request.key, 'check declined')
+function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, traits }: OriginView): boolean {
+  if (r < 2 || r + w <= n || needsCoordinator(request, caller)) return false
+  return isOrdinaryGet(request) && !('watching' in request) && !traits.has(request.key, 'check declined')
 }
 
 /** Whether the request is a get of the object's answer from a quorum, and not of its source or of a single copy. */
@@ -164,7 +165,7 @@ function isOrdinaryGet(request: ClientRequest): boolean {
   return isGetOrCall(request) && request.alone !== true && !('source' in request)
 }
 
-/** Whether the request rules out both optimistic ways. */
+/** Whether the request rules out whatever is optimistic. */
 function needsCoordinator(request: ClientRequest, { attempt, capability, object }: Caller): boolean {
   // Two nodes that evaluate a condition at the same time could both find it true.
   if (conditionsOf(request) !== undefined) return true

@@ -1,8 +1,7 @@
 // The state of a request at its origin, the node that the client asked. origin.ts advances it, and failover.ts records the failures of its
 // coordinators.
 import type { Caller, Cancel, Failure, Millis, NodeId } from '@halley/model'
-import type { PreferenceList } from '@halley/replication'
-import type { Check } from './checked-read.ts'
+import type { Check, PreferenceList } from '@halley/replication'
 import { mayWriteUnasked } from './permission.ts'
 import type { Progress } from './plan.ts'
 
@@ -10,7 +9,7 @@ type RouteState =
   /** The origin looks up the key's preference list, or waits until it has joined the network. */
   | 'locating'
   /** The origin tries to serve the request itself, although it is not the coordinator. */
-  | 'direct'
+  | 'serving'
   /** A coordinator has the request, and may still be replaced by the next one. */
   | 'asking'
   /** The coordinator has permission to write. It is replaced only if it declines. */
@@ -25,14 +24,14 @@ export interface Route extends Progress {
   state: RouteState
   /** The only node whose answer counts now. */
   asked: NodeId | undefined
-  /** Present while a checked get waits for its two answers (checked-read.ts). */
+  /** Present while the coordinator may reply from its own copy, which other homes have to confirm. */
   check: Check | undefined
   list: PreferenceList
   /** Whether the key was looked up a second time, because the list seemed outdated. */
   wasRelocated: boolean
   /** Whether this node was joining when it looked up `list`. */
   wasJoining: boolean
-  triedDirect: boolean
+  triedItself: boolean
   readonly tried: Set<NodeId>
   /** Whether the request has followed one coordinator's advice to ask another. */
   wasRedirected: boolean
@@ -83,7 +82,7 @@ export function newRoute({
     list: [],
     wasRelocated: false,
     wasJoining,
-    triedDirect: false,
+    triedItself: false,
     tried: new Set(),
     wasRedirected: false,
     refusal: undefined,

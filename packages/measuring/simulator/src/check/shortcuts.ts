@@ -1,5 +1,5 @@
 // Checks that two shortcuts for gets still read as many copies as an ordinary get (packages/dht/request-path/src/request/plan.ts). Each saves a round trip.
-// With `checked`, the coordinator answers from its own copy while the origin reads a second home. With `with-copy`, the origin sends its own copy along
+// In a checked get, the coordinator answers from its own copy while the origin reads a second home. With `with-copy`, the origin sends its own copy along
 // with the request.
 import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
@@ -18,6 +18,7 @@ export const checked: Checker = function* ({ only }) {
       const { node, message } = event
       const name = `${node} ${message.id}`
       if (message.type === 'record' && !copies.has(name)) copies.set(name, message.record.context)
+      if (message.type === 'history' && !copies.has(name)) copies.set(name, message.history.context)
       if (message.type === 'response' && 'alone' in message.response)
         checks.set(message.response.replies, `${node} ${message.id - 1}`)
     }

@@ -92,9 +92,8 @@ function numberOf(seed: string): number {
 
 /** All routes ("ways") that a request can take to its copies (dht/request-path/src/request/plan.ts). The type keeps the list complete. */
 export const WAYS = Object.keys({
-  direct: true,
   local: true,
-  checked: true,
+  short: true,
   'with-copy': true,
   forwarded: true,
   'one-replica': true

@@ -112,36 +112,43 @@ const REQUESTS: readonly Mutation[] = [
     replace: 'for (const member of failed) this.#parts.end(member.turn, member.response, true)'
   },
   {
-    way: 'direct',
-    what: 'lets a handler have side effects on the direct way',
+    way: 'short',
+    what: 'lets a handler have side effects at a node that is not the coordinator',
     caughtBy: 'overtaken-across-a-restart.txt',
     file: 'dht/request-path/src/request/coordinator.ts',
     find: "{ ...request, restriction: 'no-side-effects' }",
     replace: 'request'
   },
   {
-    way: 'direct',
-    what: 'tells its client that the direct way was declined',
+    way: 'short',
+    what: 'tells its client that the short way was declined',
     caughtBy: 1,
     file: 'dht/request-path/src/request/failover.ts',
-    find: 'DIRECT_FAILURES.has(failure.code)',
-    replace: 'DIRECT_FAILURES.has(failure.code) && failure.code !== HEDGE_DECLINED'
+    find: 'ORIGIN_FAILURES.has(failure.code)',
+    replace: 'ORIGIN_FAILURES.has(failure.code) && failure.code !== HEDGE_DECLINED'
   },
   {
     way: 'local',
     what: 'does not look for retries among the requests of its own clients',
     caughtBy: 2,
     file: 'dht/request-path/src/request/coordinator.ts',
-    find: "if (via === 'local') this.repeats.arrive(",
-    replace: "if (via === 'local') objects.arrive("
+    find: 'else this.repeats.arrive(',
+    replace: 'else objects.arrive('
   },
   {
-    way: 'checked',
+    way: 'short',
     what: 'accepts a checked get although the second home knows more',
     caughtBy: 'checked-at-a-stale-home.txt',
-    file: 'dht/request-path/src/request/checked-read.ts',
-    find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
+    file: 'dht/replication/src/coordinate/short-reads.ts',
+    find: 'read.isCoveredBy(versions)',
     replace: 'true'
+  },
+  {
+    what: 'ends a short read although its homes disagree',
+    caughtBy: 1,
+    file: 'dht/replication/src/coordinate/short-reads.ts',
+    find: ' && read.agreesWith(record)',
+    replace: ''
   },
   {
     way: 'with-copy',
@@ -234,7 +241,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'counts the read quorum one short',
-    caughtBy: 'back-while-the-others-vouched.txt',
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/replication/src/coordinate/quorum-read.ts',
     find: 'this.#counted >= this.#quorum.r &&',
     replace: 'this.#counted >= this.#quorum.r - 1 &&'

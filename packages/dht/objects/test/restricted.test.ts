@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'
 import { record, sibling } from '../../model/test/words.ts'
-import { shouldDecline } from '../src/events/direct.ts'
+import { shouldDecline } from '../src/events/restricted.ts'
 import { scenario } from './scenario.ts'
 
 describe('get: directly, from the coordinator’s own copy, because it has a second', () => {
