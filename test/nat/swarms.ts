@@ -196,12 +196,13 @@ export async function runSwarmCrowd(
     await pause(1_000)
     await Promise.all(laptops.map((laptop) => laptop.run(({ kept }: Scope<Crowd>) => kept.heard.clear())))
     let members: ReturnType<typeof view> = []
+    let reached = new Set<string>()
     const isWhole = async (): Promise<boolean> => {
       await pause(1_000)
       members = (await Promise.all(laptops.map((laptop) => laptop.run(view)))).flat()
       assert.ok(members.every(({ sockets }) => sockets <= maxPeers))
       const heardBy = new Map(members.map(({ id, heard }) => [id, heard]))
-      const reached = new Set([members[0]!.id])
+      reached = new Set([members[0]!.id])
       for (const id of reached) for (const peer of heardBy.get(id) ?? []) reached.add(peer)
       // At rest, a node is connected only to its peers and the servers, and to a few that it is trying.
       const isBounded = members.every(({ connected }) => connected <= 2 * maxPeers + servers.length)
@@ -213,7 +214,7 @@ export async function runSwarmCrowd(
     }
     const state = () =>
       `${members.length} peers with ${range('sockets')} sockets, and ${range('connected')} connected nodes`
-    await until(isWhole, () => `${what}, one swarm of ${state()}`, 400_000)
+    await until(isWhole, () => `${what}, one swarm of ${state()}; the first reaches ${reached.size}`, 400_000)
     console.log(
       `${what}: after ${Math.round((performance.now() - begun) / 1_000)} s, one swarm of ${state()}`
     )
