@@ -10,6 +10,7 @@ import { newNode, type TreeNode } from '../../src/crdt/tree.ts'
 import { type Line, Writers } from '../../src/crdt/writers.ts'
 import { createdState, decodeValue, encodeValue, splitState, upgradedState } from '../../src/index.ts'
 import type { Value } from '../../src/values/value.ts'
+import { WireError } from '../../src/wire/reader.ts'
 import { COUNTER, map, record, SET } from './types.ts'
 
 const ACTOR = 'a'.repeat(16)
@@ -51,6 +52,13 @@ test('a tree that no write could have made is refused', () => {
     [/the declaration is invalid/, [], { declaration: record({ count: { type: 'counter', initial: 0.5 } }) }]
   ]
   for (const [reason, fields, forged] of FORGED) assert.throws(() => reread(fields, forged), reason)
+})
+
+test('bytes after the root are refused', () => {
+  const { bookkeeping } = splitState(createdState(record({}), encodeValue({}), undefined, 100))
+  const { node, read } = readHeadOfTree(bookkeeping!)
+  assert.equal(read(node, {}).root.entries?.size, 0)
+  assert.throws(() => read(Uint8Array.of(...node, 0), {}), WireError)
 })
 
 test('the limit of spans applies to each line', () => {
@@ -137,6 +145,13 @@ test('an excerpt has only the entries that differ, and a stand-in for a large va
   const { root } = read(excerpt.node, decodeValue(excerpt.before))
   assert.deepEqual([...root.entries!.keys()], ['gone', 'tags', 'text'])
   assert.deepEqual(decodeValue(excerpt.after), { tags: new Set(['new']), text: '\0unchanged' })
+})
+
+test('a value of the wrong type is left whole, for the check of types to see', () => {
+  const tags = ['a'.repeat(300), 'b']
+  const parts = { before: encodeValue(new Set(tags)), node: Uint8Array.of(2, 0, 1, 0, 1) }
+  for (const after of [encodeValue(tags), encodeValue(new Map([[tags[0], 1]]))])
+    assert.equal(excerptOf(SET, { ...parts, after }, undefined).after, after)
 })
 
 test('an excerpt of a state that ends too early is refused', () => {

@@ -98,6 +98,12 @@ test('a missing field counts towards that limit even if it has no initial value'
   assert.throws(() => conformedState(type, encodeValue({ x })), /lack most of their declared fields/)
 })
 
+test('the initial values of the state itself do not count towards it', () => {
+  const text = 'a'.repeat(70_000)
+  const type = record({ text: { type: 'latest', initial: text } })
+  assert.deepEqual(decodeValue(conformedState(type, encodeValue({}))), { text })
+})
+
 test('two creations share the given data, add up their own counts, and undo no assignment', () => {
   const type = record({ count: COUNTER, title: LATEST })
   const create = (digit: string, now: number, title: number) => {
@@ -183,6 +189,24 @@ test('what an upgrade adds to a counter outside a map stays, although the other 
   const first = written(type, created(type, START), 1, (state) => state.count++)
   const other = written(type, first, 2, (state) => state.count++)
   assert.deepEqual(merged(type, upgraded(type, first, { count: 101 }), other), { count: 102 })
+})
+
+test('an upgrade may change the type of the entries, and drop a field that was never written', () => {
+  const before = record({ x: map(COUNTER), stats: record({ hits: COUNTER }) })
+  const after = record({ x: map({ type: 'max', initial: 0 }) })
+  const first = written(before, created(before, START), 1, ({ x }) => x.set('a', 0))
+  assert.deepEqual(merged(after, upgraded(after, first, { x: mapOf({ a: 0 }) })), { x: mapOf({ a: 0 }) })
+})
+
+test('an upgrade may change an entry that 70 nodes have counted in', () => {
+  const type = record({ x: map(COUNTER) })
+  const count = (version: Version, database: number) =>
+    written(type, version, database, ({ x }) => x.set('a', (x.get('a') ?? 0) + 1))
+  const first = Array.from({ length: 70 }, (_, database) => database).reduce(count, created(type, START))
+  const sides = [first, count(first, 0)].map((side, more) =>
+    upgraded(type, side, { x: mapOf({ a: 170 + more }) })
+  )
+  assert.deepEqual(merged(type, count(sides[0]!, 1), sides[1]!), { x: mapOf({ a: 172 }) })
 })
 
 test('the same change of an onMerge counts once, and different ones add up', () => {

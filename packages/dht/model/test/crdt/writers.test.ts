@@ -88,3 +88,12 @@ test("a write in the other side's archive of everybody counts as seen if any lin
     [false, true, true, false]
   )
 })
+
+test('an archive reaches back to the first write that it has taken', () => {
+  const everybody = { actor: '', first: 0, since: 0, from: 50, to: 50 }
+  const union = Writers.union(new Writers([everybody]), new Writers([lineOf(1, 20, 50), lineOf(2, 10, 60)]))
+  assert.deepEqual(stretches(union), [
+    [10, 60],
+    [20, 50]
+  ])
+})
