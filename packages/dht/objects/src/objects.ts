@@ -50,7 +50,7 @@ import { OBJECTS_COUNTS } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
 import { awaitingUpgrade } from './events/catch-up.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
-import { DECLINED, needsNoHandler } from './events/get.ts'
+import { DECLINED, needsNoHandler, plainReply } from './events/get.ts'
 import { isStranger } from './events/restore.ts'
 import { shouldDecline } from './events/restricted.ts'
 import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './invocation.ts'
@@ -63,6 +63,7 @@ import type { ClassGuard, EventFacts } from './step.ts'
 import {
   factsOf,
   isSingleReplica,
+  responseOf,
   type SeenObject,
   SINGLE_REPLICA,
   scopeOf,
@@ -208,6 +209,9 @@ export class Objects {
     turn.list = object.list
     if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
       turn.stranger = { guard: this.#init.classGuard }
+    const plain = this.#plainResponse(turn, object)
+    if (plain !== undefined) return this.#end(turn, plain, false)
+
     const facts = this.#setFacts(turn, object)
     if (shouldDecline(request, object, facts.live, this.#init.self, facts))
       return this.#end(turn, DECLINED, false)
@@ -220,6 +224,15 @@ export class Objects {
     turn.phase = 'waiting'
     if (turn.predecessor?.successors === undefined) this.#queueForGate(turn)
     else turn.predecessor.successors.push(turn)
+  }
+
+  /** The response to the usual get of a plain value, which needs neither facts nor steps. */
+  #plainResponse(turn: Turn, { record, local }: ReadObject): ClientResponse | undefined {
+    const { request, target, stranger } = turn
+    if (request.op !== 'get' || isOrdered(request.key)) return undefined
+    if (target !== undefined || stranger !== undefined || local !== null) return undefined
+    const reply = plainReply(request, record)
+    return reply && responseOf(turn, { context: record.context, replies: [reply] }, record, this.#init.self)
   }
 
   // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and

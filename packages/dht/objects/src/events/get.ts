@@ -22,6 +22,7 @@ import {
   HEDGE_DECLINED,
   LARGE_RECORD_BYTES,
   type Mutable,
+  type ObjectRecord,
   PLAIN_VALUE_BYTES,
   RECORD_BYTES,
   type Reply,
@@ -196,6 +197,19 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
     !live.some((sibling) => handles(sibling, 'onGet')) &&
     !wouldMerge(live)
   )
+}
+
+/**
+ * The reply to the usual get of a plain value, or undefined if the get needs `getStep`: it demands anything of the object, or the record has more
+ * than one version, or one that may expire, or that has code, an owner or a quorum of its own.
+ */
+export function plainReply(request: GetRequest, { siblings }: ObjectRecord): Reply | undefined {
+  const { instance, mail, source, pin, ownedBy, ownCopy } = request
+  const version = siblings[0]
+  if (version?.kind !== 'value' || siblings.length > 1) return undefined
+  if ((instance ?? mail ?? source ?? pin ?? ownedBy ?? ownCopy) !== undefined) return undefined
+  const { code, expiresAt, ownership, quorum, state, dot } = version
+  return (code ?? expiresAt ?? ownership ?? quorum) === undefined ? { value: state, dot } : undefined
 }
 
 /**
