@@ -384,9 +384,19 @@ export class Background {
 
   /** The disk read a copy. After a long absence, the other homes are asked about it before the replica gets it. */
   loaded(key: Key, copy: Copy, now: Millis): void {
-    this.#absence.running(now, this.#init.wall())
-    this.stuck.onCopy(key, copy.record)
+    this.#noteLoad(key, copy, now)
     this.#quarantine.loaded(key, copy)
+  }
+
+  /** The disk has read a copy synchronously. Returns whether it may be used without asking the other homes about it. */
+  trusts(key: Key, copy: Copy, now: Millis): boolean {
+    this.#noteLoad(key, copy, now)
+    return !this.#quarantine.doubts(key, copy)
+  }
+
+  #noteLoad(key: Key, { record }: Copy, now: Millis): void {
+    this.#absence.running(now, this.#init.wall())
+    this.stuck.onCopy(key, record)
   }
 
   /** Whether an incoming record may have been in transit for so long that the object was deleted and its tombstone purged meanwhile. */

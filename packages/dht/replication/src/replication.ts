@@ -24,6 +24,7 @@ import {
   type Deadline,
   earliestOf,
   type Failure,
+  isEmptyRecord,
   type Key,
   type Message,
   type Millis,
@@ -89,6 +90,8 @@ export interface ReplicationInit {
   readonly movesInBulk?: Parts['movesInBulk']
   /** Whether the node's release knows the message `end`. Default: yes. */
   readonly endsCopiesTogether?: (node: NodeId) => boolean
+  /** Reads a copy like `storage.load`, but synchronously. Undefined if the disk cannot do that now. */
+  readonly loadAtOnce?: ((key: Key) => Copy | undefined) | undefined
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
   readonly tenures?: Tenures
@@ -162,6 +165,12 @@ export class Replication {
       changed: (key, record, isOwn) => {
         changed(key, record, isOwn)
         this.#background.stuck.onCopy(key, record)
+      },
+      copyAtHand: (key) => {
+        const copy = init.loadAtOnce?.(key)
+        // An absent copy needs an epoch, which the replica gives it when it is loaded.
+        if (copy === undefined || isEmptyRecord(copy.record)) return undefined
+        return this.#background.trusts(key, copy, now()) ? copy : undefined
       },
       // Watchers listen only to the homes. A notice makes them read the object, which finds it at the fallbacks.
       missed: changed,

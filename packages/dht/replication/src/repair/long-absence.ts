@@ -286,7 +286,7 @@ export class Quarantine {
   }
 
   /** Whether the other homes have to be asked about the copy before it is used. */
-  #doubts(key: Key, { record }: Copy): boolean {
+  doubts(key: Key, { record }: Copy): boolean {
     const { doubt } = this.#init.absence
     if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
     // Only a signed deletion ends an owned key, and that is never forgotten.
@@ -308,7 +308,7 @@ export class Quarantine {
   /** The disk has read a copy. The replica gets it at once, unless the other homes have to be asked first. */
   loaded(key: Key, copy: Copy): void {
     const { self, replica, preferences, now, n, absence, isDown } = this.#init
-    if (!this.#doubts(key, copy)) return replica.loaded(key, copy)
+    if (!this.doubts(key, copy)) return replica.loaded(key, copy)
     this.#doubted.set(key, copy.record)
     preferences.find(key, now(), (list) => {
       const others = list.slice(0, ownQuorum(copy.record)?.n ?? n).filter((home) => home !== self)

@@ -24,7 +24,7 @@ import { FETCHING, type Inbound } from '../repair/inbound.ts'
 import { HOMES_MISSING, homesMissing, type MissingHomes } from '../repair/missing-homes.ts'
 import { bytesOf } from '../repair/queries.ts'
 import { BackgroundQueue } from '../throttle.ts'
-import type { Change, Copy } from './copy.ts'
+import type { Change, Copy, Reader } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
 import type { Roles } from './roles.ts'
 import type { Senders } from './senders.ts'
@@ -113,7 +113,7 @@ export class Serving {
   /** Answered by `record`, `same`, `history` or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
   #read(from: NodeId, { id, key, background, knows, brief }: Rpc<'read'>): void {
     const { replica, roles, standings } = this.#init
-    replica.read(key, {
+    const reader: Reader = {
       onCopy: ({ record }) =>
         roles.mayRead(from, key, record, (refusal) => {
           const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
@@ -127,7 +127,9 @@ export class Serving {
           else this.#answer(from, { type: 'record', id, record })
         }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
-    })
+    }
+    if (background) replica.read(key, reader)
+    else replica.readForRequest(key, reader)
   }
 
   /** Whether the other homes probably have the record too. A reader that misses a recent write would otherwise have to ask again for its value. */

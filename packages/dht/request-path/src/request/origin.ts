@@ -209,7 +209,7 @@ export class Origin {
         route.check = replication.check(request.key, route.list, delivery.to, now())
         return this.#forward(route, delivery.to)
       case 'with-copy':
-        return replication.shared.replica.read(request.key, {
+        return replication.shared.replica.readForRequest(request.key, {
           onCopy: ({ record }) => this.#forward(route, delivery.to, record),
           refused: () => this.#forward(route, delivery.to)
         })

@@ -44,6 +44,7 @@ import { runningNode } from '../api/running-node.ts'
 import { isSigned } from '../auth/signatures.ts'
 import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
+import type { Copy } from '../driver/caches/recent-copies.ts'
 import { steadyNow } from '../driver/clock.ts'
 import { clusterOptions, creationFactsOf, networkOpened } from '../driver/cluster/cluster.ts'
 import {
@@ -235,6 +236,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     options: trust,
     disk: orderDisk(storage),
     sources: diskSources(storage),
+    loadAtOnce: (key): Copy | undefined => driver.loadAtOnce(key),
     electorate: () => electorate.current,
     withSilent: (key, list): readonly string[] | undefined => driver.withSilent(key, list),
     classOf: (key) => classes().catalog.classOf(key),

@@ -36,6 +36,8 @@ export interface DiskOptions {
   readonly commits: 'alone' | 'batches' | 'torn'
   /** Code of at least this many characters counts as stored by its hash, so messages omit it. By default, none does. */
   readonly sharedCode?: number
+  /** Whether requests can read a copy synchronously, as from a real disk. By default, every read takes time. */
+  readonly loadsAtOnce?: boolean
 }
 
 export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
@@ -127,6 +129,11 @@ export class Disk {
       if (fails || damaged) this.#trace.add(this.#node, { type: 'unloaded', key })
       done(damaged ? 'CORRUPT_VALUE' : fails ? 'READ_FAILED' : this.copy(key))
     })
+  }
+
+  /** The copy, if the disk can read it synchronously. */
+  loadAtOnce(key: Key): Copy | undefined {
+    return this.#options.loadsAtOnce && !this.#damaged.has(key) ? this.copy(key) : undefined
   }
 
   /** The power fails. Returns how many stores are lost. */

@@ -205,6 +205,7 @@ export class Host {
       options,
       disk: this.disk.order,
       sources: this.disk.sources,
+      loadAtOnce: (key) => this.disk.loadAtOnce(key),
       electorate: () => ({ nodes: this.#init.contacts(), mayHaveForgotten: this.disk.isReplaced }),
       verifier: VERIFIER
     })

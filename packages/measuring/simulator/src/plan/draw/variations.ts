@@ -31,6 +31,7 @@ const VARIATIONS = {
   users: { share: 0.3, add: withUsers },
   'older peers': { share: 0.3, add: withOlderPeers },
   'shared code': { share: 0.5, add: withSharedCode },
+  'synchronous loads': { share: 0.4, add: withSynchronousLoads },
   bystanders: { share: 0.2, add: withBystanders },
   diaries: { share: 0.6, add: withDiaries },
   hangs: { share: 0.15, add: withHangs }
@@ -275,6 +276,10 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
 /** Messages name long code by its hash. Simulated programs are too short for that, so this lowers the threshold to 0. */
 function withSharedCode(_: Prng, plan: Plan): Plan {
   return { ...plan, world: { ...plan.world, disk: { ...plan.world.disk, sharedCode: 0 } } }
+}
+
+function withSynchronousLoads(_: Prng, plan: Plan): Plan {
+  return { ...plan, world: { ...plan.world, disk: { ...plan.world.disk, loadsAtOnce: true } } }
 }
 
 /** A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node steps aside. */
