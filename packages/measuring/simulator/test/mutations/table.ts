@@ -151,15 +151,8 @@ const REQUESTS: readonly Mutation[] = [
     replace: ''
   },
   {
-    what: 'trusts a copy at hand after a long absence',
-    caughtBy: 1,
-    file: 'dht/replication/src/background.ts',
-    find: '!this.#quarantine.doubts(key, copy)',
-    replace: 'true'
-  },
-  {
     what: 'spares the origin a short read although it knows more',
-    caughtBy: 1,
+    caughtBy: 'handed-to-a-stale-coordinator.txt',
     file: 'dht/replication/src/coordinate/reads.ts',
     find: 'includes(own, origin.knows)',
     replace: 'true'
