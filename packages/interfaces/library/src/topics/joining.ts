@@ -16,7 +16,10 @@ export class JoiningTopics extends NodeTopics implements Topics {
 
   async join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm> {
     if (this.#hasEnded) throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
-    this.#swarms ??= this.#load(this)
+    this.#swarms ??= this.#load(this).catch((error: unknown) => {
+      this.#swarms = undefined
+      throw error
+    })
     return (await this.#swarms).join(topic, options)
   }
 
@@ -31,6 +34,8 @@ export class JoiningTopics extends NodeTopics implements Topics {
 
   async #endSwarms(how: 'stop' | 'crash'): Promise<void> {
     this.#hasEnded = true
-    await (await this.#swarms)?.end(how)
+    // `join` reports a failure to load.
+    const swarms = await this.#swarms?.catch(() => undefined)
+    await swarms?.end(how)
   }
 }
