@@ -45,7 +45,7 @@ describe('the census', () => {
     }
     await network.advance('1s')
     const findings = growthOf([before], [new Map([...memoryOf(assembly), ...diskOf(assembly)])]).join('\n')
-    assert.match(findings, /NodeTopics\.#announcements/)
+    assert.match(findings, /Topics\.#announcements/)
     assert.match(findings, /WatchedKeys\.#/)
     assert.match(findings, /bytes on disk: copies of/)
   })
