@@ -212,6 +212,15 @@ for (const [route, ofVisitors] of Object.entries({ direct: {}, relayed: { listen
     assert.deepEqual([opened, connectionsOf(ben, ann).length, connectionsOf(ben, home).length], [1, 0, 1])
   })
 
+test('visiting nodes that have joined no swarm still restore a relayed connection', async (t) => {
+  const { ann, ben } = await start(t, {}, { listen: [] })
+  await until(() => ann.libp2p.getMultiaddrs().length > 0)
+  const first = await ben.libp2p.dial(ann.libp2p.getMultiaddrs())
+  await until(() => ben.peers().some(({ id, connected }) => id === ann.id && connected))
+  first.abort(new Error('the relay has failed'))
+  await until(() => connectionsOf(ben, ann).some(({ status }) => status === 'open'))
+})
+
 test('the connection of an aborted dial is closed, and so is one that opens just after that', async (t) => {
   const { ann, ben } = await start(t)
   const channels = libp2pChannels(ben.libp2p, () => false)

@@ -29,7 +29,7 @@ import { withAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
-import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL, SWARM_PROTOCOL } from '../protocol.ts'
 import { lookUp, noteFarEnd } from '../reach/names.ts'
 import { directly } from '../reach/relayed-transport.ts'
 import { sourceOf } from '../shares.ts'
@@ -487,9 +487,13 @@ export class Presence {
     if (isGone()) this.#onLost(id)
   }
 
-  /** Only their programs need a connection between two visiting nodes. If the nodes restored it, a program could never close it. */
+  /**
+   * Whether to restore a connection. A visiting node that has joined a swarm leaves those to other visiting nodes alone, or the swarm could never
+   * close one. Other programs, such as those with gossipsub, rely on the node when a relay fails.
+   */
   #needs(id: NodeId): boolean {
-    return this.#parent.mayStore || this.#roster.has(id) || this.#bootstrapOf.has(id)
+    if (this.#parent.mayStore || this.#roster.has(id) || this.#bootstrapOf.has(id)) return true
+    return !this.#libp2p.getProtocols().includes(SWARM_PROTOCOL)
   }
 
   #onLost(id: NodeId): void {
