@@ -2,6 +2,8 @@
 import { table } from './figures.ts'
 
 interface Excerpt {
+  /** Default: the suite that has the excerpt's name. */
+  readonly suite?: string
   /** The position of the table among those that the suite shows. Default: the first. */
   readonly position?: number
   /** Matches the first cell of each row that is kept. Default: all rows. */
@@ -10,7 +12,7 @@ interface Excerpt {
   readonly columns?: readonly string[]
 }
 
-/** By the name of the suite. */
+/** By the name in the comment above the table. */
 export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   'round-trips': {},
   hyperswarm: {},
@@ -20,13 +22,22 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   },
   unseen: {},
   crdt: {},
-  counters: { rows: /instance|one client/, columns: ['calls a second', 'p99, ms', 'CPU, µs', 'peer'] },
+  counters: {
+    rows: /instance|one client/,
+    columns: ['calls a second', 'cold', 'p99, ms', 'CPU, µs', 'peer']
+  },
+  'storm peaks': {
+    suite: 'storm',
+    rows: /^(values5|etcd5):/,
+    columns: ['peak, requests a second', 'cold peak', 'lost writes']
+  },
   storm: {
     position: 1,
     rows: /^(values5|etcd5):/,
     columns: ['% within 300 ms', 'seconds to recover', 'requests', 'failures']
   },
   bittorrent: { rows: /swarms/, columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs'] },
+  'light-tracker': {},
   mainline: {}
 }
 

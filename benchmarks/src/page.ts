@@ -8,12 +8,8 @@ import { EXCERPTS, excerptOf } from './excerpts.ts'
 import { percent } from './figures.ts'
 import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
-import type { PeersResult } from './suites/peers.ts'
-import type { RoundTripsResult } from './suites/round-trips.ts'
-import type { StormResult } from './suites/storm.ts'
-import type { UnseenResult } from './suites/unseen.ts'
 import { SUITES } from './suites.ts'
-import { summaryOf } from './summary.ts'
+import { readSources, summaryOf } from './summary.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -41,9 +37,9 @@ export async function renewPage(root = ROOT): Promise<void> {
     const shown = (await load()).show(written.result)
     const caption = measured(name, written)
     page?.sections.set(title, [title, shown, caption].join('\n\n'))
-    const excerpt = EXCERPTS[name]
-    if (excerpt !== undefined)
-      manual = withTable(manual, `<!-- ${name} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
+    for (const [marker, excerpt] of Object.entries(EXCERPTS))
+      if ((excerpt.suite ?? marker) === name)
+        manual = withTable(manual, `<!-- ${marker} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
   }
   writeFileSync(join(root, MANUAL), manual)
   for (const { path, sections } of pages)
@@ -61,23 +57,10 @@ function withTable(page: string, marker: string, table: string): string {
 }
 
 function withSummary(readme: string): string {
-  const known = readResult<PeersResult>('dht')!
-  const unseen = readResult<UnseenResult>('unseen')
-  const trips = readResult<RoundTripsResult>('round-trips')
-  const storm = readResult<StormResult>('storm')
-  const counters = readResult<CountersResult>('counters')
-  const results = [trips, known, unseen, counters, storm].filter((written) => written !== undefined)
-  const versions = [...new Set(results.map(({ version }) => version))].sort().join(' and ')
-  const machines = [...new Set(results.map(machineOf))].join('; ')
-  const caption = `_\`npm run bench -- round-trips dht unseen counters storm=values5,etcd5\`: Halley ${versions}, ${machines}_`
-  const summary = summaryOf(
-    known.result.networks[0]!,
-    unseen?.result,
-    trips?.result.columns,
-    storm?.result.rows,
-    counters?.result.costs
-  )
-  return withTable(readme, '', `${summary}\n\n${caption}`)
+  const sources = readSources()
+  const machines = [...new Set(Object.values(sources).map(machineOf))].join('; ')
+  const caption = `_\`npm run bench -- round-trips dht unseen counters storm=values5,etcd5\`: ${machines}_`
+  return withTable(readme, '', `${summaryOf(sources)}\n\n${caption}`)
 }
 
 /** The text of each section of a page, by its first line. */

@@ -173,7 +173,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   storm: {
     what: 'the share of requests within 300 ms during a pause, a restart, a surge and a join, beside etcd; needs Linux and etcd',
-    takes: '13 min',
+    takes: '35 min',
     input:
       'rows, by default values5,objects5,class5,values20,ring20,etcd5; also open5,values50; the other saved rows stay',
     isMerged: true,
@@ -278,6 +278,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '5 min',
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
+  },
+  'light-tracker': {
+    what: 'the CPU time of an announcement at a low rate, cold and warm, beside opentracker if it is installed; needs Linux',
+    takes: '2 min',
+    heading: 'A lightly loaded tracker',
+    page: 'applications',
+    load: () => import('./suites/light-tracker.ts')
   },
   policies: {
     what: 'CPU that a tracker object adds to an announcement, in swarms of three sizes; needs Linux',

@@ -1,68 +1,93 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
 //
-// Each row shows one event, in which all systems do the same work. That rules out the puts of the suite `dht`, which only Halley writes to disk.
-import { count, percent, showMedian, showRounds, sum, table } from './figures.ts'
+// Each row shows one event, in which all systems do the same work, at the same time or in turns. That rules out the puts of the suite `dht`,
+// which only Halley writes to disk, and the round trips of kad-dht, which runs on its own.
+import { count, showMedian, showRounds, sum, table } from './figures.ts'
+import { readResult, type Written } from './results.ts'
 import { TIMELY_MS } from './storm/plan.ts'
-import type { Cost } from './suites/counters.ts'
-import { IN_FLIGHT, type OneSize, rowOf } from './suites/peers.ts'
+import type { CountersResult } from './suites/counters.ts'
+import { IN_FLIGHT, type PeersResult, rowOf } from './suites/peers.ts'
 import { type RoundTripsResult, showTrips } from './suites/round-trips.ts'
-import type { StormResult } from './suites/storm.ts'
+import { type StormResult, showTimely } from './suites/storm.ts'
 import type { UnseenResult } from './suites/unseen.ts'
 
 const SYSTEMS = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': 'kad-dht', etcd: 'etcd' }
 const UNSEEN_NODES = 200
 
-/** A dash stands for what was not measured. */
-export function summaryOf(
-  { nodes, rows, failures }: OneSize,
-  unseen: UnseenResult = [],
-  trips: RoundTripsResult['columns'] = [],
-  storm: StormResult['rows'] = {},
-  costs: readonly Cost[] = []
-): string {
-  const clusters: Partial<StormResult['rows']> = { halley: storm.values5, etcd: storm.etcd5 }
+interface Sources {
+  readonly trips: Written<RoundTripsResult>
+  readonly known: Written<PeersResult>
+  readonly unseen: Written<UnseenResult>
+  readonly counters: Written<CountersResult>
+  readonly storm: Written<StormResult>
+}
+
+export function readSources(): Sources {
+  return {
+    trips: readResult('round-trips')!,
+    known: readResult('dht')!,
+    unseen: readResult('unseen')!,
+    counters: readResult('counters')!,
+    storm: readResult('storm')!
+  }
+}
+
+/** The label, the version of Halley, and the cell of each system. An undefined cell becomes a dash. */
+type Line = readonly [string, string, (system: string) => string | undefined]
+
+export function summaryOf({ trips, known, unseen, counters, storm }: Sources): string {
+  const { nodes, rows, failures } = known.result.networks[0]!
+  const { values5, etcd5 } = storm.result.rows
   const roundTrips = (row: string) => (name: string) => {
-    const samples = trips.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
-    return samples && showTrips(samples)
+    const samples = trips.result.columns.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
+    return name === 'kad-dht' ? undefined : samples && showTrips(samples)
   }
   const readTime = (name: string) => {
     const row = rowOf(rows, name, 'get', IN_FLIGHT[0])
-    return row && cell(`${showMedian(row, 'p50Ms')} ms`, sum(Object.values(row.failures)))
+    return row && showMedian(row, 'p50Ms') + failedNote(sum(Object.values(row.failures)))
   }
   const writeCpu = (name: string) => {
-    const row = unseen.find(({ system, size }) => system === name && size === UNSEEN_NODES)
-    return row && cell(`${showRounds(row.putCpuMs)} ms`, row.failures)
+    const row = unseen.result.find(({ system, size }) => system === name && size === UNSEEN_NODES)
+    return row && showRounds(row.putCpuMs) + coldNote(row.coldPutCpuMs[0]) + failedNote(row.failures)
   }
   const changeRate = (name: string) => {
-    const cost = costs.find((one) => one.name === 'many3')
+    const cost = counters.result.costs.find((one) => one.name === 'many3')
     const figures = { halley: cost?.halley, etcd: cost?.peer }[name]
-    return figures && showMedian(figures, 'perSecond')
+    return figures && showMedian(figures, 'perSecond') + coldNote(figures.coldPerSecond)
+  }
+  const clusterOf = (name: string) => ({ halley: values5, etcd: etcd5 })[name]
+  const peak = (name: string) => {
+    const cluster = clusterOf(name)
+    return cluster && showRounds(cluster.peaks) + coldNote(cluster.coldPeak)
   }
   const timelyShare = (fault: string) => (name: string) => {
-    const result = clusters[name]?.events.find(({ event }) => event === fault)
-    return result && percent(result.timelyPercent / 100)
+    const rounds = clusterOf(name)?.events.filter(({ event }) => event === fault)
+    return rounds && showTimely(rounds)
   }
-  const lines = {
-    'Round trips to join a network and read a key': roundTrips('join, and a first get'),
-    'Round trips for the first write after joining': roundTrips('put'),
-    [`Time of a read, ${nodes} nodes`]: readTime,
-    [`CPU time of a write, summed over ${UNSEEN_NODES} nodes`]: writeCpu,
-    'Durable writes a second, 3 nodes, 1,000 keys': changeRate,
-    [`Served within ${TIMELY_MS} ms, 1 of 5 nodes paused`]: timelyShare('pause'),
-    [`Served within ${TIMELY_MS} ms, 1 of 5 nodes restarted`]: timelyShare('restart')
-  }
+  const stormVersion = (values5 ?? storm).version
+  const lines: readonly Line[] = [
+    ['Round trips to join a network and read a key', trips.version, roundTrips('join, and a first get')],
+    ['Round trips for the first write after joining', trips.version, roundTrips('put')],
+    [`Time of a read in ms, ${nodes} nodes`, known.version, readTime],
+    [`CPU time of a write in ms, summed over ${UNSEEN_NODES} nodes`, unseen.version, writeCpu],
+    ['Durable writes a second, 3 nodes, 1,000 keys', counters.version, changeRate],
+    ['Requests a second, 5 nodes on one core', stormVersion, peak],
+    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes paused`, stormVersion, timelyShare('pause')],
+    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes restarted`, stormVersion, timelyShare('restart')]
+  ]
   const heads = Object.entries(SYSTEMS).map(([name, head]) =>
     failures?.[name] === undefined ? head : `${head} (failed)`
   )
   return table(
-    ['', ...heads],
-    Object.entries(lines).map(([label, cellOf]) => [
-      label,
-      ...Object.keys(SYSTEMS).map((name) => cellOf(name))
-    ])
+    ['', ...heads, 'release'],
+    lines.map(([label, version, cellOf]) => [label, ...Object.keys(SYSTEMS).map(cellOf), version])
   )
 }
 
-function cell(text: string, failures: number): string {
-  return `${text}${failures > 0 ? ` (${count(failures)} failed)` : ''}`
+function coldNote(cold: number | undefined): string {
+  return `; cold ${count(cold)}`
+}
+
+function failedNote(failures: number): string {
+  return failures > 0 ? ` (${count(failures)} failed)` : ''
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure, SHORT, show } from '../src/suites/joins.ts'
 import { Entry, PEERS, resultOf, tableOf } from '../src/suites/peers.ts'
-import { summaryOf } from '../src/summary.ts'
+import { readSources, summaryOf } from '../src/summary.ts'
 
 /** Relative to the folder of the systems. */
 const FAILING = '../../test/failing-system'
@@ -35,11 +35,16 @@ test('joins ends a system that hangs', async (t) => {
 test('peers names a system whose node was killed between two rounds', async (t) => {
   t.mock.method(console, 'error', () => {})
   await using entry = new Entry(PEERS.find(({ name }) => name === 'hyperdht')!)
+  const sources = readSources()
+  const summary = () => {
+    const result = { ...sources.known.result, networks: [resultOf(3, [entry])] }
+    return summaryOf({ ...sources, known: { ...sources.known, result } })
+  }
   await entry.start(3)
   await entry.takeRound(0)
-  assert.match(summaryOf(resultOf(3, [entry])), /a read, 3 nodes +\| +– \| +[\d.,]+ ms /)
+  assert.match(summary(), /a read in ms, 3 nodes +\| +– \| +[\d.,]+ /)
   process.kill(entry.network!.pids[1]!, 'SIGKILL')
   await entry.takeRound(1)
   assert.match(tableOf(resultOf(3, [entry]), 1), /\| hyperdht \(failed: .+\) \| +– \|/)
-  assert.match(summaryOf(resultOf(3, [entry])), /\| hyperdht \(failed\) \|.*a read, 3 nodes +\| +– \| +– /s)
+  assert.match(summary(), /\| +hyperdht \(failed\) \|.*a read in ms, 3 nodes +\| +– \| +– /s)
 })

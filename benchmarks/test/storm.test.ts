@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { Canaries } from '../src/storm/canaries.ts'
 import type { Outcome } from '../src/storm/clients.ts'
 import { divide } from '../src/storm/cores.ts'
-import { recoveryAfter } from '../src/storm/events.ts'
-import { FULL, SHORT } from '../src/storm/plan.ts'
+import { type EventResult, recoveryAfter } from '../src/storm/events.ts'
+import { FULL, SHORT, turnsOf } from '../src/storm/plan.ts'
 import { figuresOf, type Second } from '../src/storm/seconds.ts'
 import { WORKLOADS } from '../src/storm/workloads.ts'
 import { bench, merge, show } from '../src/suites/storm.ts'
@@ -55,7 +55,13 @@ test('the audit reads the acknowledged writes, and tells lost from unreadable', 
 })
 
 test('new rows join the saved ones of the same plan, and each shows its own version', () => {
-  const row = (version: string) => ({ at: '2027-01-02T10:00', version, isPinned: true, events: [] })
+  const row = (version: string) => ({
+    at: '2027-01-02T10:00',
+    version,
+    isPinned: true,
+    peaks: [],
+    events: []
+  })
   const saved = { plan: FULL, rows: { ring20: row('0.7.0'), values5: row('0.7.0') } }
   const rows = { values5: row('0.8.0') }
   assert.match(
@@ -63,6 +69,39 @@ test('new rows join the saved ones of the same plan, and each shows its own vers
     /values5.*the run failed.*0\.8\.0 \|\n\| ring20.*0\.7\.0/
   )
   assert.deepEqual(merge(saved, { plan: SHORT, rows }).rows, rows)
+})
+
+test('the clusters take turns in each round of each event, and a node joins only once', () => {
+  const turns = turnsOf(['values5', 'etcd5'], 2).map(({ name, event }) => `${name} ${event}`)
+  const twice = (event: string) =>
+    Array(2)
+      .fill([`values5 ${event}`, `etcd5 ${event}`])
+      .flat()
+  assert.deepEqual(turns, [...['pause', 'surge', 'restart'].flatMap(twice), 'values5 join'])
+})
+
+test('each event has a line of its own, with the median and the range of its rounds', () => {
+  const round = (
+    event: EventResult['event'],
+    timely: number,
+    recoverySeconds: EventResult['recoverySeconds']
+  ) => ({
+    event,
+    recoverySeconds,
+    ...figuresOf([second(timely, 100 - timely)]),
+    largestMb: 1,
+    trace: ''
+  })
+  const events = [
+    round('pause', 90, 2),
+    round('pause', 60, 'unrecovered'),
+    round('pause', 100, 0),
+    round('restart', 10, 7)
+  ]
+  const values5 = { at: '2027-01-02T10:00', version: '0.9.0', isPinned: true, peaks: [], events }
+  const shown = show({ plan: FULL, rows: { values5 } })
+  assert.match(shown, /values5: pause +\| +90 \(60–100\) \| +2 \/ over 30 \/ 0 \|/)
+  assert.match(shown, /values5: restart +\| +10 \| +7 \|/)
 })
 
 test('an unknown row is refused before any is measured', async () => {

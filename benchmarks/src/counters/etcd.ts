@@ -49,8 +49,28 @@ export async function startEtcd(layout: Layout, folder: string): Promise<Contend
   }
 }
 
-export async function isLeader(url: string): Promise<boolean> {
-  const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
-  const { leader, header } = (await answer.json()) as { leader: string; header: { member_id: string } }
+/** Makes the first of these members the leader. */
+export async function makeLeader(urls: readonly string[]): Promise<void> {
+  const leader = urls[(await Promise.all(urls.map(isLeader))).indexOf(true)]
+  if (leader === undefined) throw new Error('etcd has no leader')
+  if (leader === urls[0]) return
+  const { header } = await statusOf(urls[0] as string)
+  const body = JSON.stringify({ targetID: header.member_id })
+  const answer = await fetch(`${leader}/v3/maintenance/transfer-leadership`, { method: 'POST', body })
+  if (!answer.ok) throw new Error(`etcd has kept its leader: ${await answer.text()}`)
+}
+
+async function isLeader(url: string): Promise<boolean> {
+  const { leader, header } = await statusOf(url)
   return leader === header.member_id
+}
+
+interface Status {
+  readonly leader: string
+  readonly header: { readonly member_id: string }
+}
+
+async function statusOf(url: string): Promise<Status> {
+  const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
+  return (await answer.json()) as Status
 }

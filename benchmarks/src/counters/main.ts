@@ -8,6 +8,7 @@ import { figure, mediansOf, sum } from '../figures.ts'
 import { printIsolated } from '../isolated.ts'
 import { temporaryFolder } from '../nodes.ts'
 import {
+  COLD_SECONDS,
   type Cost,
   type Figures,
   MEASURED,
@@ -42,6 +43,8 @@ interface Trial {
   /** Whether a case needs it. Its rounds are then longer. */
   readonly isCase: boolean
   readonly rounds: Figures[]
+  /** The first seconds of the system, if it began with this load. */
+  cold?: Figures
 }
 
 async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; costs: Cost[] }> {
@@ -110,7 +113,8 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
       (a, b) => b.load.counters - a.load.counters || b.load.clients - a.load.clients
     ) as [Trial, ...Trial[]]
     const isHalley = first.contender.counts !== undefined
-    if (isBrief || !isHalley) await measure(first, isShort ? 1 : 4, script)
+    if (first.isCase) first.cold = await measure(first, COLD_SECONDS, script)
+    if (isBrief || !isHalley) await measure(first, isShort ? 1 : WARM_SECONDS.peer, script)
     else await warm(first, rest, script)
   }
   const rounds = isShort ? 1 : ROUNDS
@@ -127,10 +131,11 @@ async function warm(first: Trial, rest: readonly Trial[], script: string): Promi
     if (trial.isCase) await measure(trial, trial.load.clients === 1 ? loneSeconds : 2, script)
 }
 
-function summary({ rounds }: Trial): Figures {
+function summary({ rounds, cold }: Trial): Figures {
   const work = rounds[0]?.commits === undefined ? [] : WORK
   return {
     ...mediansOf(rounds as Required<Figures>[], ...MEASURED, ...work),
+    ...(cold && { coldPerSecond: figure(cold.perSecond) }),
     failed: sum(rounds.map((round) => round.failed))
   }
 }

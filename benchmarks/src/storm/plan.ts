@@ -1,7 +1,10 @@
 // What the suite `storm` measures: its clusters, what happens to each, and for how long.
 import type { WORKLOADS } from './workloads.ts'
 
-export type EventName = 'pause' | 'restart' | 'surge' | 'join'
+/** In the order in which they are measured. A restart leaves a cold node behind, and a join a larger cluster, so these come last. */
+export const EVENT_NAMES = ['pause', 'surge', 'restart', 'join'] as const
+
+export type EventName = (typeof EVENT_NAMES)[number]
 
 export interface Row {
   readonly title: string
@@ -42,6 +45,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
 
 export interface Plan {
   readonly keys: number
+  /** Of the peak, and of each event. */
+  readonly rounds: number
   /** V8 compiles the path of a request in this time. */
   readonly warmUpSeconds: number
   readonly peakSeconds: number
@@ -53,19 +58,29 @@ export interface Plan {
 
 export const FULL: Plan = {
   keys: 5_000,
-  warmUpSeconds: 20,
-  peakSeconds: 10,
+  rounds: 3,
+  warmUpSeconds: 50,
+  peakSeconds: 5,
   eventSeconds: 15,
   healthySeconds: 5,
   maxRecoverySeconds: 30
 }
 export const SHORT: Plan = {
   keys: 50,
+  rounds: 1,
   warmUpSeconds: 1,
   peakSeconds: 2,
   eventSeconds: 2,
   healthySeconds: 1,
   maxRecoverySeconds: 1
+}
+
+/** Which row undergoes which event, in order. A join is measured once, because a second one would find a larger cluster. */
+export function turnsOf(names: readonly string[], rounds: number): { name: string; event: EventName }[] {
+  return EVENT_NAMES.flatMap((event) => {
+    const round = names.filter((name) => ROWS[name]!.events.includes(event)).map((name) => ({ name, event }))
+    return Array.from({ length: event === 'join' ? 1 : rounds }, () => round).flat()
+  })
 }
 
 /** Dynamo's limit for a response. */

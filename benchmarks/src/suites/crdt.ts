@@ -4,10 +4,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HalleyNode } from 'halley'
-import { table } from '../figures.ts'
+import { figure, median, ratio, showRounds, table } from '../figures.ts'
+import { repeat } from '../requests.ts'
 
-const FULL = { warmUp: 3, rounds: 5, updates: 200 }
-const SHORT = { warmUp: 0, rounds: 1, updates: 5 }
+const FULL = { warmUp: 3, rounds: 5, leadIn: 50, updates: 200 }
+const SHORT = { warmUp: 0, rounds: 1, leadIn: 0, updates: 5 }
 
 interface Subject {
   readonly declared: string
@@ -47,11 +48,25 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
   'a map of 1,000 records': { ...RECORDS, entries: 1_000 }
 }
 
+interface Side {
+  /** Microseconds of CPU for an update, in each round. */
+  readonly micros: readonly number[]
+  /** Of the stored state. */
+  readonly bytes: number | undefined
+}
+
 export interface CrdtRow {
   readonly subject: string
-  /** Microseconds of CPU for an update, and bytes of the stored state: without the declaration, and with it. */
-  readonly micros: readonly [plain: number, declared: number]
-  readonly bytes: readonly [plain: number, declared: number]
+  readonly plain: Side
+  readonly declared: Side
+}
+
+interface Trial {
+  readonly key: string
+  /** The object's coordinator, so that neither side pays for forwarding. */
+  readonly node: HalleyNode
+  readonly entries: number
+  readonly micros: number[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<CrdtRow[]> {
@@ -65,32 +80,41 @@ export async function bench(_input?: string, isShort = false): Promise<CrdtRow[]
     const options = { data: join(folder, name), listen: ['/ip4/127.0.0.1/tcp/0'], bootstrap }
     nodes.push(opened.adopt(await createNode(options), (node) => node.stop()))
   }
+  const pairs = []
+  for (const [name, subject] of Object.entries(SUBJECTS)) {
+    const plain = await create(nodes, subject, subject.plain)
+    pairs.push({ name, plain, declared: await create(nodes, subject, subject.declared) })
+  }
+  const plan = isShort ? SHORT : FULL
+  // All objects take turns. Otherwise the first row would be measured on colder code than the last.
+  for (let round = 0; round < plan.warmUp + plan.rounds; round++)
+    for (const { plain, declared } of pairs)
+      for (const trial of [plain, declared]) await takeTurn(trial, plan)
+  const sideOf = async ({ key, node, micros }: Trial): Promise<Side> => ({
+    micros: micros.slice(plan.warmUp),
+    bytes: (await node.inspect(key)).versions[0]?.stateBytes
+  })
   const rows: CrdtRow[] = []
-  for (const [name, subject] of Object.entries(SUBJECTS))
-    rows.push({ subject: name, ...(await measure(nodes, subject, isShort ? SHORT : FULL)) })
+  for (const { name, plain, declared } of pairs)
+    rows.push({ subject: name, plain: await sideOf(plain), declared: await sideOf(declared) })
   return rows
 }
 
-async function measure(nodes: readonly HalleyNode[], subject: Subject, plan: typeof FULL) {
-  const sides = [await create(nodes, subject, subject.plain), await create(nodes, subject, subject.declared)]
-  const samples = sides.map((): number[] => [])
-  for (let round = -plan.warmUp; round < plan.rounds; round++)
-    for (const [at, { key, node }] of sides.entries()) {
-      const before = process.cpuUsage()
-      for (let n = 0; n < plan.updates; n++)
-        await node.put(key, { value: { n: n % subject.entries }, update: true })
-      const { user, system } = process.cpuUsage(before)
-      if (round >= 0) samples[at]?.push((user + system) / plan.updates)
-    }
-  const median = (all: number[]): number => all.sort((a, b) => a - b)[all.length >> 1] as number
-  const bytes = await Promise.all(
-    sides.map(async ({ key, node }) => (await node.inspect(key)).versions[0]?.stateBytes)
-  )
-  return { micros: samples.map(median), bytes } as unknown as Omit<CrdtRow, 'subject'>
+async function takeTurn({ key, node, entries, micros }: Trial, { leadIn, updates }: typeof FULL): Promise<void> {
+  const update = (n: number) => node.put(key, { value: { n: n % entries }, update: true })
+  // The garbage of the previous turn is collected meanwhile.
+  await repeat(leadIn, 1, update)
+  const before = process.cpuUsage()
+  await repeat(updates, 1, update)
+  const { user, system } = process.cpuUsage(before)
+  micros.push(figure((user + system) / updates))
 }
 
-/** Returns the object's coordinator, so that neither side pays for forwarding. */
-async function create(nodes: readonly HalleyNode[], { fill, update, entries }: Subject, field: string) {
+async function create(
+  nodes: readonly HalleyNode[],
+  { fill, update, entries }: Subject,
+  field: string
+): Promise<Trial> {
   const key = randomUUID()
   const code = `export default {
     x: ${field},
@@ -98,18 +122,19 @@ async function create(nodes: readonly HalleyNode[], { fill, update, entries }: S
     onUpdate({ n }) { ${update} }
   }`
   const { coordinator } = await (nodes[0] as HalleyNode).deploy(key, { code })
-  return { key, node: nodes.find(({ id }) => id === coordinator) as HalleyNode }
+  return { key, node: nodes.find(({ id }) => id === coordinator) as HalleyNode, entries, micros: [] }
 }
 
 export function show(rows: readonly CrdtRow[]): string {
   return table(
     ['field', 'plain, µs', 'declared, µs', 'ratio', 'plain, bytes', 'declared, bytes'],
-    rows.map(({ subject, micros: [plain, declared], bytes }) => [
+    rows.map(({ subject, plain, declared }) => [
       subject,
-      Math.round(plain),
-      Math.round(declared),
-      (declared / plain).toFixed(2),
-      ...bytes
+      showRounds(plain.micros),
+      showRounds(declared.micros),
+      ratio(median(declared.micros), median(plain.micros)),
+      plain.bytes,
+      declared.bytes
     ])
   )
 }

@@ -2,33 +2,40 @@
 //
 // Each network runs in a process of its own (joins/swarm.ts), so the CPU time is that of all its nodes.
 import { figure, meaningOfSpread, showRounds, sum, table } from '../figures.ts'
+import type { Swarm } from '../joins/swarm.ts'
 import { type Child, startSwarm } from './joins.ts'
 
 const SYSTEMS = ['halley', 'hyperdht']
 const SIZES = '50,200'
 const ROUNDS = 3
 
-/** `keys` are those of one round. */
-const FULL = { limitMs: 1_800_000, stepMs: 600_000, settleMs: 20_000, restMs: 10_000, keys: 35, visits: 50 }
-const SHORT = { ...FULL, settleMs: 100, restMs: 100, keys: 2, visits: 2 }
+/** `keys` are those of one round. The first of the `warmUpRounds` gives the cold figures. */
+const FULL = {
+  limitMs: 1_800_000,
+  stepMs: 600_000,
+  settleMs: 20_000,
+  restMs: 10_000,
+  keys: 35,
+  warmUpRounds: 3,
+  visits: 50
+}
+const SHORT = { ...FULL, settleMs: 100, restMs: 100, keys: 2, warmUpRounds: 1, visits: 2 }
 
 const LABELS = {
   getDials: 'a get: new connections',
   getCpuMs: 'its CPU of all nodes, ms',
+  coldGetCpuMs: 'the same, cold',
   putDials: 'a put: new connections',
   putCpuMs: 'its CPU of all nodes, ms',
+  coldPutCpuMs: 'the same, cold',
   restCpuMs: 'at rest: CPU of a young node, ms a second'
 } as const
 
 /** The figures of each round. */
 type Rounds = Record<keyof typeof LABELS, readonly number[]>
 type Counts = Record<'size' | 'visitorConnections' | 'failures', number>
-interface Subject {
-  readonly system: string
-  /** Absent from results of 0.7.0, in which hyperdht stopped at the first copy. */
-  readonly readsLatest?: boolean
-}
-export type UnseenResult = readonly (Rounds & Counts & Subject)[]
+type Costs = Awaited<ReturnType<Swarm['costOf']>>[]
+export type UnseenResult = readonly (Rounds & Counts & { readonly system: string })[]
 
 export async function bench(input = SIZES, isShort = false): Promise<UnseenResult> {
   const sizes = input.split(',').map(Number)
@@ -47,34 +54,34 @@ async function measure(size: number, plan: typeof FULL): Promise<UnseenResult> {
     const swarm = children.use(await startSwarm(system, plan))
     const bootstrap = await swarm.call('found')
     const { nodes } = await swarm.call('grow', bootstrap, size, plan.limitMs)
-    networks.push({ system, nodes, swarm, bootstrap })
+    networks.push({ system, nodes, swarm, bootstrap, costs: { put: [] as Costs, get: [] as Costs } })
   }
   const rest = async (swarm: Child) => {
     await swarm.call('wait', plan.settleMs)
     return Array.fromAsync({ length: ROUNDS }, () => swarm.call('wait', plan.restMs))
   }
   const rests = await Promise.all(networks.map(({ swarm }) => rest(swarm)))
+  for (let round = 0; round < plan.warmUpRounds + ROUNDS; round++)
+    for (const op of ['put', 'get'] as const)
+      for (const { swarm, costs } of networks)
+        costs[op].push(await swarm.call('costOf', op, round * plan.keys, plan.keys))
   const result = []
-  for (const [at, { system, nodes, swarm, bootstrap }] of networks.entries()) {
-    const costsOf = (op: 'put' | 'get') =>
-      Array.fromAsync({ length: ROUNDS }, (_, round) =>
-        swarm.call('costOf', op, round * plan.keys, plan.keys)
-      )
-    const [puts, gets] = [await costsOf('put'), await costsOf('get')]
+  for (const [at, { system, nodes, swarm, bootstrap, costs }] of networks.entries()) {
     const visitor = await swarm.call('browse', bootstrap, plan.visits)
-    const each = (costs: typeof puts, name: 'dials' | 'cpuMs') =>
-      costs.map((cost) => figure(cost[name] / plan.keys))
+    const each = (rounds: Costs, name: 'dials' | 'cpuMs') =>
+      rounds.map((cost) => figure(cost[name] / plan.keys))
     result.push({
       system,
-      readsLatest: true,
       size: nodes,
-      getDials: each(gets, 'dials'),
-      getCpuMs: each(gets, 'cpuMs'),
-      putDials: each(puts, 'dials'),
-      putCpuMs: each(puts, 'cpuMs'),
+      getDials: each(costs.get.slice(-ROUNDS), 'dials'),
+      getCpuMs: each(costs.get.slice(-ROUNDS), 'cpuMs'),
+      coldGetCpuMs: each(costs.get.slice(0, 1), 'cpuMs'),
+      putDials: each(costs.put.slice(-ROUNDS), 'dials'),
+      putCpuMs: each(costs.put.slice(-ROUNDS), 'cpuMs'),
+      coldPutCpuMs: each(costs.put.slice(0, 1), 'cpuMs'),
       restCpuMs: rests[at]!.map(({ cpuMs, ms }) => figure((1_000 * cpuMs) / ms / nodes)),
       visitorConnections: visitor.connections,
-      failures: sum([...puts, ...gets, visitor].map(({ failures }) => failures))
+      failures: sum([...costs.put, ...costs.get, visitor].map(({ failures }) => failures))
     })
     process.stderr.write(`${JSON.stringify(result.at(-1))}\n`)
   }
@@ -94,11 +101,8 @@ export function show(result: UnseenResult): string {
     ],
     ['failed requests', ...networks.map(({ failures }) => failures)]
   ]
-  const reads = result.every(({ readsLatest }) => readsLatest)
-    ? 'In both systems, a get compares several copies and returns the latest.'
-    : 'The gets are not the same work: Halley compares two copies, whereas hyperdht returns the first that it finds.'
   return [
-    `Each network runs in one process, keeps its data in memory, and settles for ${FULL.settleMs / 1_000} s. In a round it rests for ${FULL.restMs / 1_000} s, or ${FULL.keys} keys are put or read, each through another node. ${meaningOfSpread(ROUNDS)} The CPU of a request includes what all nodes use meanwhile. ${reads}`,
+    `Each network runs in one process, keeps its data in memory, and settles for ${FULL.settleMs / 1_000} s. In a round it rests for ${FULL.restMs / 1_000} s, or ${FULL.keys} keys are put or read, each through another node. The systems take turns. They warm up for ${FULL.warmUpRounds} rounds, of which the first gives the cold figures. ${meaningOfSpread(ROUNDS)} The CPU of a request includes what all nodes use meanwhile. In both systems, a get compares several copies and returns the latest.`,
     table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], [...rows, ...counts])
   ].join('\n\n')
 }
