@@ -165,7 +165,7 @@ export class Stores {
   }
 
   #inObjects(object: TrackerCode): Arrangement {
-    const { node, given, counts, load } = this.#parts
+    const { node, code, given, counts, load } = this.#parts
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
       // REFUSED is the object's own decision.
@@ -177,7 +177,9 @@ export class Stores {
     const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    return { trackers: new ObjectSwarms(joined), dht, joined, keepers: [dht, joined] }
+    // swarm.aso.js limits nothing, and cannot declare that: its text has to stay as networks have stored it.
+    const isDualStack = object.dualStack === true || object.code === code
+    return { trackers: new ObjectSwarms(joined, isDualStack), dht, joined, keepers: [dht, joined] }
   }
 
   #reporter(verb: string): (line: string) => void {

@@ -3,12 +3,15 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { eventually } from '../../../../test/support/wait.ts'
+import { BittorrentError } from '../src/errors.ts'
+import { TrackerCore } from '../src/tracker/core.ts'
+import { ObjectSwarms } from '../src/tracker/object-swarms.ts'
 import { six } from './loopback.ts'
 import { rawClient } from './mainline/clients.ts'
 import { loneNode, proxiedGateway } from './proxied.ts'
 import { code } from './swarm/keepers.ts'
 import { range } from './swarm/stub-node.ts'
-import { browser, UdpClient } from './tracker/client.ts'
+import { announcePath, browser, UdpClient } from './tracker/client.ts'
 
 const v4 = (host: number) => `198.18.0.${host}`
 const v6 = (host: number) => `2001:db8:${host}::1`
@@ -56,36 +59,59 @@ test('a gateway', async (t) => {
     )
   })
 
-  await t.test('gives the other version the free places, and IPv4 at least a quarter', async () => {
+  await t.test('keeps to the list if a peer of the other version has no id', six, async (t) => {
+    await using both = await proxiedGateway(node, { mainline: ['127.0.0.1:0', '[::1]:0'] })
+    await both.admin.configure({ joinDht: true })
+    t.after(() => admin.configure({ joinDht: false }))
+    const client = await rawClient(both.mainlines[1]!)
+    t.after(() => client.close())
+    const info_hash = await swarmOf(1, 0)
+    const { token } = (await client.ask('get_peers', { info_hash })).r
+    await client.ask('announce_peer', { info_hash, port: 1, token })
+    assert.deepEqual(split(await both.announce(info_hash, v4(9), 0, as(9))), [1, 1])
+    const { peers } = await both.ask(announcePath(info_hash, 0, '&compact=0'), v4(9))
+    assert.deepEqual(
+      peers.map(({ ip }: { ip: Buffer }) => String(ip)),
+      [v4(1)]
+    )
+  })
+
+  await t.test('gives the other version the free places', async () => {
     const shares = async (hash: Buffer, more: string) => [
-      split(await announce(hash, v4(1), 1, as(0, more))),
-      split(await announce(hash, v6(99), 0, as(99, more)))
+      split(await announce(hash, v4(1), 1, as(0, `&left=1${more}`))),
+      split(await announce(hash, v6(99), 0, as(99, `&left=1${more}`)))
     ]
     assert.deepEqual(await shares(await swarmOf(30, 30), '&numwant=20'), [
       [20, 0],
-      [5, 15]
+      [0, 20]
     ])
     assert.deepEqual(await shares(await swarmOf(3, 30), '&numwant=20'), [
       [2, 18],
-      [3, 17]
+      [0, 20]
     ])
     assert.deepEqual(await shares(await swarmOf(30, 3), '&numwant=20'), [
       [20, 0],
       [17, 3]
     ])
-    assert.deepEqual(await shares(await swarmOf(3, 3), '&numwant=2'), [
-      [2, 0],
-      [1, 1]
-    ])
     assert.deepEqual(await shares(await swarmOf(3, 3), '&numwant=0'), [
       [0, 0],
       [0, 0]
     ])
-    const crowd = await swarmOf(30, 30)
-    await announce(crowd, v4(77), 1, as(77, '&left=0'))
-    assert.ok(
-      (await announce(crowd, v6(99), 0, as(99, '&left=1&numwant=20'))).offered.includes(`${v4(77)}:1`)
-    )
+  })
+
+  await t.test('gives IPv4 a quarter of the places while only one version has seeds', async () => {
+    const ask = (hash: Buffer, wanted: number) =>
+      announce(hash, v6(99), 0, as(99, `&left=1&numwant=${wanted}`))
+    const seed = (hash: Buffer, ip: string) => announce(hash, ip, 1, as(77, '&left=0'))
+    const [byFour, bySix] = [await swarmOf(30, 30), await swarmOf(30, 30)]
+    await seed(byFour, v4(77))
+    await seed(bySix, v6(77))
+    assert.ok((await ask(byFour, 20)).offered.includes(`${v4(77)}:1`))
+    assert.deepEqual(split(await ask(byFour, 20)), [5, 15])
+    assert.deepEqual(split(await ask(bySix, 20)), [5, 15])
+    assert.deepEqual(split(await ask(byFour, 1)), [0, 1], 'the client may have only IPv6')
+    await seed(byFour, v6(77))
+    assert.deepEqual(split(await ask(byFour, 20)), [0, 20])
   })
 
   await t.test('does not offer a client its own other address', async () => {
@@ -165,11 +191,13 @@ test('a gateway', async (t) => {
   })
 
   await t.test(
-    'offers both versions from objects that keep their peers, unless they answer each client',
+    'offers both versions from swarm.aso.js, and from other objects that keep their peers if they ask for it',
     async () => {
       for (const [source, expected] of [
         [code, [2, 3]],
-        [code.replace('export default {', 'export default { perClient: true,'), [0, 3]]
+        [code.replace('export default {', 'export default { dualStack: true,'), [2, 3]],
+        [code.replace('export default {', 'export default { own: true,'), [0, 3]],
+        [code.replace('export default {', 'export default { perClient: true, dualStack: true,'), [0, 3]]
       ] as const) {
         await admin.deploy(source)
         const hash = await swarmOf(2, 3)
@@ -177,6 +205,14 @@ test('a gateway', async (t) => {
           assert.deepEqual(split(await announce(hash, v6(99), 0, as(99))), expected)
         )
       }
+      await admin.deploy(code)
+      const crowd = await swarmOf(4, 4)
+      const askAs = async (left: number) =>
+        split(await announce(crowd, v6(99), 0, as(99, `&left=${left}&numwant=4`)))
+      await eventually(async () => assert.deepEqual(await askAs(0), [1, 3]))
+      assert.deepEqual(await askAs(1), [0, 4])
+      await announce(crowd, v4(77), 1, as(77, '&left=0'))
+      await eventually(async () => assert.deepEqual(await askAs(1), [1, 3]))
     }
   )
 
@@ -209,4 +245,22 @@ test('a gateway', async (t) => {
     await admin.configure({ varyInterval: false })
     assert.deepEqual(await intervalsAt(0), [1_800, 1_800, 1_800, 60, 120])
   })
+})
+
+test('during an outage, peers of the other version are worth an answer', async () => {
+  const outage = new BittorrentError('SWARM_UNREACHABLE', 'no quorum')
+  const swarms = new ObjectSwarms(
+    {
+      announce: () => Promise.reject(outage),
+      peers: (_hash, _client, { family }) => (family === 4 ? [{ ip: v4(1), port: 1, seed: true }] : []),
+      allPeers: async () => [],
+      sample: () => [],
+      counts: () => ({ seeds: 0, leechers: 0, completed: 0 }),
+      scrape: () => Promise.reject(outage)
+    },
+    true
+  )
+  const core = new TrackerCore({ swarms, acceptsLocal: () => true, now: () => 0 })
+  const offer = await core.announce({ ip: v6(1), port: 1 }, { infoHash: randomBytes(20), protocol: 'http' })
+  assert.deepEqual([offer.otherPeers?.length, offer.interval], [6, 60])
 })

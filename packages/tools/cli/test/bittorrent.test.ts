@@ -141,7 +141,7 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   )
   assert.match(await tracker('deploy', object), /^deployed tracker object \w{12}$/)
   assert.match(await tracker('set', '--vary-interval', 'on'), /vary-interval +on/)
-  assert.match(await tracker('set', '--vary-interval', 'off'), /vary-interval +off/)
+  assert.deepEqual((await tracker('set', '--vary-interval', 'off')).match(/\S*interval/g), ['interval'])
   await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
   const key = await tracker('add-key', '--ttl', '30d')
   for (const uploaded of [0, 1234])

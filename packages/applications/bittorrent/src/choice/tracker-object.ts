@@ -124,7 +124,8 @@ function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<T
     perClient,
     keepsPeers,
     probe: state.probe === true,
-    ...defined({ sample: options && sample, strict, dualStack })
+    ...defined({ sample: options && sample, strict, dualStack }),
+    ...(!perClient && state.dualStack === true && { dualStack: true })
   }
 }
 

@@ -23,6 +23,7 @@
 //
 //   head ──▶ A ⇄ B ⇄ C ⇄ (A)       after `take` has offered two peers:       head ──▶ C ⇄ A ⇄ B ⇄ (C)
 import type { Family } from '../addresses.ts'
+import type { Supply } from '../dual-stack.ts'
 import { copy, Rows } from '../ledger/rows.ts'
 import { localWordOf, Table } from '../ledger/table.ts'
 import { KEY_BYTES } from '../policy/keys.ts'
@@ -95,10 +96,12 @@ export class SwarmIndex extends Rows {
     return this.words[(swarm >> 2) + SEEDS]! + this.words[(swarm >> 2) + LEECHERS]!
   }
 
-  peersOfFamily(swarm: number, family: Family): number {
-    const lengthOf = (kind: number) =>
-      this.words[this.listOf(swarm, kind, true) + 1]! + this.words[this.listOf(swarm, kind, false) + 1]!
-    return lengthOf(KINDS[family]) + lengthOf(KINDS[family] + SPARE)
+  supplyOf(swarm: number, family: Family): Supply {
+    const lengthOf = (kind: number, isSeed: boolean) => this.words[this.listOf(swarm, kind, isSeed) + 1]!
+    const count = (isSeed: boolean) =>
+      lengthOf(KINDS[family], isSeed) + lengthOf(KINDS[family] + SPARE, isSeed)
+    const seeds = count(true)
+    return { peers: seeds + count(false), hasSeed: seeds > 0 }
   }
 
   isPublic(swarm: number): boolean {

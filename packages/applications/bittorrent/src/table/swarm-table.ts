@@ -150,10 +150,11 @@ export class SwarmTable implements Swarms, TrackerSwarms {
 
   placesForOther(infoHash: Uint8Array, requester: Endpoint, { max, family }: PeerQuery): number {
     const swarm = this.index.find(infoHash)
-    const other = this.index.peersOfFamily(swarm, otherFamily(family))
-    if (other === 0) return 0
-    const own = this.index.peersOfFamily(swarm, family) - Number(this.has(infoHash, requester))
-    return placesForOther(max, family, { own, other })
+    const other = this.index.supplyOf(swarm, otherFamily(family))
+    if (other.peers === 0) return 0
+    const { peers, hasSeed } = this.index.supplyOf(swarm, family)
+    const own = { peers: peers - Number(this.has(infoHash, requester)), hasSeed }
+    return placesForOther(max, family, own, other)
   }
 
   /** The peer ids of other browsers, and the counts of the swarm. */

@@ -142,7 +142,8 @@ export class TrackerCore {
   }
 
   #despiteOutage(offer: Offer, asked: AnnounceRequest, outage: unknown): Offer {
-    if (offer.peers.length === 0 || asked.event === 'completed') throw outage
+    const hasPeers = offer.peers.length > 0 || (offer.otherPeers?.length ?? 0) > 0
+    if (!hasPeers || asked.event === 'completed') throw outage
     this.counts.add('trackerFailures')
     return {
       ...offer,

@@ -101,7 +101,7 @@ async function announce(core: TrackerCore, ip: string, { query, passkey }: Track
   )
   const { counts, otherPeers = NONE } = offer
   const family = familyOf(ip)
-  const others = withoutClient(core, otherPeers, otherFamily(family), announcement)
+  const others = usableOf(core, otherPeers, otherFamily(family), announcement)
   const lists = family === 4 ? { 4: offer.peers, 6: others } : { 4: others, 6: offer.peers }
   const compact = { peers: lists[4], ...((family === 6 || lists[6].length > 0) && { peers6: lists[6] }) }
   return {
@@ -115,15 +115,16 @@ async function announce(core: TrackerCore, ip: string, { query, passkey }: Track
   }
 }
 
-/** Leaves the client's own address out of the peers of its other IP version. */
-function withoutClient(core: TrackerCore, peers: Buffer, family: Family, client: HttpAnnouncement): Buffer {
+/** The peers of the client's other IP version, without the client itself, and without those that would cost it its list (`peerList`). */
+function usableOf(core: TrackerCore, peers: Buffer, family: Family, client: HttpAnnouncement): Buffer {
   if (peers.length === 0) return peers
   const name = clientName(client.peerId, client.port)
-  const isOther = (peer: Endpoint) => {
+  const needsIds = !client.compact && client.ids
+  const isUsable = (peer: Endpoint) => {
     const peerId = core.swarms.peerIdOf(client.infoHash, peer)
-    return peerId === undefined || clientName(peerId, peer.port) !== name
+    return peerId === undefined ? !needsIds : clientName(peerId, peer.port) !== name
   }
-  return compactList(readCompactList(peers, family).filter(isOther), family)
+  return compactList(readCompactList(peers, family).filter(isUsable), family)
 }
 
 /**

@@ -4,7 +4,7 @@
 import { LruMap } from '@halley/model'
 import { compactList, type Endpoint, otherFamily } from '../addresses.ts'
 import { inTime } from '../busy.ts'
-import { placesForOther } from '../dual-stack.ts'
+import { placesForOther, type Supply } from '../dual-stack.ts'
 import { BittorrentError } from '../errors.ts'
 import { MAX_WAIT_MS } from '../load/backlog.ts'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
@@ -15,17 +15,18 @@ import { MAX_PEER_IDS } from './limits.ts'
 const WAIT_MS = MAX_WAIT_MS + 1_500
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
-export type CountedSwarms = Swarms &
-  Pick<SwarmKeeper, 'counts' | 'scrape'> &
-  Partial<Pick<SwarmKeeper, 'isPerClient'>>
+export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
+  readonly #isDualStack: boolean
   /** Objects have no peer ids. These are the ids of the peers that announced themselves here, by swarm and address. */
   readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
 
-  constructor(swarms: CountedSwarms) {
+  /** @param isDualStack whether an answer may combine the objects of both IP versions. It may then have more peers than either one returns */
+  constructor(swarms: CountedSwarms, isDualStack = false) {
     this.#swarms = swarms
+    this.#isDualStack = isDualStack
   }
 
   get timing(): Swarms['timing'] {
@@ -50,20 +51,23 @@ export class ObjectSwarms implements TrackerSwarms {
     return { peers: compactList(peers, want.family), counts }
   }
 
-  /** Each IP version has an object of its own. One that answers each client differently is asked only for clients of its version. */
+  /** Each IP version has an object of its own. */
   async placesForOther(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<number> {
-    if (this.#swarms.isPerClient !== false || want.max === 0) return 0
-    const count = async (query: PeerQuery): Promise<number> =>
-      (await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)).length
+    if (!this.#isDualStack || want.max === 0) return 0
+    const supplyOf = async (query: PeerQuery): Promise<Supply> => {
+      const peers = await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)
+      return { peers: peers.length, hasSeed: peers.some(({ seed }) => seed) }
+    }
     const [own, other] = await Promise.all([
-      count(want),
+      supplyOf(want),
       // The client is still served if the other version's object fails, which its keeper reports.
-      count({ ...want, family: otherFamily(want.family) }).catch((error: unknown) => {
-        if (error instanceof BittorrentError) return 0
+      supplyOf({ ...want, family: otherFamily(want.family) }).catch((error: unknown) => {
+        if (error instanceof BittorrentError) return { peers: 0, hasSeed: false }
         throw error
       })
     ])
-    return placesForOther(want.max, want.family, { own, other })
+    const isSeed = want.seedsFirst === false
+    return placesForOther(want.max, want.family, { ...own, hasSeed: own.hasSeed || isSeed }, other)
   }
 
   /** `offer` reads an object itself if the cache is stale. */

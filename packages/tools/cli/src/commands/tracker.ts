@@ -353,14 +353,15 @@ async function* itemsOf<T>(target: Target, path: string, name: string): AsyncGen
 
 function settingRows(settings: Settings): [string, string][] {
   const show = (isOn: boolean) => (isOn ? 'on' : 'off')
-  return [
+  const rows: [string, string][] = [
     ['interval', showDuration(1_000 * settings.interval)],
     ['private', show(settings.private)],
     ['allowed-only', show(settings.allowedOnly)],
     ['join-dht', show(settings.joinDht)],
-    ['full-scrape', show(settings.fullScrape)],
-    ['vary-interval', show(settings.varyInterval === true)]
+    ['full-scrape', show(settings.fullScrape)]
   ]
+  // A script that searches for "interval" expects one line.
+  return settings.varyInterval ? [...rows, ['vary-interval', 'on']] : rows
 }
 
 function showKeys(keys: readonly KeyView[]): string {
