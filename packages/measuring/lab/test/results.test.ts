@@ -248,14 +248,27 @@ function figures(more: string, latency = [10, 20, 30]) {
   return figuresOf({ experiment: { ...experiment, runs }, variants })
 }
 
-test('a logarithmic axis has the unit that suits its middle', () => {
-  const labelOf = (fromMs: number, toMs: number) => {
-    const curve = Array.from({ length: 101 }, (_, at) => fromMs * (toMs / fromMs) ** (at / 100))
-    return figures('sweep: { overlay.k: [1, 2, 3] }', curve).find(({ name }) => name === 'latency')?.x.label
-  }
+function latencyFigure(fromMs: number, toMs: number, more = '') {
+  const curve = Array.from({ length: 101 }, (_, at) => fromMs * (toMs / fromMs) ** (at / 100))
+  const all = figures(`sweep: { overlay.k: [1, 2, 3] }\n${more}`, curve)
+  return all.find(({ name }) => name === 'latency') ?? assert.fail()
+}
+
+test('a logarithmic axis is drawn in the unit that suits its middle', () => {
+  const labelOf = (fromMs: number, toMs: number) =>
+    /Latency \(\w+\)/.exec(draw(latencyFigure(fromMs, toMs)))?.[0]
   assert.deepEqual(
     [labelOf(40, 100_000), labelOf(400, 100_000), labelOf(30_000, 100_000)],
     ['Latency (ms)', 'Latency (s)', 'Latency (min)']
+  )
+  assert.match(draw(latencyFigure(40, 100_000)), />100</)
+})
+
+test('the data of such a plot, and an axis with a label of its own, have the unit of the largest value', () => {
+  assert.match(dataOf(latencyFigure(60, 100_000)), /^series,kind,Latency \(min\),.*\n.*,measured,0\.001,0,/)
+  assert.match(
+    draw(latencyFigure(60, 100_000, 'plots: [{ plot: latency, xLabel: Minutes }]')),
+    />0\.01<.*>Minutes</
   )
 })
 

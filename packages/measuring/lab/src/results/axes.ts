@@ -10,6 +10,8 @@ export interface Axis {
   readonly to?: number
   /** Whether the axis has only integers. */
   readonly isWhole?: boolean
+  /** Another unit for the x axis of the picture, and what to multiply the values with. The plot's CSV keeps the unit of `label`. */
+  readonly drawnAs?: { readonly label: string; readonly factor: number } | undefined
 }
 
 export interface Scale {

@@ -85,8 +85,10 @@ export function figureOf(plot: Plot, { experiment, variants: all }: Plotted): Fi
   return { ...figure, name, title, kind, x, y }
 }
 
-function changed(axis: Axis, label = axis.label, scale = axis.scale): Axis {
-  return { ...axis, label, ...(scale && axis.names === undefined && { scale }) }
+function changed(axis: Axis, label: string | undefined, scale = axis.scale): Axis {
+  // The experiment's own label may name the unit, so the picture has to keep that of the data.
+  const labelled = label === undefined ? axis : { ...axis, label, drawnAs: undefined }
+  return { ...labelled, ...(scale && axis.names === undefined && { scale }) }
 }
 
 /** Divides too many series evenly among several plots: `latency`, `latency-2` and so on. */
@@ -279,10 +281,12 @@ function distribution(
   const least = Math.min(...values)
   // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
   const scale = curve === 'load' && least < 1 ? 'linear' : scaleFor(values)
-  // A logarithmic axis takes its unit from its middle, or its first ticks would read 0.001 min.
-  const { unit, factor } = unitFor(`${curve}.max`, scale === 'log' ? Math.sqrt(least * largest) : largest)
+  const { unit, factor } = unitFor(`${curve}.max`, largest)
   const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
-  const x: Axis = { label: axisLabel(quantity, unit), scale, isWhole: curve === 'load' }
+  // A logarithmic axis is drawn in the unit of its middle, or its first ticks would read 0.001 min.
+  const drawn = unitFor(`${curve}.max`, scale === 'log' ? Math.sqrt(least * largest) : largest)
+  const drawnAs = { label: axisLabel(quantity, drawn.unit), factor: drawn.factor / factor }
+  const x: Axis = { label: axisLabel(quantity, unit), scale, isWhole: curve === 'load', drawnAs }
   const y: Axis = { label: `CDF of ${counted} (%)`, from: 0, to: 100 }
   const note = `The share of the ${counted} with at most this value, up to p99.`
   return { title, note, kind: 'lines', x, y, series }

@@ -69,7 +69,8 @@ type Place = readonly [across: number, down: number]
 type Placer = (x: number, y: number, aside?: number) => Place
 
 /** Returns the figure as SVG. It chooses the scales, lays out the legend and the frame, and then draws axes, series and expected values. */
-export function draw(figure: Figure): string {
+export function draw(given: Figure): string {
+  const figure = inDrawnUnit(given)
   const { x, y, kind, title } = figure
   // A logarithmic axis cannot show zero.
   const series = figure.series.map((one) => ({
@@ -157,6 +158,16 @@ export function dataOf({ x, y, series }: Figure): string {
     ...expected.map((one) => row(name, sourceOf(one), one))
   ])
   return tableOf([['series', 'kind', x.label, y.label, 'low', 'high'], ...rows])
+}
+
+function inDrawnUnit(figure: Figure): Figure {
+  if (figure.x.drawnAs === undefined) return figure
+  const { label, factor } = figure.x.drawnAs
+  const series = figure.series.map((one) => ({
+    ...one,
+    points: one.points.map((point) => ({ ...point, x: point.x * factor }))
+  }))
+  return { ...figure, x: { ...figure.x, label }, series }
 }
 
 function curve(points: readonly Point[], style: Style, kind: Figure['kind'], place: Placer): SvgElement[] {
