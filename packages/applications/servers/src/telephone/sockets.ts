@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { type AddressInfo, connect, isIP, isIPv6, type Socket } from 'node:net'
-import { setTimeout as pause } from 'node:timers/promises'
 import { connect as connectTls, Server as TlsServer } from 'node:tls'
 import { machineAddresses, type UdpListener, type UdpReceiver } from 'halley-dht'
 import { unmapped } from '../common/forwarded.ts'
@@ -35,8 +34,6 @@ const FIRST_MS = 600_000
 /** TCP's own probes find dead phones, and keep a router's mapping alive. */
 const PROBE_MS = 60_000
 const CONNECT_MS = 3_000
-/** How long a request that could also go by UDP waits for a connection: SIP's estimate of a round trip. A firewall may drop the attempt. */
-const TRIAL_MS = 500
 /** Bytes that may wait for a party that does not read. */
 const UNSENT = 1_000_000
 const HTTP = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS|PATCH) [/*]/
@@ -81,13 +78,6 @@ export class Sockets {
 
   isOpen(party: Party): boolean {
     return this.#connections.has(nameOf(party))
-  }
-
-  /** Whether there is a connection to the party, or one can be opened at once. */
-  async canConnect(to: Party): Promise<boolean> {
-    if (this.isOpen(to)) return true
-    await Promise.race([Promise.allSettled([this.#connect(to)]), pause(TRIAL_MS, undefined, { ref: false })])
-    return this.isOpen(to)
   }
 
   /** Resolves when the message is sent. @throws Error if there is no connection to the party */

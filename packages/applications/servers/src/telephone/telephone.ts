@@ -17,8 +17,6 @@ const REGISTERING = 32
 const WAITING = 5_000
 /** Phones that are turned away come back spread over so many seconds. */
 const RETRY_WITHIN = 60
-/** Every path carries a datagram of 1,232 bytes. This leaves room for the `Via` that is added last. */
-const DATAGRAM_BYTES = 1_100
 /** Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a phone. */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
@@ -131,29 +129,24 @@ export class Telephone {
         else if (status >= 600) end([`SIP;cause=${status}`])
         resolve()
       }
-      cancels.push(this.#transactions.send(this.#onward(asked, target), target.party, mark, answered))
+      const onward = this.#onward(asked, target)
+      cancels.push(this.#transactions.send(onward, target.party, mark, answered, this.#byTcp(asked, target)))
       return promise
     }
     asked.onCancel = end
     for (const group of groups) {
-      const targets = await Promise.all(group.map((target) => this.#withRoom(asked, target)))
       if (isOver || asked.isCancelled) break
-      await Promise.all(targets.map(ring))
+      await Promise.all(group.map(ring))
     }
     if (isAccepted) return
     if (asked.isCancelled) throw new SipError(487, 'Request Terminated')
     respond(bestOf(refusals))
   }
 
-  /**
-   * A request that is too long for a datagram goes by TCP, if the target accepts that (RFC 3261, section 18.1.1). A phone behind a flow can
-   * only be reached as it has registered.
-   */
-  async #withRoom(asked: ServerTransaction, target: Target): Promise<Target> {
-    if (target.party.protocol !== 'UDP' || target.isFlow) return target
-    if (this.#onward(asked, target).toBytes().length <= DATAGRAM_BYTES) return target
-    const party = { ...target.party, protocol: 'TCP' } as const
-    return (await this.#transactions.sockets.canConnect(party)) ? { ...target, party } : target
+  /** Makes the copy for a UDP target that may also accept TCP. A phone behind a flow can only be reached as it has registered. */
+  #byTcp(asked: ServerTransaction, target: Target): (() => Message) | undefined {
+    if (target.party.protocol !== 'UDP' || target.isFlow) return undefined
+    return () => this.#onward(asked, { ...target, party: { ...target.party, protocol: 'TCP' } })
   }
 
   /** The copy of a request that is forwarded to one target. */

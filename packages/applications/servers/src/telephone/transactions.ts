@@ -10,6 +10,10 @@ const MAX_RESEND_MS = 4_000
 const TIMEOUT_MS = 32_000
 /** How long a phone may ring without a further response. Timer C has to be above three minutes. */
 const RINGING_MS = 185_000
+/** Every path carries a datagram of this size. A longer one may be fragmented, and many paths drop fragments. */
+const DATAGRAM_BYTES = 1_232
+/** How long such a datagram and its first retransmission may stay unanswered. */
+const FALLBACK_MS = 2 * RESEND_MS
 
 /** @param reasons the values of the CANCEL's `Reason` header (RFC 3326) */
 export type Cancel = (reasons: readonly string[]) => void
@@ -118,11 +122,20 @@ export class Transactions {
    * Forwards a request.
    * @param mark the hash that detects loops (telephone.ts); it becomes part of our `Via`
    * @param answered called with each response: 408 if none comes, 480 if the party is unreachable
+   * @param byTcp makes a copy of the request for TCP, which is sent if a long datagram gets no response. Starting with TCP would keep the proxy
+   *   in calls that need none, and those could not be hung up if it died
    * @returns a function that cancels the request; the final response still arrives
    */
-  send(request: Message, to: Party, mark: string, answered: (response: Message) => void): Cancel {
+  send(
+    request: Message,
+    to: Party,
+    mark: string,
+    answered: (response: Message) => void,
+    byTcp?: () => Message
+  ): Cancel {
     const branch = `z9hG4bK.${mark}.${randomBytes(8).toString('hex')}`
-    request.add('Via', `SIP/2.0/${to.protocol} ${this.sockets.self};branch=${branch};rport`)
+    const viaOf = ({ protocol }: Party) => `SIP/2.0/${protocol} ${this.sockets.self};branch=${branch};rport`
+    request.add('Via', viaOf(to))
     if (request.method === 'ACK') {
       this.#send(request, to)
       return () => {}
@@ -132,6 +145,8 @@ export class Transactions {
     let phase: 'asking' | 'ringing' | 'over' = 'asking'
     let isCancelled = false
     let reasons: readonly string[] = []
+    /** The copy that a CANCEL or an ACK follows. */
+    let latest = { request, to }
 
     const wait = (ms: number) => {
       clearTimeout(timeout)
@@ -151,6 +166,7 @@ export class Transactions {
     }
     const fail = (status: number, reason: string) => take(received(this.answer(request, status, reason)))
     const sendCancel = () => {
+      const { request, to } = latest
       const message = request.follow('CANCEL', request.get('To')).set('Reason', ...reasons)
       let isAnswered = to.protocol !== 'UDP'
       this.#sent.set(`CANCEL ${branch}`, () => (isAnswered = true))
@@ -175,7 +191,7 @@ export class Transactions {
     this.#sent.set(key, (response) => {
       const status = response.status!
       const wasOver = phase === 'over'
-      if (isInvite && status >= 300) this.#send(request.follow('ACK', response.get('To')), to)
+      if (isInvite && status >= 300) this.#send(latest.request.follow('ACK', response.get('To')), latest.to)
       received(response)
       take(response)
       // A phone retransmits its 2xx until it gets an ACK, which only the caller can send.
@@ -185,6 +201,17 @@ export class Transactions {
     void again()
     const isOver = () => phase === 'over' || (isInvite && phase === 'ringing')
     if (to.protocol === 'UDP') repeat(again, isOver)
+
+    /** The copy has the same branch, so a phone that gets both takes the second for a retransmission. */
+    const fallBack = async (copy: Message) => {
+      const party = { ...to, protocol: 'TCP' } as const
+      copy.add('Via', viaOf(party))
+      // A phone that accepts no connection may still answer a datagram.
+      const [{ status }] = await Promise.allSettled([this.sockets.send(copy, party)])
+      if (status === 'fulfilled' && phase === 'asking') latest = { request: copy, to: party }
+    }
+    if (byTcp !== undefined && request.toBytes().length > DATAGRAM_BYTES)
+      setTimeout(() => phase === 'asking' && fallBack(byTcp()), FALLBACK_MS).unref()
     return cancel
   }
 

@@ -190,13 +190,16 @@ test('a telephone behind a connection is called through it, and the whole call p
   await ann.gets('BYE')
 })
 
-test('a request that is too long for a datagram goes by TCP, unless the phone refuses that', async (t) => {
+test('a long request goes by UDP, and also by TCP if that gets no response', async (t) => {
   const url = await serveAlone(t, 'telephone')
   const port = await freePorts(1)
   const [ann, bob] = [await Phone.udp(t, url, 'ann'), await Phone.udp(t, url, 'bob', port)]
   await bob.register()
   const long: [string, string] = ['Subject', 'x'.repeat(1_000)]
   ann.ask('MESSAGE', 'sip:bob@home', long)
+  // The third datagram follows the attempt to connect, which is refused.
+  await bob.gets('MESSAGE')
+  await bob.gets('MESSAGE')
   bob.answer(await bob.gets('MESSAGE'), 200)
   await ann.gets(200)
 
@@ -210,10 +213,17 @@ test('a request that is too long for a datagram goes by TCP, unless the phone re
   ann.ask('OPTIONS', 'sip:bob@home')
   await bob.gets('OPTIONS')
   ann.ask('INVITE', 'sip:bob@home', long)
+  const datagram = await bob.gets('INVITE')
+  assert.deepEqual(datagram.all('Record-Route'), [], 'a call by UDP does not depend on the proxy')
   const { message } = await until(() => readMessage(Buffer.from(received), false), 'the request')
-  assert.deepEqual([message.method, message.get('Via').split(' ')[0]], ['INVITE', 'SIP/2.0/TCP'])
+  assert.deepEqual(
+    [message.method, message.get('Via')],
+    ['INVITE', datagram.get('Via').replace('UDP', 'TCP')]
+  )
   assert.equal(message.all('Record-Route').length, 2, 'the proxy stays between the two protocols')
-  assert.ok(!bob.has('INVITE'))
+  bob.answer(message, 486)
+  await ann.gets(486)
+  await until(() => received.includes('ACK sip:'), 'the ACK')
 })
 
 test('only a user with the password registers and calls under the name', async (t) => {
