@@ -11,7 +11,7 @@ import { GENEROUS_TIMEOUTS, type Print, until } from '../support/local-network.t
 const ALONE = { n: 2, r: 1, w: 1, workers: 1, tuning: GENEROUS_TIMEOUTS } as const
 
 export async function runExample(print: Print): Promise<void> {
-  const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
+  const code = await readFile(new URL('./crdt-counter.aso.js', import.meta.url), 'utf8')
   const folder = await mkdtemp(join(tmpdir(), 'halley-counter-'))
   const running: HalleyNode[] = []
   const start = async (name: string, bootstrap: readonly string[] = []) => {

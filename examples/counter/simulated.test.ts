@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
 
-const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
+const code = await readFile(new URL('./crdt-counter.aso.js', import.meta.url), 'utf8')
 
 /** The count, which all nodes must agree on. */
 async function count({ nodes }: TestNetwork): Promise<number> {

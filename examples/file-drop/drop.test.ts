@@ -1,41 +1,39 @@
-// test/nat/file-drop.ts runs both sides between two routers.
+// Each test plays the other side as 0.8.0 does, because the two laptops may have different releases.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { createNode } from 'halley-dht'
 
-async function start(t: TestContext) {
+test('the sender gives the file only to a peer that knows the code', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1, workers: 1 })
   t.after(() => node.stop())
-  const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!]
-  return {
-    node,
-    args,
-    receive: (code: string) =>
-      promisify(execFile)(process.execPath, [...args, 'receive', code], { maxBuffer: 2 ** 23 })
-  }
-}
-
-test('the receiver gets the file only with the code', async (t) => {
-  const { args, receive } = await start(t)
-  const sender = spawn(process.execPath, [...args, 'send', import.meta.filename], {
-    stdio: ['ignore', 'pipe', 'inherit']
-  })
+  const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!, 'send', import.meta.filename]
+  const sender = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   t.after(() => sender.kill())
   const { value: code = '' } = await createInterface({ input: sender.stdout })[Symbol.asyncIterator]().next()
-  assert.equal((await receive(code)).stdout, readFileSync(import.meta.filename, 'utf8'))
-  await assert.rejects(receive(code.slice(0, -1)), { code: 1, stderr: /nobody offers a file/ })
+  const [peer] = await node.topics.find(code)
+  const ask = async (text: string) => {
+    const stream = await node.libp2p.dialProtocol(peer!.multiaddrs, '/drop/1.0.0')
+    stream.send(Buffer.from(text))
+    return Buffer.concat(await Array.fromAsync(stream, (chunk) => chunk.subarray()))
+  }
+  await assert.rejects(ask(peer!.id), { name: 'StreamResetError' })
+  assert.deepEqual(await ask(code), readFileSync(import.meta.filename))
+  assert.ok(code.endsWith(`.${readFileSync(import.meta.filename).length}`))
 })
 
-test('the receiver fails if the sender leaves in the middle', async (t) => {
-  const { node, receive } = await start(t)
-  const code = `${node.id}-secret`
-  const swarm = await node.topics.join(code)
-  // This write is done only when the receiver has read a part of it.
-  swarm.on('peer', (socket) => socket.write(Buffer.alloc(2 ** 22), () => swarm.leave()))
-  await swarm.ready()
-  await assert.rejects(receive(code), { code: 1, stderr: /the peer has left the topic/ })
+test('the receiver fails if the stream ends before the file does', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1, workers: 1 })
+  t.after(() => node.stop())
+  await node.libp2p.handle('/drop/1.0.0', async (stream) => {
+    stream.send(Buffer.from('abc'))
+    await stream.close()
+  })
+  const code = `${node.id}-secret.4`
+  await node.topics.announce(code)
+  const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!, 'receive', code]
+  await assert.rejects(promisify(execFile)(process.execPath, args), { code: 1, stderr: /after 3 of 4 bytes/ })
 })

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
 
-const code = await readFile(new URL('./cart.aso.js', import.meta.url), 'utf8')
+const code = await readFile(new URL('./crdt-cart.aso.js', import.meta.url), 'utf8')
 
 /** Quorums of one, so that each side of a partition keeps working. */
 const ALONE = { nodes: 6, n: 3, r: 1, w: 1 } as const

@@ -30,7 +30,7 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
   }
   try {
     const [here, there] = [await start('here'), await start('there')]
-    const code = await readFile(new URL('./cart.aso.js', import.meta.url), 'utf8')
+    const code = await readFile(new URL('./crdt-cart.aso.js', import.meta.url), 'utf8')
     for (const [node, item] of [
       [here, 'tea'],
       [there, 'cake']

@@ -14,7 +14,7 @@ import { buffer } from 'node:stream/consumers'
 import { type Internet, ip4, type Machine } from '../support/internet.ts'
 import { TestNode } from './test-node.ts'
 
-const DROP = new URL('../../examples/file-drop/drop.ts', import.meta.url).pathname
+const DROP = new URL('../../examples/file-drop/swarm-drop.ts', import.meta.url).pathname
 
 export async function runFileDrop(internet: Internet, words: readonly string[]): Promise<void> {
   const numberOf = (unit: string) => Number.parseInt(words.find((word) => word.endsWith(unit)) ?? '0', 10)
