@@ -2,7 +2,7 @@
 import type { WORKLOADS } from './workloads.ts'
 
 /** In the order in which they are measured. A restart leaves a cold node behind, and a join a larger cluster, so these come last. */
-export const EVENT_NAMES = ['pause', 'surge', 'restart', 'join'] as const
+const EVENT_NAMES = ['pause', 'surge', 'restart', 'join'] as const
 
 export type EventName = (typeof EVENT_NAMES)[number]
 
