@@ -1,46 +1,63 @@
-// The backups that the nodes of `halley cluster init` keep.
+// The backups that the nodes of `halley cluster init` keep, and what becomes of them on a full disk.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { thinnedOut } from '@halley/exports'
-import { parseDuration } from '@halley/model'
+import { test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { LAUNCHER, Program } from '../../../../test/support/program.ts'
+import { until } from '../../../../test/support/wait.ts'
 import { captured } from './captured.ts'
 
-const DAY_MS = parseDuration('1d')
-
-/** The settings of each node of a new cluster, and last those of a node that is added to it. */
-async function settingsOf(t: TestContext, nodes: number): Promise<Record<string, string>[]> {
+test('each node of a new cluster backs up every six hours with the default retention, and so does an added one', async (t) => {
   const folder = join(temporaryFolder(t), 'cluster')
-  await captured('cluster', 'init', ...Array(nodes).fill('localhost'), '--no-tls', '--out', folder)
+  await captured('cluster', 'init', ...Array(4).fill('localhost'), '--no-tls', '--out', folder)
   await captured('cluster', 'add', '--folder', folder)
-  return Array.from({ length: nodes + 1 }, (_, at) =>
-    JSON.parse(readFileSync(join(folder, `node-${at + 1}/node.json`), 'utf8'))
-  )
-}
-
-test('three nodes of a new cluster keep backups, and so does a node that may replace one of them', async (t) => {
-  const withBackups = async (nodes: number) =>
-    (await settingsOf(t, nodes)).map((settings) =>
-      Object.keys(settings).some((name) => name.startsWith('backup'))
-    )
-  assert.deepEqual(await withBackups(1), [true, true])
-  assert.deepEqual(await withBackups(3), [true, true, true, true])
-  assert.deepEqual(await withBackups(5), [false, false, true, true, true, true])
-})
-
-test('a node keeps four backups, which reach back three days, even if some are late', async (t) => {
-  const [{ 'backup-every': every = '', 'backup-keep': keep = '30d' } = {}] = await settingsOf(t, 3)
-  let kept: number[] = []
-  for (let round = 0, now = 0; round < 100; round++) {
-    now += parseDuration(every) + (round % 5 === 0 ? parseDuration('2h') : 0)
-    const gone = thinnedOut([...kept, now], parseDuration(keep))
-    kept = [...kept, now].filter((at) => !gone.includes(at))
-    if (round < 3) continue
+  for (let node = 1; node <= 5; node++) {
+    const settings = JSON.parse(readFileSync(join(folder, `node-${node}/node.json`), 'utf8'))
     assert.deepEqual(
-      kept.map((at) => Math.floor((now - at) / DAY_MS)),
-      [3, 2, 1, 0]
+      Object.entries(settings).filter(([name]) => name.startsWith('backup')),
+      [
+        ['backup-every', '6h'],
+        ['backup-folder', 'backups']
+      ]
     )
   }
+})
+
+/** Makes a process find just the space that a backup has to leave free. */
+const FULL_DISK = `data:text/javascript,
+  import fs from 'node:fs/promises'; import { syncBuiltinESMExports } from 'node:module';
+  const { statfs } = fs;
+  fs.statfs = async (path) => String(path).endsWith('backups') ? { bsize: 1, bavail: 1e8 } : statfs(path);
+  syncBuiltinESMExports()`
+
+test('backups make room for the database, unless the operator has said how long to keep them', async (t) => {
+  const data = temporaryFolder(t)
+  const folder = join(data, 'backups')
+  /** Runs a node until it has written a backup, which it moves away. Returns that file's name and text. */
+  const backUp = async (...flags: string[]): Promise<[string, string]> => {
+    const start = ['start', '--data', data, '--http', '127.0.0.1:0', '--n', '1', '--workers', '1']
+    const args = ['--import', FULL_DISK, LAUNCHER, ...start, '--backup-every', '1h', ...flags]
+    const node = new Program(process.execPath, args)
+    try {
+      await until(() => node.err.includes('written to'), 'a backup')
+    } finally {
+      await node.stop('SIGTERM')
+      await node.ended
+    }
+    const name = readdirSync(folder).sort().at(-1)!
+    const moved = join(temporaryFolder(t), name)
+    renameSync(join(folder, name), moved)
+    return [name, readFileSync(moved, 'utf8')]
+  }
+  const [name, text] = await backUp()
+  const files = [6, 5, 4, 3, 2].map((days) => {
+    const date = new Date(Date.now() - days * 86_400_000).toISOString().slice(0, 10)
+    return join(folder, date + name.slice(date.length))
+  })
+  for (const file of files) writeFileSync(file, text)
+  await backUp('--backup-keep', '30d')
+  assert.deepEqual(files.filter(existsSync), files)
+  await backUp()
+  assert.deepEqual(files.filter(existsSync), [files[0], ...files.slice(-2)])
 })

@@ -1,6 +1,8 @@
 // Which files a schedule of backups counts and deletes, in a folder that several clusters share.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import fs from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { basename } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
@@ -8,7 +10,7 @@ import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { backupFile, tagOf } from '../src/export/backup-files.ts'
-import { ScheduledBackups, thinnedOut } from '../src/export/scheduled-backups.ts'
+import { type BackupOptions, ScheduledBackups, thinnedOut } from '../src/export/scheduled-backups.ts'
 
 const DAY = 86_400_000
 
@@ -18,10 +20,12 @@ async function cluster(t: TestContext) {
   t.after(() => gateway.stop().then(() => node.stop()))
   await node.ordered.set('colour', 'blue')
   /** Runs a daily schedule until it has written a backup and thinned out the others. Resolves to the new file. */
-  const backUp = async (folder: string, options: { sparedBefore?: number } = {}): Promise<string> => {
+  const backUp = async (folder: string, options: Partial<BackupOptions> = {}): Promise<string> => {
     const logged: string[] = []
     const daily = { folder, everyMs: DAY, keepMs: 30 * DAY, ...options }
-    const schedule = new ScheduledBackups(daily, node, gateway, ({ message }) => logged.push(message))
+    const schedule = new ScheduledBackups(daily, node, gateway, ({ event, message }) => {
+      if (event !== 'backup-deleted') logged.push(message)
+    })
     try {
       await until(() => logged.length > 0)
     } finally {
@@ -67,6 +71,36 @@ test('a schedule counts and deletes only the backups of its cluster, with or wit
   ])
   assert.deepEqual(readdirSync(folder).sort(), [...kept, basename(latest)].sort())
   assert.deepEqual(readdirSync(other).sort(), [...spared, basename(afterSpared)].sort())
+})
+
+test('on the disk of the database, the backups that are closest to others make room, if that is enough', async (t) => {
+  const { tag, backUp } = await cluster(t)
+  const text = readFileSync(await backUp(temporaryFolder(t)), 'utf8').replace('\n', '\n'.repeat(100_000))
+  const [data, elsewhere] = [temporaryFolder(t), temporaryFolder(t)]
+  let freeBytes = 0
+  const { stat } = fs
+  t.mock.method(fs, 'statfs', async () => ({ bsize: 1, bavail: freeBytes }))
+  t.mock.method(fs, 'stat', async (path: string) => (path === elsewhere ? { dev: -1 } : stat(path)))
+  syncBuiltinESMExports()
+  t.after(() => {
+    t.mock.restoreAll()
+    syncBuiltinESMExports()
+  })
+  /** The ages of the files that stay, if so many more fit on the disk. */
+  const daysLeft = async (days: number[], fitting: number, yieldsTo = data): Promise<number[]> => {
+    const folder = temporaryFolder(t)
+    const files = days.map((age) => backupFile(folder, Date.now() - age * DAY, tag))
+    for (const file of files) writeFileSync(file, text)
+    freeBytes = 100_000_000 + fitting * text.length
+    await backUp(folder, { yieldsTo })
+    return days.filter((_, at) => readdirSync(folder).includes(basename(files[at]!)))
+  }
+  const days = [29, 20, 6, 5, 4, 3, 2]
+  const withoutTiers = days.slice(2)
+  assert.deepEqual(await daysLeft(withoutTiers, 2), withoutTiers)
+  assert.deepEqual(await daysLeft(withoutTiers, 0.5, elsewhere), withoutTiers)
+  assert.deepEqual(await daysLeft([4, 3.5, 3, 2], 0.5), [4, 3.5, 3, 2])
+  assert.deepEqual(await daysLeft(days, 0.5), [29, 20, 6, 3, 2])
 })
 
 test('the first backup after a long outage leaves the last one from before', () => {

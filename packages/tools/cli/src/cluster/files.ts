@@ -11,15 +11,6 @@ export const LOOPBACK = '127.0.0.1'
 /** The range of a port. It leaves room for the further nodes of a machine. */
 export const PORTS = [1, 65_000] as const
 
-/**
- * Each backup is an export of the whole cluster, so a node keeps only four. They reach back three days, from Monday to Friday. The extra
- * half day keeps the fourth if a restart has delayed a backup.
- */
-const BACKUPS = { 'backup-every': '1d', 'backup-keep': '84h', 'backup-folder': 'backups' }
-
-/** How many nodes keep backups. They are the last ones, because `halley cluster add` copies the settings of the last node. */
-const BACKUP_NODES = 3
-
 export interface Ports {
   readonly port: number
   readonly peerPort: number
@@ -87,7 +78,7 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
     ['halley.json', pageOptions]
   ])
   if (tls) files.set('certificates.pem', nodes.map(({ certificate }) => certificate?.cert).join(''))
-  for (const [at, { folder, listen, dialled, http, page, certificate }] of nodes.entries()) {
+  for (const { folder, listen, dialled, http, page, certificate } of nodes) {
     const settings = {
       $schema: '../settings.schema.json',
       cluster: name,
@@ -101,7 +92,8 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
       http,
       tokens: 'tokens',
       ...(tls && { 'tls-cert': 'cert.pem', 'tls-key': 'key.pem' }),
-      ...(at >= nodes.length - BACKUP_NODES && BACKUPS),
+      'backup-every': '6h',
+      'backup-folder': 'backups',
       ...(page && { 'http-page': page.at, 'page-options': 'halley.json' }),
       // The page of any node uses all of them.
       'allow-origin': [...plan.origins, ...nodes.flatMap((node) => node.page?.origins ?? [])],

@@ -295,6 +295,8 @@ function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand
     folder: backupFolder ?? join(data, 'backups'),
     everyMs,
     keepMs,
+    // A retention that the operator has chosen holds whatever it costs.
+    ...(backupKeep === undefined && { yieldsTo: data }),
     // If `3m` was meant as months, older backups must stay. A schedule that really ran with these minutes has left none that old.
     ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
   }

@@ -11,6 +11,7 @@ import type { HalleyNode } from 'halley'
 export interface Backup {
   readonly at: number
   readonly file: string
+  readonly bytes: number
   /** False if the file has been cut short since, or lacks objects. */
   readonly isComplete: boolean
 }
@@ -59,14 +60,17 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
       if (cluster !== (await groups)) continue
     }
     const [last] = /\n\{"end":true,[^\n]*\}\s*$/.exec(ends.tail) ?? []
-    if (part === undefined) backups.push({ at, file, isComplete: last?.includes('"incomplete"') === false })
+    const isComplete = last?.includes('"incomplete"') === false
+    if (part === undefined) backups.push({ at, file, bytes: ends.bytes, isComplete })
     else if (wallMs() - ends.changedAt > ABANDONED_MS) await rm(file, { force: true })
   }
   return backups
 }
 
 /** Undefined if it is not a file, belongs to another user, or has just been deleted by another node. */
-async function endsOf(file: string): Promise<{ head: string; tail: string; changedAt: number } | undefined> {
+async function endsOf(
+  file: string
+): Promise<{ head: string; tail: string; changedAt: number; bytes: number } | undefined> {
   try {
     const found = await stat(file)
     if (!found.isFile()) return undefined
@@ -77,7 +81,7 @@ async function endsOf(file: string): Promise<{ head: string; tail: string; chang
     }
     try {
       const [head, tail] = [await textAt(0), await textAt(Math.max(0, found.size - LINE_BYTES))]
-      return { head, tail, changedAt: found.mtimeMs }
+      return { head, tail, changedAt: found.mtimeMs, bytes: found.size }
     } finally {
       await handle.close()
     }

@@ -2,7 +2,7 @@
 //
 // The files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
 import { randomInt } from 'node:crypto'
-import { mkdir, rm, statfs } from 'node:fs/promises'
+import { mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { type ApiRequest, CliError, grouped, plural, type Reply, Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -20,6 +20,8 @@ export interface BackupOptions {
   readonly keepMs: number
   /** Backups from before this time are never deleted. */
   readonly sparedBefore?: number
+  /** The data folder. If the backups would fill its disk, they are thinned out further. */
+  readonly yieldsTo?: string
 }
 
 type Log = (entry: Omit<LogEvent, 'at'>) => void
@@ -59,6 +61,23 @@ export function thinnedOut(times: readonly number[], keepMs: number): number[] {
     const isInTier = TIERS.some(({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs))
     return latest - at > keepMs || !(isInTier || index >= sorted.length - LATEST)
   })
+}
+
+/**
+ * The fewest backups whose deletion frees these bytes, each time the one that leaves the shortest gap. The oldest stays, so that the backups
+ * reach back as far as before, and so do the latest. If the others are not enough, something else fills the disk, and all stay.
+ */
+function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
+  const left = backups.toSorted((a, b) => a.at - b.at)
+  const gone: Backup[] = []
+  for (let freed = 0; freed < bytes; ) {
+    const gaps = left.slice(2, 1 - ALWAYS_KEPT).map((next, before) => next.at - (left[before] as Backup).at)
+    if (gaps.length === 0) return []
+    const [backup] = left.splice(1 + gaps.indexOf(Math.min(...gaps)), 1) as [Backup]
+    gone.push(backup)
+    freed += backup.bytes
+  }
+  return gone
 }
 
 export class ScheduledBackups {
@@ -112,8 +131,10 @@ export class ScheduledBackups {
         const backups = await this.#find()
         this.#lastAt = Math.max(0, ...backups.flatMap(({ at, isComplete }) => (isComplete ? at : [])))
         if (!isFirst && wallMs() - this.#lastAt >= everyMs) {
+          this.#checkPeers()
+          const left = await this.#makeRoom(backups)
           await this.#backUp()
-          await this.#thinOut(backups)
+          await this.#thinOut(left)
         }
         // The backup may also be that of another node that shares the folder.
         this.#failure = undefined
@@ -153,11 +174,31 @@ export class ScheduledBackups {
       if (isComplete ? due.has(at) : this.#lastAt - at > keepMs) await rm(file, { force: true })
   }
 
+  /** On the disk of the database, makes room for the next backup, and as much again for the database to grow. Returns the backups that are left. */
+  async #makeRoom(backups: readonly Backup[]): Promise<readonly Backup[]> {
+    const { folder, yieldsTo } = this.#options
+    if (yieldsTo === undefined || (await stat(yieldsTo)).dev !== (await stat(folder)).dev) return backups
+    const complete = backups.filter(({ isComplete }) => isComplete)
+    const latestBytes = complete.find(({ at }) => at === this.#lastAt)?.bytes ?? 0
+    const { bavail, bsize } = await statfs(folder)
+    const gone = crowdedOut(complete, 2 * latestBytes + RESERVE_BYTES - bavail * bsize)
+    for (const { file } of gone) {
+      await rm(file, { force: true })
+      const message = `${file} was deleted early, because the backups would fill the disk of the database`
+      const remedy = 'Move the backups to another disk with --backup-folder, or set --backup-keep'
+      this.#log({ level: 'warn', event: 'backup-deleted', message, remedy })
+    }
+    return backups.filter((backup) => !gone.includes(backup))
+  }
+
+  /** An export knows nothing of nodes that this one has not met since its start. */
+  #checkPeers(): void {
+    const { peers, quorum } = this.#node.status()
+    if (peers < quorum.n - quorum.w) throw new TooFewNodes('too few nodes are connected')
+  }
+
   async #backUp(): Promise<void> {
     const { folder } = this.#options
-    const { peers, quorum } = this.#node.status()
-    // An export knows nothing of nodes that this one has not met since its start.
-    if (peers < quorum.n - quorum.w) throw new TooFewNodes('too few nodes are connected')
     const at = Math.floor(wallMs() / 1_000) * 1_000
     const file = backupFile(folder, at, tagOf(this.#node))
     const output = await openOutput(file, SILENT)
