@@ -15,7 +15,8 @@ export const DIFFERENCES: readonly Difference[] = [
   ...['--resume renews a finished backup', 'an old replaced backup stays'].map((test) => ({
     file: 'packages/tools/cli/test/backup-folder.test.ts',
     test,
-    reason: 'It expects each `--resume` to leave another copy, which filled the disks of scripts of 0.7.0.'
+    reason:
+      'It expects each `--resume` to leave another copy even if no object in it has changed, which filled the disks of scripts of 0.7.0.'
   })),
   {
     file: 'packages/applications/bittorrent/test/mainline/table.test.ts',

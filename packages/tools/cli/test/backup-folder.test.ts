@@ -305,7 +305,7 @@ function leaveReplaced(folder: string, second: number): string {
   return aside
 }
 
-test('a frequent --resume renews the backup, keeps the one before, and needs room for two', async (t) => {
+test('while objects are only added, a frequent --resume keeps just the backup before, and needs room for two', async (t) => {
   const { node, id, at, proxy } = await startNode(t)
   const folder = temporaryFolder(t)
   const resume = () => captured('backup', folder, ...at, '--resume')
@@ -340,6 +340,44 @@ test('a frequent --resume renews the backup, keeps the one before, and needs roo
   assert.deepEqual([(await resume()).err, asidesIn(folder)], ['', []])
 })
 
+test('a frequent --resume keeps changed and deleted objects for six hours, unless the disk is short of space', async (t) => {
+  const { node, id, at } = await startNode(t)
+  const folder = temporaryFolder(t)
+  const resume = async () => assert.equal((await captured('backup', folder, ...at, '--resume')).code, 0)
+  for (const key of ['changed', 'deleted', 'same']) await node.set(key, 'good')
+  await node.ordered.set('ordered', 'good')
+  await resume()
+  for (const harm of [
+    () => node.set('changed', 'bad'),
+    () => node.delete('deleted'),
+    () => node.ordered.set('ordered', 'bad'),
+    () => node.set('added', 1),
+    () => node.set('changed', 'worse')
+  ]) {
+    await harm()
+    await resume()
+  }
+  const [first, ...later] = asidesIn(folder) as [string, ...string[]]
+  assert.equal(later.length, 3)
+  await captured('restore', first, '--no-save', ...at)
+  const restored = [node.get('changed'), node.get('deleted'), node.ordered.get('ordered')]
+  for (const { value } of await Promise.all(restored)) assert.equal(value, 'good')
+
+  age(join(first, id))
+  await captured('backup', folder, ...at)
+  assert.deepEqual(asidesIn(folder), later)
+
+  const { size } = fs.statSync(join(folder, id, 'halley.mdb'))
+  t.mock.method(fs, 'statfsSync', () => ({ bsize: size, bavail: 4 - copiesIn(folder) }))
+  syncBuiltinESMExports()
+  t.after(() => {
+    t.mock.restoreAll()
+    syncBuiltinESMExports()
+  })
+  await captured('backup', folder, ...at)
+  assert.deepEqual(asidesIn(folder), later.slice(2))
+})
+
 test('a folder stops growing whichever nodes each --resume names', async (t) => {
   const [a, b] = await startPair(t, 3)
   const c = await startNode(t, 3, a.node)
@@ -369,6 +407,7 @@ test('a replaced backup stays if the user has changed it or reads it, or if it i
     string,
     string
   ]
+  for (const aside of asidesIn(folder)) age(join(aside, id))
   writeFileSync(join(noted, 'notes.txt'), '')
   writeFileSync(join(started, id, 'SHA256'), '')
   renameSync(renamed, `${renamed}-keep`)
@@ -398,6 +437,7 @@ test("a replaced backup is deleted only after the new copies are there, if the f
       const both = () => captured('backup', folder, ...a.at, ...b.at)
       await both()
       const aside = leaveReplaced(folder, 1)
+      for (const { id } of [a, b]) age(join(aside, id))
       spoil(folder, [a.id, b.id], aside)
       b.refuseCopies()
       assert.deepEqual([(await both()).code, copiesIn(aside)], [1, 2])

@@ -10,7 +10,7 @@
 //
 // A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or replaces it (`#replace`). folder.ts describes the
 // folder, its draft and its notes, and cut.ts the consistent snapshot ("cut") of the ordered objects.
-import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
   CliError,
@@ -44,7 +44,7 @@ import {
   writeNotes
 } from './folder.ts'
 import { lockFolder } from './lock.ts'
-import { databasesOf, flawsOf } from './survey.ts'
+import { databasesOf, flawsOf, holdsAllOf } from './survey.ts'
 
 export interface BackupOptions extends NodesOptions {
   readonly resume?: boolean
@@ -57,6 +57,9 @@ type FolderState = 'unfinished' | 'whole' | 'flawed' | 'damaged' | 'in use'
  * bring the object back.
  */
 const RECENT_MS = 6 * 3_600_000
+
+/** The free space that a new backup should find, in sizes of the last one. The databases may have grown. */
+const ROOM_IN_BACKUPS = 2
 
 /** @throws CliError the first failure of a node, FOLDER_IN_USE, NAME_TAKEN, FILE_UNWRITABLE */
 export async function backUp(folder: string, options: BackupOptions, terminal: Terminal): Promise<void> {
@@ -259,7 +262,10 @@ class BackupRun {
     else await this.#replace(earlier, backup, flaws)
     // A command that only continues a backup has set none aside, so the script may still rely on the last one.
     const isNeeded = (aside: Backup) => (isContinued ? this.#mustKeep(aside) : this.#omitsPeerOf(aside))
-    await this.#prune(replaced.filter((path) => !isNeeded(ownBackup(path))))
+    for (const path of replaced) {
+      const aside = ownBackup(path)
+      if (!isNeeded(aside) && (await this.#isOutdated(aside))) await this.#prune(path)
+    }
     this.#warnOfOtherDatabases()
     for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
     const others = this.#connected.difference(this.#copies).size
@@ -268,32 +274,40 @@ class BackupRun {
   }
 
   /**
-   * Deletes the replaced backups of which the folder's backup has every node, before new copies take room. So the disk never holds three backups,
-   * however often a script runs.
+   * Before new copies take room, deletes the replaced backups of which the folder's backup has every node. Recent ones stay while the disk has room
+   * to spare. So room for two backups is enough, however often a script runs.
    */
   async #makeRoom(): Promise<void> {
     const earlier = ownBackup(this.#folder)
     if (earlier.isIncomplete || this.#isExtending(earlier)) return
     const nodes = new Set(nodesIn(earlier))
-    const outdated = replacedIn(this.#folder).filter((path) => {
-      const replaced = ownBackup(path)
+    for (const path of replacedIn(this.#folder).sort()) {
+      const aside = ownBackup(path)
       // An unfinished backup may be later than the folder's.
-      return !replaced.isIncomplete && nodes.isSupersetOf(new Set(nodesIn(replaced)))
-    })
-    await this.#prune(outdated)
+      if (aside.isIncomplete || !nodes.isSupersetOf(new Set(nodesIn(aside)))) continue
+      const { bavail, bsize } = statfsSync(this.#folder)
+      const isDiskShort = bavail * bsize < ROOM_IN_BACKUPS * bytesOf(earlier)
+      if (isDiskShort || (await this.#isOutdated(aside))) await this.#prune(path)
+    }
   }
 
-  /** Deletes those of the replaced backups that the folder's backup makes needless: it has their objects, and its copies are as good. */
-  async #prune(paths: readonly string[]): Promise<void> {
-    if (paths.length === 0) return
+  /**
+   * Whether nobody can miss a replaced backup: it is old, or nothing in it has changed since. The folder's backup then stands for it, but
+   * only --resume will set that one aside in its turn.
+   */
+  async #isOutdated(aside: Backup): Promise<boolean> {
+    if (!isRecent(aside)) return true
+    return this.#options.resume === true && holdsAllOf(ownBackup(this.#folder), aside)
+  }
+
+  /** Deletes a replaced backup, unless the folder's backup may lack objects that are still alive, or its copies are worse. */
+  async #prune(path: string): Promise<void> {
     const backup = ownBackup(this.#folder)
     const { flaws } = await survey(backup)
     if (flaws === undefined) return
-    for (const path of paths) {
-      const replaced = await survey(ownBackup(path))
-      const isBetter = (replaced.flaws ?? []).length < flaws.length
-      if (!isBetter && (await this.#covers(backup, replaced.databases))) await discard(this.#folder, path)
-    }
+    const replaced = await survey(ownBackup(path))
+    const isBetter = (replaced.flaws ?? []).length < flaws.length
+    if (!isBetter && (await this.#covers(backup, replaced.databases))) await discard(this.#folder, path)
   }
 
   /**
@@ -388,7 +402,7 @@ class BackupRun {
 
   #sayReplaced(what: string, name: string): void {
     this.#say(
-      `${what} was moved to ${join(this.#folder, name)}; the next backup of the same nodes deletes it, unless you rename it`
+      `${what} was moved to ${join(this.#folder, name)}; once it is six hours old, a backup of the same nodes deletes it, unless you rename it; sooner if nothing in it has changed, or the disk is short of space`
     )
   }
 
@@ -404,6 +418,10 @@ function nodesIn({ copies }: Backup): string[] {
 /** A backup is as old as its latest copy. */
 function isRecent({ copies }: Backup): boolean {
   return copies.some((path) => wallMs() - statSync(join(path, 'halley.mdb')).mtimeMs < RECENT_MS)
+}
+
+function bytesOf({ copies }: Backup): number {
+  return copies.reduce((sum, path) => sum + statSync(join(path, 'halley.mdb')).size, 0)
 }
 
 interface Survey {

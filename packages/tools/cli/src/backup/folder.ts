@@ -6,7 +6,7 @@
 //   COPIES         the names of the copies, if the folder has other databases too
 //   INCOMPLETE     makes every release refuse the restore
 //   earlier-TIME/  a backup that may have the only copies of some objects; only the user deletes it
-//   replaced-TIME/ the backup before this one; the next backup of its nodes deletes it
+//   replaced-TIME/ a backup that is kept for a while; a later backup deletes it
 //
 // A new backup is written to `halley-backup.part/draft`. It takes effect when the file `halley-backup.part/plan.json` appears. `finishSwap` then
 // moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan, and INCOMPLETE keeps earlier releases away.
