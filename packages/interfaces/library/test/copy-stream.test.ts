@@ -114,19 +114,48 @@ test('without room for a spool, a copy that is not read ends after a minute, and
   assert.deepEqual([world.ended, world.snapshots], [['its client has read nothing for 60 s'], 0])
 })
 
-test('two copies have spools at a time, and each ends after ten minutes without a read', async (t) => {
+test('a copy waits for hours if the database does not grow, or if it has a spool', async (t) => {
+  const world = database(t)
+  const stream = await world.begin()
+  await world.pass(60 * MINUTE)
+  world.grow()
+  await world.pass(250)
+  await until(() => world.snapshots === 0 || stream.destroyed)
+  await world.pass(60 * MINUTE)
+  assert.deepEqual(world.ended, [])
+  assert.ok(WHOLE.equals(await buffer(stream)))
+})
+
+test('a spool leaves room for a client that saves the copy on the same disk, until that client stalls', async (t) => {
+  const world = database(t)
+  world.disk.space.freeBytes = 150 * MiB
+  const stream = await world.begin()
+  world.grow()
+  await world.pass(MINUTE - 1_000)
+  // A spool would have been opened before this file.
+  await (await open(import.meta.filename)).close()
+  await turn()
+  assert.deepEqual([readdirSync(world.disk.folder), world.framesRead], [[], 1])
+  await world.pass(1_000)
+  await until(() => world.snapshots === 0)
+  assert.ok(WHOLE.equals(await buffer(stream)))
+})
+
+test('two copies have spools at a time, and a copy that is in the way ends after ten minutes without a read', async (t) => {
   const world = database(t)
   const streams = [await world.begin(), await world.begin(), await world.begin()]
+  const ended = () => streams.map(({ destroyed }) => destroyed)
   world.grow()
   await world.pass(250)
   await until(() => world.snapshots === 1)
   await world.pass(9 * MINUTE)
-  assert.deepEqual(
-    streams.map(({ destroyed }) => destroyed),
-    [false, false, true]
-  )
+  assert.deepEqual(ended(), [false, false, false])
   await world.pass(MINUTE)
+  assert.deepEqual(ended(), [false, false, true])
+  world.disk.space.freeBytes = 10 * MiB
+  await world.pass(250)
   await until(() => streams.every(({ closed }) => closed))
+  world.disk.space.freeBytes = 1_000 * MiB
   await world.begin()
   world.grow()
   await world.pass(250)

@@ -2,8 +2,11 @@
 // database reuses none of its pages and grows with every write. Three rules bound that:
 //
 //   1. Once the database has grown by GROWTH_BYTES, the rest of the copy is written to a temporary file, the spool, and the snapshot is closed.
-//   2. If there is no room for that, the snapshot stays open, and the copy ends when its client has read nothing for a minute.
-//   3. Any copy ends when its client has read nothing for ten minutes.
+//      A client that reads may be saving the copy on the same disk, so the spool leaves room for that.
+//   2. If there is no room for a spool, the snapshot stays open, and the copy ends when its client has read nothing for a minute.
+//   3. If the copy waits for a spool that others hold, or its own takes the last room, it ends when its client has read nothing for ten minutes.
+//
+// A copy that harms nobody waits for its client indefinitely.
 //
 // It is no part of HalleyNode, and only the gateway imports its type.
 import { randomUUID } from 'node:crypto'
@@ -15,7 +18,7 @@ import type { DiskHealth } from '../health/disk-health.ts'
 
 /** What the nodes of `createNode` have besides their public interface. */
 export interface CopyStreams {
-  /** The bytes of `copy()`. The stream fails if its reader stops for too long. */
+  /** The bytes of `copy()`. The stream fails if its reader stops for too long, and the disk suffers from that. */
   copyStream(): Readable
 }
 
@@ -30,7 +33,7 @@ const GROWTH_BYTES = 16 * 1024 * 1024
 const CHECK_MS = 250
 
 /** The kernel buffers megabytes for a connection, so a slow client shows no progress for a long time. */
-const UNREAD_MS = { whileGrowing: 60_000, atMost: 600_000 }
+const UNREAD_MS = { stalled: 60_000, abandoned: 600_000 }
 
 /** Spools at a time. Each may be as large as the database. */
 const SPOOLS = 2
@@ -136,19 +139,25 @@ class Copy extends Readable {
     const hasGrown = (space?.databaseBytes ?? 0) - this.#bytesAtStart >= GROWTH_BYTES
     const needsSpool = hasGrown && this.#isSnapshotOpen && this.#filling === undefined
     const hasPlace = this.#spooling.has(this) || this.#spooling.size < SPOOLS
-    const maySpool = folder !== undefined && hasPlace && this.#hasRoom
-    const allowedMs = needsSpool && !maySpool ? UNREAD_MS.whileGrowing : UNREAD_MS.atMost
-    if (this.#unreadMs >= allowedMs) throw new Error(`its client has read nothing for ${allowedMs / 1_000} s`)
-    if (!needsSpool || !maySpool) return
+    const hasRoom = this.#hasRoom
+    const isInTheWay = (needsSpool && !hasPlace) || (this.#spooling.has(this) && !hasRoom)
+    if (needsSpool && !hasRoom) this.#limitUnread(UNREAD_MS.stalled)
+    if (isInTheWay) this.#limitUnread(UNREAD_MS.abandoned)
+    if (!needsSpool || folder === undefined || !hasPlace || !hasRoom) return
     this.#spooling.add(this)
     this.#filling = this.#fill(folder)
     await this.#filling
     this.#filling = undefined
   }
 
+  #limitUnread(ms: number): void {
+    if (this.#unreadMs >= ms) throw new Error(`its client has read nothing for ${ms / 1_000} s`)
+  }
+
   get #hasRoom(): boolean {
     const { freeBytes = 0, databaseBytes = 0 } = this.#parts.disk.space ?? {}
-    return freeBytes > Math.max(RESERVE.bytes, RESERVE.share * databaseBytes)
+    const clientBytes = this.#unreadMs < UNREAD_MS.stalled ? databaseBytes : 0
+    return freeBytes > clientBytes + Math.max(RESERVE.bytes, RESERVE.share * databaseBytes)
   }
 
   /** Moves frames from the snapshot to the spool, for as long as the disk has room. */
