@@ -10,7 +10,7 @@ import { WebSocket } from 'ws'
 import { until } from '../../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT } from './fake-node.ts'
-import { connected, opened, type Served, served } from './served.ts'
+import { connected, fileOf, opened, type Served, served } from './served.ts'
 
 const MB = 1_000_000
 
@@ -79,6 +79,23 @@ test('short answers on a WebSocket have pings between them too', async (t) => {
   } finally {
     socket.terminate()
   }
+})
+
+test('pongs do not add up to a message that is too long for the token of a page', async (t) => {
+  const token = 'page-0123456789abcdef'
+  const { gateway } = await served(t, {}, { tokens: await fileOf(t, `call:Board ${token}\n`) })
+  const { socket, ask, next, send, closed } = await opened(gateway.url)
+  await ask({ id: 1, token, path: '/healthz' })
+  for (let bytes = 0; bytes < 4 * MB; bytes += 125) socket.pong(Buffer.alloc(125))
+  send({ id: 2, path: '/healthz' })
+  assert.equal((await next()).status, 200)
+
+  // Between the fragments of a message, they do not hide its size.
+  for (let bytes = 0; bytes < 4 * MB; bytes += 10_000) {
+    socket.send('x'.repeat(10_000), { fin: false })
+    socket.pong()
+  }
+  assert.equal((await closed)[1], 'BODY_TOO_LARGE')
 })
 
 test('a WebSocket that asks for 100 large values at once gets them all', async (t) => {

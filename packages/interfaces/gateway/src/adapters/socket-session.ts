@@ -42,6 +42,9 @@ import { type Rooms, SocketRooms } from './socket-rooms.ts'
 
 const PING_PATH = '/healthz'
 
+/** The header of a client's pong, with its mask (RFC 6455, section 5.2). */
+const PONG_HEAD_BYTES = 6
+
 /** A request in flight. */
 class Pending {
   readonly id: number
@@ -91,6 +94,8 @@ export class Session {
   #bodyBytes = Number.POSITIVE_INFINITY
   /** Whether the last read completed a message. */
   #hasMessage = false
+  /** The bytes of the pongs that the last read completed. */
+  #pongBytes = 0
   /** Set if the token is invalid. The connection then ends as soon as its writes are answered. */
   #revoked: GatewayError | undefined
   /** Whether anything arrived since the last check. */
@@ -124,8 +129,9 @@ export class Session {
       // A message that arrives after the close could not be answered.
       if (this.#outbox.isOpen) this.#receive(String(data))
     })
-    socket.on('pong', () => {
+    socket.on('pong', ({ length }) => {
       this.#isAlive = true
+      this.#pongBytes += PONG_HEAD_BYTES + length
       // A client that is still reading its answers is not idle.
       connection.lastMs = steadyMs()
     })
@@ -343,8 +349,10 @@ export class Session {
   #countBytes(bytes: number): void {
     const { connections } = this.#endpoint
     const isTrusted = connections.isTrusted(this.#connection)
-    // A read that completes a message releases the charge. Without a token the bytes keep adding up, towards the limit for strangers.
-    const change = this.#hasMessage && isTrusted ? -this.#arrivingBytes : bytes
+    // A read that completes a message releases the charge. Pongs belong to no message, and a client that only watches sends nothing else.
+    const arriving = this.#hasMessage ? 0 : Math.max(0, this.#arrivingBytes + bytes - this.#pongBytes)
+    // Without a token the bytes keep adding up, towards the limit for strangers.
+    const change = isTrusted ? arriving - this.#arrivingBytes : bytes
     if (isTrusted && !this.#hasMessage) {
       // A long message on a slow link: the connection is neither idle nor dead.
       this.#isAlive = true
@@ -352,6 +360,7 @@ export class Session {
       this.#outbox.showProgress()
     }
     this.#hasMessage = false
+    this.#pongBytes = 0
     this.#silentSeconds = 0
     this.#arrivingBytes += change
     connections.hold(this.#connection, change)
