@@ -156,7 +156,7 @@ export class Background {
       free: () => this.#advance()
     })
     this.#window = new Window({
-      maxSize: options.transfersAtOnce * WINDOW_PER_PIECE.copies,
+      maxSize: options.isRepairCapped ? 0 : options.transfersAtOnce * WINDOW_PER_PIECE.copies,
       now: init.now,
       isFilled: (size) => throttle.running >= options.transfersAtOnce + size / 2,
       isServing: () => throttle.isServing && !this.#isVacating,

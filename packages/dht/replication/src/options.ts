@@ -52,7 +52,7 @@ const DEFAULTS = {
   outageMs: TUNING_OPTIONS.outageMs.default as number,
   /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
   exchangeEveryMs: 10_000,
-  /** Pieces of background work at a time, while there are no requests. For each, up to 96 small copies may be in flight as well. */
+  /** Pieces of background work at a time, while there are no requests. Unless it is lowered, up to 96 small copies for each may be in flight as well. */
   transfersAtOnce: 16,
   /** Percent of the time in which background work runs while requests keep this node busy. One piece a second always begins. */
   repairPercent: TUNING_OPTIONS.repairPercent.default as number,
@@ -88,6 +88,9 @@ const DEFAULTS = {
   vectorGraceMs: 7 * 24 * 3_600_000
 }
 
-export interface ReplicationOptions extends PeerRules, Readonly<typeof DEFAULTS> {}
+export interface ReplicationOptions extends PeerRules, Readonly<typeof DEFAULTS> {
+  /** Whether the background work that this node starts gets no window (window.ts), so that `transfersAtOnce` bounds all of it. */
+  readonly isRepairCapped?: boolean
+}
 
 export const REPLICATION_DEFAULTS: ReplicationOptions = DEFAULTS

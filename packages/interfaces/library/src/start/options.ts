@@ -70,6 +70,7 @@ export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> ext
       | 'deployedLimits'
       | 'isClosed'
       | 'isVisitor'
+      | 'isRepairCapped'
       | 'isPrivate'
       | 'destinations'
       | 'destinationTimeouts'
@@ -115,7 +116,7 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
       )
     }
   }
-  const { partitions = NODE_DEFAULTS.partitions } = tuning
+  const { partitions = NODE_DEFAULTS.partitions, transfersAtOnce = NODE_DEFAULTS.transfersAtOnce } = tuning
   if (partitions > RING_PARTITIONS || !Number.isInteger(Math.log2(partitions)))
     throw badTuning(`${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`)
   if ((tuning.orderedGroups ?? 0) > MAX_GROUPS)
@@ -129,6 +130,8 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     placement: placementOf(options),
     strict: options.strict === true,
     isVisitor: options.visitor === true,
+    // An operator lowers it to spare a slow or metered line.
+    isRepairCapped: transfersAtOnce < NODE_DEFAULTS.transfersAtOnce,
     ...(isClosed(options) ? { isClosed: true } : {})
   }
 }
