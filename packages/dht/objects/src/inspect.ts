@@ -13,6 +13,7 @@ import {
   failedUpgradeOf,
   holderOf,
   type InspectResponse,
+  isDeletion,
   latestOwnership,
   type Millis,
   NO_USAGE,
@@ -112,11 +113,11 @@ function maySeeState(
 
 function summary(version: Sibling): VersionSummary {
   const { dot, kind, code, owner, ownership, state, timers, writtenAt, expiresAt } = version
-  if (kind === 'tombstone')
-    return { dot, kind, ...defined({ owner }), handlers: [], stateBytes: 0, writtenAt }
+  if (isDeletion(version)) return { dot, kind, ...defined({ owner }), handlers: [], stateBytes: 0, writtenAt }
   return {
     dot,
-    kind,
+    // An expired version may have shrunk to a tombstone, but nobody has deleted it.
+    kind: 'value',
     ...defined({ codeHash: code?.hash, owner, ownedBy: ownership?.key, handedTo: ownership?.handTo }),
     handlers: code?.handlers.filter((name) => name !== OWNED_MARK && name !== CRDT_MARK) ?? [],
     stateBytes: state.length,

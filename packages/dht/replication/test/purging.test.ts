@@ -252,7 +252,7 @@ describe('a sweep', () => {
     homes.pass(20 * MINUTE)
     assert.equal(homes.listed, 0)
     homes.pass(25 * MINUTE)
-    assert.deepEqual([show(homes.held('A', 'k')), homes.listed], ['{a1} a1=†', 3])
+    assert.deepEqual([show(homes.held('A', 'k')), homes.listed], [`{a1} a1=†@${START + 20 * MINUTE}`, 3])
   })
 
   it('corrects the entries of tombstones from earlier releases, once', () => {
@@ -383,7 +383,7 @@ describe('a node without peers', () => {
     homes.pass(20 * MINUTE)
     homes.clockAhead.set('A', 0)
     homes.pass(65 * MINUTE)
-    assert.equal(show(homes.held('A', 'k')), '{a1} a1=†')
+    assert.equal(show(homes.held('A', 'k')), `{a1} a1=†@${START + 60 * MINUTE}`)
   })
 
   it('believes its clock after the grace time', () => {

@@ -321,3 +321,23 @@ describe('a clock that is ahead destroys no live value', () => {
     assert.deepEqual(held(network), ['†'])
   })
 })
+
+test('an inspection tells an expired object from a deleted one after it has shrunk', async () => {
+  await using network = await started()
+  const { node } = network
+  await node.put('value', { value: 1, ttl: '10m' })
+  await node.put('deleted', { value: 1, ttl: '10m' })
+  await node.delete('deleted')
+  await fillCart(node)
+  const inspected = () =>
+    Promise.all(
+      ['value', 'k', 'deleted'].map(async (key) =>
+        (await node.inspect(key)).versions.map(({ kind, expiresAt }) => [kind, expiresAt])
+      )
+    )
+  const before = await inspected()
+  await network.advance('1h')
+  assert.deepEqual([held(network, 'value'), held(network)], [times(3, '†'), times(3, '†')])
+  assert.deepEqual(await inspected(), before)
+  assert.deepEqual(before[2], [['tombstone', undefined]])
+})

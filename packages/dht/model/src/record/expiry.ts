@@ -37,9 +37,14 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
     if (endedAt === undefined || endedAt > time) return version
     const { dot, born, owner, ownership, lineage, predecessors } = version
     const kept = defined({ quorum: reconciled[at]?.quorum, owner, ownership, lineage, predecessors })
-    return { dot, kind: 'tombstone', born, writtenAt: endedAt, state: NO_STATE, ...kept }
+    return { dot, kind: 'tombstone', born, writtenAt: endedAt, expiresAt: endedAt, state: NO_STATE, ...kept }
   })
   return { ...record, siblings }
+}
+
+/** Whether the version stands for a deletion, unlike the tombstone that `withoutExpired` leaves. */
+export function isDeletion({ kind, writtenAt, expiresAt }: Sibling): boolean {
+  return kind === 'tombstone' && expiresAt !== writtenAt
 }
 
 /**
