@@ -17,13 +17,26 @@ export interface HealthProblem {
    * `stop-unsafe`: no other node may be stopped.
    */
   readonly effects: readonly ('failing' | 'degraded' | 'unready' | 'stop-unsafe')[]
-  /** For stuck objects: up to ten of their keys. Only the health has them, and over HTTP only for the scope `operate`. */
+}
+
+/** Objects that are stuck in the same way. That is a matter for their author, and no problem of the cluster. */
+export interface HealthNotice {
+  /** Such as `merge-failing`. Later versions may add kinds. */
+  readonly kind: string
+  /** The ids of the nodes that report such objects. */
+  readonly nodes: readonly string[]
+  /** How many objects there are, and what they have in common. */
+  readonly message: string
+  /** What to do. */
+  readonly remedy: string
+  /** Up to ten of their keys. Only the health has them, and over HTTP only for the scope `operate`. */
   readonly keys?: readonly string[]
 }
 
 /** The parts of the answer of `GET /v1/health` that are read here. */
 interface Report {
   readonly problems?: readonly HealthProblem[]
+  readonly notices?: readonly HealthNotice[]
   readonly summary: string
   readonly copies: { readonly short: readonly number[]; readonly unknown: number }
   readonly groups?: readonly {
@@ -38,25 +51,20 @@ interface Report {
 
 type Section = 'failing' | 'degraded' | 'warnings' | 'notes'
 
-/** Whether the problem says nothing about the cluster itself, as that of a stuck object. */
-function isNotice({ level, effects }: HealthProblem): boolean {
-  return level === 'info' && effects.length === 0
-}
-
 /** Each notice with its keys and its remedy. */
-export function noticesOf({ problems = [] }: Pick<Report, 'problems'>): string[] {
-  return problems.filter(isNotice).map(({ message, keys = [], remedy }) => {
+export function noticesOf({ notices = [] }: Pick<Report, 'notices'>): string[] {
+  return notices.map(({ message, keys = [], remedy }) => {
     const named = keys.map((key) => JSON.stringify(key)).join(', ')
     return `${message}${named && ` (${named})`}. ${remedy}`
   })
 }
 
-/** The message of each problem but the notices in exactly one section, and each remedy once. */
+/** The message of each problem in exactly one section, and each remedy once. */
 export function bySection(report: Report): Record<Section | 'remedies', readonly string[]> {
   const { problems } = report
   if (problems === undefined) return sectionsOfOlderNode(report)
   const sections: Record<Section, string[]> = { failing: [], degraded: [], warnings: [], notes: [] }
-  for (const problem of problems) if (!isNotice(problem)) sections[sectionOf(problem)].push(problem.message)
+  for (const problem of problems) sections[sectionOf(problem)].push(problem.message)
   const faults = problems.filter(({ level }) => level !== 'info')
   return { ...sections, remedies: [...new Set(faults.map(({ remedy }) => remedy))] }
 }

@@ -103,7 +103,7 @@ export {
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
-export type { HealthProblem } from '@halley/model/problems'
+export type { HealthNotice, HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
 export type {
   BudgetsView,

@@ -40,8 +40,8 @@ async function inspected(node: TestNode, key: string): Promise<string[]> {
 }
 
 async function notices(node: TestNode): Promise<string[]> {
-  const { problems = [] } = await node.health()
-  return problems.flatMap(({ kind, keys }) => (keys ? [[kind, ...keys].join(' ')] : []))
+  const { notices = [] } = await node.health()
+  return notices.map(({ kind, keys = [] }) => [kind, ...keys].join(' '))
 }
 
 test('siblings that last are reported with their cause, also after a restart, until the remedy', async (t) => {
@@ -80,14 +80,18 @@ test('siblings that last are reported with their cause, also after a restart, un
       Array(4).fill(code)
     )
   }
-  const { problems = [], warnings, beforeStop, failing } = await west.health()
-  assert.deepEqual([warnings, beforeStop, failing], [[], [], undefined])
+  const health = await west.health()
+  const { problems, warnings, beforeStop, failing } = health
   assert.deepEqual(
-    problems.map(({ level, message, effects }) => [level, message, effects]),
-    [['info', '5 objects have siblings that nothing merges', []]]
+    [problems, west.status().problems, warnings, beforeStop, failing],
+    [[], [], [], [], undefined]
   )
   assert.deepEqual(
-    west.status().problems?.map(({ kind, keys }) => [kind, keys]),
+    health.notices?.map(({ message }) => message),
+    ['5 objects have siblings that nothing merges']
+  )
+  assert.deepEqual(
+    west.status().notices?.map(({ kind, keys }) => [kind, keys]),
     [['siblings-lasting', undefined]]
   )
 

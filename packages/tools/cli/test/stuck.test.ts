@@ -39,7 +39,7 @@ test('a failing merge shows in the commands, with its key and its message only f
   const as = (who: string, ...args: string[]) =>
     captured(...args, '--node', gateway.url, '--token', `${who}-0123456789`)
   await until(() =>
-    nodes.all.every((one) => one.status().problems?.some(({ kind }) => kind === 'merge-failing'))
+    nodes.all.every((one) => one.status().notices?.some(({ kind }) => kind === 'merge-failing'))
   )
 
   const inspected = await as('operator', 'inspect', 'cart-7')

@@ -44,7 +44,9 @@ const COPIES: RouteDescription = {
     beforeStop: 'why no other node may be stopped now, a sentence each; empty if one may',
     warnings: 'as in `GET /v1/status`',
     problems:
-      'each [problem](../operate/operating.md#problems) once, with its `kind`, `level`, `nodes`, `message`, `remedy` and `effects`. With the scope `operate`, a notice about stuck objects has some of their `keys`'
+      'each [problem](../operate/operating.md#problems) once, with its `kind`, `level`, `nodes`, `message`, `remedy` and `effects`',
+    notices:
+      'present if objects are [stuck](../operate/operating.md#stuck-objects). Each item has `kind`, `nodes`, `message` and `remedy`, and with the scope `operate` some of their `keys`'
   }
 }
 
@@ -67,6 +69,6 @@ export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
 
 /** Only operators may list keys. */
 function withoutKeys(health: HealthView): HealthView {
-  const problems = health.problems?.map(({ keys: _, ...problem }) => problem)
-  return { ...health, ...(problems && { problems }) }
+  const notices = health.notices?.map(({ keys: _, ...notice }) => notice)
+  return { ...health, ...(notices && { notices }) }
 }

@@ -29,6 +29,7 @@ const STATUS: RouteDescription = {
       'milliseconds by which its clock is ahead of those of most nodes, negative if it is behind; absent if the difference is below a minute',
     warnings: 'what an operator should know now, a sentence each, such as a disk that refuses writes',
     problems: 'the [problems](../operate/operating.md#problems) that the node knows of without asking others',
+    notices: 'present if objects are [stuck](../operate/operating.md#stuck-objects) at this node',
     copies: 'how many objects lack copies, as counted last: see [`GET /v1/health`](#get-v1health)',
     disk: '`databaseBytes`, the size of the database, and `freeBytes`, the space that is left; absent if the database is in memory',
     records: 'number of records stored at this node',

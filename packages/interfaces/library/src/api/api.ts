@@ -40,7 +40,7 @@ import type {
   WriteResult
 } from '@halley/local-client'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
-import type { HealthProblem } from '@halley/model/problems'
+import type { HealthNotice, HealthProblem } from '@halley/model/problems'
 import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { RepairReport } from '../driver/operator-requests.ts'
@@ -436,6 +436,8 @@ export interface Status {
   readonly warnings: readonly string[]
   /** The problems that this node knows of without asking others. Absent before 0.8.0. */
   readonly problems?: readonly HealthProblem[]
+  /** The objects that are stuck at this node. Absent if there are none. */
+  readonly notices?: readonly HealthNotice[]
   /** The result of the last count. Absent if there has been none yet. */
   readonly copies?: CopiesView
   /** Absent if the database is in memory. */
@@ -535,6 +537,8 @@ export interface HealthView {
   readonly warnings: readonly string[]
   /** Each problem once, whereas the sentences above overlap. Absent before 0.8.0. */
   readonly problems?: readonly HealthProblem[]
+  /** The objects that are stuck. Absent if there are none. */
+  readonly notices?: readonly HealthNotice[]
 }
 
 export interface Readiness {

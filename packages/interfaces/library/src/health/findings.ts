@@ -3,7 +3,6 @@
 //   lasting-problems.ts   those that a snapshot shows, and that the log reports too. A new kind usually belongs there
 //   cluster-problems.ts   missing nodes, copies and members of groups
 //   part-problems.ts      those that the network, the disk and other parts keep track of themselves
-//   stuck-objects.ts      the notices about objects that are stuck
 import type { HealthProblem } from '@halley/model/problems'
 
 /** The fields that list sentences. `unready` becomes the `reasons` of the readiness. */
@@ -18,7 +17,6 @@ export interface Finding extends Readonly<Partial<Record<Field, string | undefin
   readonly nodes?: readonly string[]
   readonly message: string
   readonly remedy: string
-  readonly keys?: readonly string[]
   /** Missing nodes or copies cause it, so the common remedy for those replaces its own. */
   readonly isShortage?: boolean
   /** Objects may lack copies, or groups lack members. */
@@ -40,9 +38,9 @@ export function problemsOf(
   const kinds = new Set(findings.map(({ kind }) => kind))
   const distinct = findings.filter(({ repeats }) => !repeats?.some((kind) => kinds.has(kind)))
   return distinct.map((finding) => {
-    const { kind, level = 'warn', nodes = [self], message, isShortage, keys } = finding
+    const { kind, level = 'warn', nodes = [self], message, isShortage } = finding
     const remedy = isShortage && commonRemedy !== undefined ? commonRemedy : finding.remedy
-    return { kind, level, nodes, message, remedy, effects: effectsOf(finding), ...(keys && { keys }) }
+    return { kind, level, nodes, message, remedy, effects: effectsOf(finding) }
   })
 }
 

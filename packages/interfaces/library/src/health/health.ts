@@ -34,7 +34,7 @@ import {
 } from './part-problems.ts'
 import { Refusals } from './refusals.ts'
 import type { SeenPeer, Snapshot } from './snapshot.ts'
-import { stuckFindings } from './stuck-objects.ts'
+import { stuckNotices } from './stuck-objects.ts'
 
 const CHECK_MS = 2_000
 /** The checks stop when nothing has happened for this long. Then one runs at this interval, because counts of copies fall due without an event. */
@@ -153,19 +153,17 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   }
 
   /** The problems that this node knows of without asking others. */
-  get status(): Pick<Status, 'warnings' | 'problems'> {
+  get status(): Pick<Status, 'warnings' | 'problems' | 'notices'> {
     const monitored = this.#monitored
     if (monitored === undefined) return { warnings: sentencesOf(this.#partFindings(), 'warning') }
     const snapshot = this.#snapshotOf(monitored)
-    const findings = [
-      ...this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys())),
-      ...stuckFindings(monitored.node.stuckObjects(), { withKeys: false })
-    ]
+    const findings = this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys()))
     // The last count may be older than a node's failure, so it cannot show that the node was replaced.
     const copies = snapshot.copies?.short.length === 0 ? undefined : snapshot.copies
     return {
       warnings: sentencesOf(findings, 'warning'),
-      problems: problemsOf(findings, monitored.network.self, remedyOf({ ...snapshot, copies }))
+      problems: problemsOf(findings, monitored.network.self, remedyOf({ ...snapshot, copies })),
+      ...stuckNotices(monitored.node.stuckObjects(), { withKeys: false })
     }
   }
 
@@ -223,9 +221,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ...copyFindings(snapshot, copies),
       ...quorumFindings(snapshot, refusing),
       ...this.#findings(monitored, snapshot, warned),
-      ...groupFindings(verdict, [...this.#monitor.down, ...downOf(snapshot)], isLeaderless),
-      // The count has made the other nodes report theirs.
-      ...stuckFindings(node.stuckObjects(monitored.copies.begunAt), { withKeys: true })
+      ...groupFindings(verdict, [...this.#monitor.down, ...downOf(snapshot)], isLeaderless)
     ]
     const failing = sentencesOf(findings, 'failing')
     const isLost = groups.some(({ state }) => state === 'lost')
@@ -240,7 +236,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ...(!isLost && defined({ remedy })),
       beforeStop: sentencesOf(findings, 'beforeStop'),
       warnings: sentencesOf(findings, 'warning'),
-      problems: problemsOf(findings, network.self, remedy)
+      problems: problemsOf(findings, network.self, remedy),
+      // The count has made the other nodes report theirs.
+      ...stuckNotices(node.stuckObjects(monitored.copies.begunAt), { withKeys: true })
     }
   }
 

@@ -1,8 +1,8 @@
-// The notices about stuck objects: one for each kind, however many objects and nodes there are. They have no effects, because an author's
+// The notices about stuck objects: one for each kind, however many objects and nodes there are. They are not listed as problems, because an author's
 // mistake is no fault of the cluster. Their sentences have no keys, which not everybody who monitors a node may see.
 import type { StuckAtNode } from '@halley/cores'
 import type { StuckKind } from '@halley/model'
-import type { Finding } from './findings.ts'
+import type { HealthNotice } from '@halley/model/problems'
 
 const NAMED_KEYS = 10
 
@@ -25,11 +25,12 @@ const NOTICES: Record<StuckKind, { readonly kind: string; readonly what: string;
     }
   }
 
-export function stuckFindings(
+/** The field `notices`, unless no object is stuck. */
+export function stuckNotices(
   reports: readonly StuckAtNode[],
   { withKeys }: { withKeys: boolean }
-): Finding[] {
-  return [...Map.groupBy(reports, ({ kind }) => kind)].map(([stuckKind, ofKind]) => {
+): { notices?: HealthNotice[] } {
+  const notices = [...Map.groupBy(reports, ({ kind }) => kind)].map(([stuckKind, ofKind]) => {
     const { kind, what, remedy } = NOTICES[stuckKind]
     const keys = [...new Set(ofKind.flatMap((report) => report.keys))].sort()
     // Several nodes report the same object, so their counts do not add up.
@@ -40,11 +41,11 @@ export function stuckFindings(
     const objects = count === 1 ? '1 object has' : `${count.toLocaleString('en-US')} objects have`
     return {
       kind,
-      level: 'info',
       nodes: ofKind.map(({ node }) => node).sort(),
       message: `${isExact ? '' : 'at least '}${objects} ${what}`,
       remedy: `${remedy}. "halley inspect KEY" names the cause`,
       ...(withKeys && { keys: keys.slice(0, NAMED_KEYS) })
     }
   })
+  return notices.length === 0 ? {} : { notices }
 }
