@@ -23,7 +23,7 @@ import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { closeInOrder } from './libp2p/closing.ts'
 import { parsedPeerId } from './libp2p/dial.ts'
-import { onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
+import { confirmWrites, onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
@@ -148,6 +148,7 @@ export async function createLibp2pNetwork(
     announce,
     announced: (addresses) => reachability?.announce(addresses) ?? addresses,
     isVisitor: (): boolean => network.isVisitor,
+    isUnreachable: () => reachability?.isUndialled === true,
     gater: {
       ...dialBack.gater,
       ...inbound.gater,
@@ -276,7 +277,7 @@ class Libp2pNetwork implements Network {
     watchStreams(host, (fault) => {
       if (this.#stopped === undefined) events.onFault?.(fault)
     })
-    noteProgramStreams(host)
+    noteProgramStreams(host, confirmWrites)
     const { dht } = host.services
     // Nodes that have proved the secret are trusted, however many of them share an address range.
     const isOpen = (cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true

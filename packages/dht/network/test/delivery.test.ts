@@ -6,6 +6,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
+import { hasUnconfirmedWrites, owesDelivery } from '../src/libp2p/unconfirmed.ts'
 import { ROUTES } from './routes.ts'
 import { stopAll } from './world.ts'
 
@@ -87,6 +88,7 @@ it('a stop cuts off a peer that is not done in two minutes', { timeout: 120_000 
   const line = byTimeline.get(far.host.getConnections()[0]!.timeline)!.below
   line.pause()
   writer.send(FILE)
+  writer.close().catch(() => {})
   const real = globalThis.setTimeout
   t.mock.method(globalThis, 'setTimeout', (run: () => void, ms: number, ...more: []) =>
     real(run, ms === 120_000 ? 100 : ms, ...more)
@@ -97,4 +99,62 @@ it('a stop cuts off a peer that is not done in two minutes', { timeout: 120_000 
   await stopped
   line.resume()
   await assert.rejects(read(reader))
+})
+
+describe('a stop is not held up', { timeout: 120_000 }, () => {
+  afterEach(stopAll)
+
+  const WORDS = Buffer.from('hello')
+  /** A stop that waits out a gap takes 45 s. */
+  const untilStopped = async (stopping: Promise<void>, ms = 30_000): Promise<void> =>
+    assert.equal(await Promise.race([stopping, setTimeout(ms, 'it waits', { ref: false })]), undefined)
+
+  it('by a vanished peer, if the program has a feed, or has given up its requests', async () => {
+    const { near, far, open } = await connectOver('TCP')
+    const [feed, upload, pending, aborted] = [await open(), await open(), await open(), await open()]
+    byTimeline.get(far.host.getConnections()[0]!.timeline)!.below.pause()
+    for (const { writer } of [feed, pending, aborted]) writer.send(WORDS)
+    await Promise.all([pending.writer.close(), aborted.writer.close()])
+    pending.writer.addEventListener('message', () => {})
+    aborted.writer.abort(new Error('too late'))
+    upload.writer.send(FILE)
+    await untilStopped(near.network.stop())
+  })
+
+  it('by a request that was answered, or by an answer that has arrived', async () => {
+    const { near, far, open } = await connectOver('TCP')
+    const [asking, answering] = [near.host.getConnections()[0]!, far.host.getConnections()[0]!]
+    // The second request comes too soon for a ping of its own.
+    for (const { writer, reader } of [await open(), await open()]) {
+      writer.send(WORDS)
+      await writer.close()
+      await read(reader)
+      reader.send(WORDS)
+      await reader.close()
+      await read(writer)
+      assert.equal(owesDelivery(asking), false)
+    }
+    await until(() => !hasUnconfirmedWrites(answering), 'the confirmation', 10_000)
+  })
+
+  it('for long by a peer that does not read', async () => {
+    const { near, open } = await connectOver('TCP')
+    const { writer, reader } = await open()
+    reader.pause()
+    writer.send(FILE)
+    await untilStopped(near.network.stop(), 9_500)
+    assert.equal(writer.status, 'reset')
+  })
+
+  it('by a download, behind which the answer to a ping waits', async (t) => {
+    const { near, open } = await connectOver('TCP')
+    const { writer: downloader, reader: server } = await open()
+    downloader.addEventListener('message', () => {})
+    const { muxer } = byTimeline.get(near.host.getConnections()[0]!.timeline)!
+    await downloader.close()
+    await until(() => !hasUnconfirmedWrites(near.host.getConnections()[0]!), 'the confirmation')
+    t.mock.method(muxer as Required<typeof muxer>, 'ping', () => new Promise(() => {}))
+    const sending = setInterval(() => server.writeStatus === 'writable' && server.send(WORDS), 100)
+    await untilStopped(near.network.stop()).finally(() => clearInterval(sending))
+  })
 })

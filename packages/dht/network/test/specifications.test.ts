@@ -9,8 +9,11 @@ import { keyOf } from '../src/cluster/secret.ts'
 import { Asker } from '../src/datagrams/asker.ts'
 import { decodeRequest, encodeMessage, TYPES } from '../src/overlay/kad-messages.ts'
 import { KAD_PROTOCOL } from '../src/protocol.ts'
+import { Reachability } from '../src/reach/reachability.ts'
 import { Recorder } from './recorder.ts'
 import { startHost, startNode, stopAll } from './world.ts'
+
+const VISITOR = { ...ALWAYS_HOME, stores: false }
 
 it('a message of Kademlia may have unknown fields of fixed width, unless they are cut short', () => {
   const key = Buffer.from('key')
@@ -60,10 +63,11 @@ describe('among real nodes', { timeout: 120_000 }, () => {
         assert.deepEqual(Buffer.from(call.arguments[0].terms.psk), Buffer.from(new Uint8Array(psk)))
     })
 
-  it('a visiting node does not offer Kademlia, so that plain peers keep it out of their tables', async (t) => {
-    const node = await startNode(new Recorder(), { role: { ...ALWAYS_HOME, stores: false } })
+  it('a visiting node that cannot be dialled does not offer Kademlia, so that plain peers keep it out of their tables', async (t) => {
+    const node = await startNode(new Recorder(), { role: VISITOR, listen: [] })
     const peer = await startHost(t)
-    const connection = await peer.dial(node.libp2p.getMultiaddrs())
+    await node.libp2p.dial(peer.getMultiaddrs())
+    const connection = await until(() => peer.getConnections()[0], 'the connection')
     const offered = async () => (await peer.peerStore.get(node.libp2p.peerId)).protocols
     await peer.services.identify.identify(connection)
     assert.ok(!(await offered()).includes(KAD_PROTOCOL))
@@ -73,4 +77,18 @@ describe('among real nodes', { timeout: 120_000 }, () => {
     node.setStoring?.(true)
     await until(async () => (await offered()).includes(KAD_PROTOCOL), 'the offer of a home')
   })
+
+  for (const [where, isClosed] of [
+    ['in the open', false],
+    ['behind its router', true]
+  ] as const)
+    it(`a visiting node offers Kademlia to a plain peer that has dialled it ${where}`, async (t) => {
+      t.mock.getter(Reachability.prototype, 'isClosed', () => isClosed)
+      const node = await startNode(new Recorder(), { role: VISITOR })
+      const peer = await startHost(t)
+      const { protocols } = await peer.services.identify.identify(
+        await peer.dial(node.libp2p.getMultiaddrs())
+      )
+      assert.ok(protocols.includes(KAD_PROTOCOL))
+    })
 })

@@ -111,14 +111,15 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     await until(() => connection.status !== 'open' && farEnd.status !== 'open', 'both ends', STALL_MS - 5_000)
   })
 
-  it('is awaited by a stop if it holds written bytes', async (t) => {
+  it('is awaited by a stop if it holds the bytes of a closed stream', async (t) => {
     const { near, connection, writer, reader, line } = await inGap()
     t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
     writer.send(bytes('late'))
+    await writer.close()
     void checkAlive(connection, 100)
     await until(() => isStalled(connection), 'the stall')
     const stopped = near.stop()
-    assert.equal(await Promise.race([stopped, setTimeout(1_500, 'it waits')]), 'it waits')
+    assert.equal(await Promise.race([stopped, setTimeout(4_500, 'it waits')]), 'it waits')
     line.resume()
     const [chunks] = await Promise.all([Array.fromAsync(reader, (chunk) => chunk.subarray()), stopped])
     assert.equal(`${Buffer.concat(chunks)}`, 'late')

@@ -9,21 +9,26 @@ import { ping } from './heartbeats.ts'
 import { byTimeline } from './muxer.ts'
 import { isLive, STALL_MS } from './stalls.ts'
 import { withAdaptiveTimeout } from './timeouts.ts'
-import { hasUnconfirmedWrites, wasUsedByProgram } from './unconfirmed.ts'
+import { hasUnconfirmedWrites, owesDelivery } from './unconfirmed.ts'
 
 /** How long each step of closing waits, in milliseconds. */
 const CLOSE_MS = 300
-/** How long a delivery waits for a peer that takes nothing. If bytes are on their way, it waits out a gap as any stream does. */
-const PATIENCE_MS = 10_000
+/** A delivery checks its progress at this interval. */
+const CHECK_MS = 1_000
+/**
+ * How long a delivery waits for a peer that reads nothing, or is silent. That is short, because a user or a supervisor waits for the stop. Only for
+ * a stream that is owed (unconfirmed.ts) does it wait out a gap.
+ */
+const PATIENCE_MS = 3_000
 /** How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop. That is 15 MB at 1 Mbit/s. */
 const DELIVERY_MS = 120_000
 
 export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promise<void> {
-  // A stalled connection is awaited only for the sake of written bytes. A delivery fails if the peer is gone, whose streams then end with an error.
+  // A stalled connection has used up the usual patience. A delivery fails if the peer is gone, whose streams then end with an error.
   await Promise.allSettled(
     host
       .getConnections()
-      .filter((one) => (isLive(one) ? wasUsedByProgram(one) : hasUnconfirmedWrites(one)))
+      .filter((one) => (isLive(one) ? isUsedByProgram(one) : owesDelivery(one)))
       .map(deliverInTime)
   )
   const relayed = host.getConnections().filter(({ direct }) => !direct)
@@ -33,9 +38,19 @@ export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promis
   await closeAll(host.getConnections())
 }
 
+function isUsedByProgram(connection: Connection): boolean {
+  return connection.streams.some(isProgramStream) || hasUnconfirmedWrites(connection)
+}
+
 async function deliverInTime(connection: Connection): Promise<void> {
   const late = setTimeout(() => hangUp(connection, 'the node stops before all bytes are read'), DELIVERY_MS)
-  await deliver(connection).finally(() => clearTimeout(late))
+  // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut off.
+  const needless = Promise.withResolvers<void>()
+  const checks = setInterval(() => hasUnconfirmedWrites(connection) || needless.resolve(), PATIENCE_MS)
+  await Promise.race([deliver(connection), needless.promise]).finally(() => {
+    clearTimeout(late)
+    clearInterval(checks)
+  })
 }
 
 /**
@@ -44,25 +59,31 @@ async function deliverInTime(connection: Connection): Promise<void> {
  */
 async function deliver(connection: Connection): Promise<void> {
   const streams = (): Stream[] => connection.streams.filter(isProgramStream)
+  const silenceMs = owesDelivery(connection) ? STALL_MS : PATIENCE_MS
+  const roundTrip = async (): Promise<void> => {
+    if (connection.status === 'open')
+      await Promise.race([ping(connection, silenceMs), once(connection, 'close')])
+  }
   if (streams().some(isCongested)) {
-    await Promise.all(streams().map((stream) => untilSent(stream, connection)))
-    await cutOffWriters(connection, streams())
+    await Promise.all(streams().map((stream) => untilSent(stream, roundTrip)))
+    await cutOffWriters(streams(), roundTrip)
   }
   // A stream that cannot close is reset when the connection ends.
   void Promise.allSettled(streams().map((stream) => stream.close()))
   // Yamux may let the first ping share the answer to an earlier one, which proves nothing about the bytes written since.
-  await roundTrip(connection)
-  await roundTrip(connection)
+  await roundTrip()
+  await roundTrip()
 }
 
 /** A writer that is not done fills its stream again within a round trip. Its reader must not take that stream for complete. */
-async function cutOffWriters(connection: Connection, streams: readonly Stream[]): Promise<void> {
+async function cutOffWriters(streams: readonly Stream[], roundTrip: () => Promise<void>): Promise<void> {
   const written = new Set<Stream>()
   for (const stream of streams) stream.addEventListener('idle', () => written.add(stream))
-  await roundTrip(connection)
-  for (const stream of streams)
-    if (stream.writeBufferLength > 0 || (written.has(stream) && stream.writeStatus === 'writable'))
-      cutOff(stream)
+  const isWriting = (stream: Stream): boolean => written.has(stream) && stream.writeStatus === 'writable'
+  // On a slow line, the round trip lasts as long as a whole window.
+  const checks = setInterval(() => streams.filter(isWriting).forEach(cutOff), CHECK_MS)
+  await roundTrip().finally(() => clearInterval(checks))
+  streams.filter((one) => one.writeBufferLength > 0 || isWriting(one)).forEach(cutOff)
 }
 
 function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean {
@@ -70,27 +91,21 @@ function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean
 }
 
 /** Resolves when the stream's buffer has been empty, or has not shrunk for PATIENCE_MS. */
-async function untilSent(stream: Stream, connection: Connection): Promise<void> {
+async function untilSent(stream: Stream, roundTrip: () => Promise<void>): Promise<void> {
   const ended = new Promise<boolean>((resolve) => {
     for (const event of ['idle', 'close'] as const) stream.addEventListener(event, () => resolve(true))
   })
-  let isOver = stream.writeBufferLength === 0
-  while (!isOver) {
+  let stuckMs = 0
+  while (stream.writeBufferLength > 0 && stuckMs < PATIENCE_MS) {
     const before = stream.writeBufferLength
-    const hasEnded = await withAdaptiveTimeout(PATIENCE_MS, (signal) =>
+    const hasEnded = await withAdaptiveTimeout(CHECK_MS, (signal) =>
       Promise.race([ended, once(signal, 'abort').then(() => false)])
     )
     if (hasEnded) return
     // The peer is only blamed once all that is on the line has reached it.
-    await roundTrip(connection)
-    isOver = stream.writeBufferLength === 0 || stream.writeBufferLength >= before
+    await roundTrip()
+    stuckMs = stream.writeBufferLength < before ? 0 : stuckMs + CHECK_MS
   }
-}
-
-async function roundTrip(connection: Connection): Promise<void> {
-  if (connection.status !== 'open') return
-  const silenceMs = hasUnconfirmedWrites(connection) ? STALL_MS : PATIENCE_MS
-  await Promise.race([ping(connection, silenceMs), once(connection, 'close')])
 }
 
 function carriesRelayed({ streams }: Connection): boolean {

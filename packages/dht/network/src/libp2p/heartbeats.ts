@@ -119,13 +119,19 @@ export async function ping(
   const stopListening = onBytesOf(connection, heard)
   try {
     const { signal } = silent
-    const confirmWrites = notePing(connection)
+    const noteAnswer = notePing(connection)
     await (muxer?.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
-    confirmWrites()
+    noteAnswer()
   } finally {
     cancel()
     stopListening()
   }
+}
+
+/** Pings the peer only to confirm what was written. Whether the connection is dead is left to its heartbeats. */
+export async function confirmWrites(connection: Connection): Promise<void> {
+  const endless: SilenceTimer = () => () => {}
+  await Promise.allSettled([ping(connection, Number.POSITIVE_INFINITY, undefined, endless)])
 }
 
 /** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */

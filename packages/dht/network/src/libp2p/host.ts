@@ -19,7 +19,7 @@ import type { NetworkTuning } from '../options.ts'
 import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
 import { Directory } from '../peers/directory.ts'
 import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
-import { ipOf, isPublic } from '../reach/own-networks.ts'
+import { familyOf, ipOf, isPublic } from '../reach/own-networks.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { signingOnce } from './ciphers.ts'
 import { withHandler, withParts } from './components.ts'
@@ -60,6 +60,8 @@ export interface HostSettings {
   readonly announced?: (addresses: Multiaddr[]) => Multiaddr[]
   /** Whether this node is a visiting node now. Default: never. */
   readonly isVisitor?: () => boolean
+  /** Whether peers cannot dial this node now. Default: never. */
+  readonly isUnreachable?: () => boolean
   readonly gater?: ConnectionGater
   readonly agent: string
   /** The bootstrap addresses that end in a peer id. */
@@ -98,20 +100,23 @@ const SILENT: Logger = Object.assign(() => {}, {
   newScope: () => SILENT
 })
 
-/**
- * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. A node
- * advertises a public address only if that works, so those are next. Relay addresses come before the rest, which are private and may not answer.
- */
+/** The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. */
 function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
   if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
   const [a, b] = [first.multiaddr, second.multiaddr]
-  if (isOpen(a) !== isOpen(b)) return isOpen(a) ? -1 : 1
-  if (isRelayed(a) !== isRelayed(b)) return isRelayed(a) ? -1 : 1
+  if (rankOf(a) !== rankOf(b)) return rankOf(a) < rankOf(b) ? -1 : 1
   return loopbackAddressLast(a, b) || publicAddressesFirst(a, b)
 }
 
-function isOpen(address: Multiaddr): boolean {
-  return isPublic(address) && !isRelayed(address)
+/**
+ * A node has relays only in an IP version in which it is unreachable. So a public address comes before the relays of the other version. One of IPv4
+ * comes after those of its own, because a release before 0.9.0 advertises it even behind a firewall. Private addresses may not answer, and come last.
+ */
+function rankOf(address: Multiaddr): number {
+  const isIPv6 = familyOf(address) === 'IPv6'
+  if (isRelayed(address)) return isIPv6 ? 3 : 1
+  if (isPublic(address)) return isIPv6 ? 0 : 2
+  return 4
 }
 
 /** Creates a host without starting it. */
@@ -184,7 +189,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         { ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs },
         // By default a second push is dropped while the first is in flight.
         { ...few, runOnSelfUpdate: false, debounce: PUSH_MS },
-        settings.isVisitor ?? (() => false)
+        settings.isVisitor ?? (() => false),
+        settings.isUnreachable ?? (() => false)
       ),
       // Other libp2p programs ping in their heartbeats and in kad-dht. If one found the only stream in use, its node would close the connection.
       ping: withHandler(ping(few), limited),

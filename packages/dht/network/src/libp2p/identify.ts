@@ -3,7 +3,7 @@
 // A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
 // its addresses only to peers that it has identified, and that do not run 0.3.0. A peer that asks sooner gets an answer without addresses, and a push later.
 //
-// Nor does a visiting node offer Kademlia, because plain peers would put it into their routing tables. It still answers, so that others can join through it.
+// A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it into their routing tables. It still answers, so that others can join through it.
 import { defined, LEVELS, parsePeerVersion } from '@halley/model'
 import {
   type IdentifyComponents,
@@ -30,7 +30,12 @@ import type { Components } from './types.ts'
 const WAIT_MS = 500
 
 /** The factories of both services. */
-export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit, isVisitor: () => boolean) {
+export function identifyServices(
+  init: IdentifyInit,
+  pushInit: IdentifyPushInit,
+  isVisitor: () => boolean,
+  isUnreachable: () => boolean
+) {
   /** Has only the connections whose peers are identified. */
   const knowsRoles = new WeakMap<Connection, boolean>()
   /** For each connection whose answer is waiting, the function that ends the wait. */
@@ -40,7 +45,7 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
   const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.get(connection) === true
 
   const offered = (protocols: string[]): string[] =>
-    protocols.filter((one) => one !== KAD_PROTOCOL || !isVisitor())
+    isVisitor() && isUnreachable() ? protocols.filter((one) => one !== KAD_PROTOCOL) : protocols
 
   /** Identify takes this node's protocols from its own entry in the peer store. */
   const withOwnOffer = (components: Components): Components => {

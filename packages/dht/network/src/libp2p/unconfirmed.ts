@@ -1,48 +1,92 @@
 // Knows whether a connection may still hold bytes that the program has written. A stream cannot tell: its bytes leave it for the buffers of
 // the system and of relays, and it leaves its connection when both ends have closed it. The answer to a ping confirms all that preceded the ping.
+import { setTimeout as pause } from 'node:timers/promises'
 import { getOrInsert } from '@halley/model'
-import type { Connection, Libp2p } from '@libp2p/interface'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
 
+/** The least time between two pings that confirm closed streams, so that a program with a stream for each request pays for few of them. */
+const CONFIRM_MS = 1_000
+
 interface Writes {
-  /** Whether the program has had a stream on the connection. */
-  isUsed: boolean
+  /** Counts the writes. The end of a stream is one too. */
   made: number
-  confirmed: number
+  /** The number of each stream's last write, until that is confirmed or the stream has failed. */
+  readonly unconfirmed: Map<Stream, number>
   /** What preceded the ping in flight. Yamux lets further pings share its answer. */
   pinged: { readonly made: number } | undefined
+  isConfirming: boolean
 }
 
 const writesOn = new WeakMap<Connection, Writes>()
+/** The streams that the peer has closed after this node, as it does when it has answered. */
+const answered = new WeakSet<Stream>()
 
 function writesOf(connection: Connection): Writes {
   return getOrInsert(writesOn, connection, () => ({
-    isUsed: false,
     made: 0,
-    confirmed: 0,
-    pinged: undefined
+    unconfirmed: new Map(),
+    pinged: undefined,
+    isConfirming: false
   }))
 }
 
-export function noteProgramStreams(host: Libp2p): void {
-  host.use((stream, connection, next) => {
-    if (isProgramStream(stream)) {
-      const writes = writesOf(connection)
-      writes.isUsed = true
-      stream.addEventListener('idle', () => writes.made++)
+/** @param ping never rejects */
+export function noteProgramStreams(host: Libp2p, ping: (connection: Connection) => Promise<unknown>): void {
+  // The next heartbeat would be too late: if the peer vanished before it, a stop would wait for bytes that have long arrived.
+  async function confirmClosed(connection: Connection): Promise<void> {
+    const writes = writesOf(connection)
+    if (writes.isConfirming) return
+    writes.isConfirming = true
+    const isClosed = ({ writeStatus }: Stream): boolean => writeStatus === 'closed'
+    while (connection.status === 'open' && writes.unconfirmed.keys().some(isClosed)) {
+      await ping(connection)
+      await pause(CONFIRM_MS, undefined, { ref: false })
     }
+    writes.isConfirming = false
+  }
+
+  host.use((stream, connection, next) => {
+    if (isProgramStream(stream)) follow(stream, writesOf(connection), () => void confirmClosed(connection))
     return next(stream, connection)
   })
 }
 
-export function wasUsedByProgram(connection: Connection): boolean {
-  return writesOf(connection).isUsed
+function follow(stream: Stream, writes: Writes, onClosed: () => void): void {
+  const noteWrite = (): void => void writes.unconfirmed.set(stream, ++writes.made)
+  stream.addEventListener('idle', noteWrite)
+  stream.addEventListener('close', ({ error }) => error && writes.unconfirmed.delete(stream))
+  stream.addEventListener('remoteCloseWrite', () => stream.writeStatus === 'closed' && answered.add(stream))
+
+  // A stream has no event for the end of its own direction.
+  const close = stream.close.bind(stream)
+  stream.close = async (options) => {
+    const wasWritable = stream.writeStatus === 'writable'
+    await close(options)
+    if (!wasWritable || stream.status === 'aborted' || stream.status === 'reset') return
+    noteWrite()
+    onClosed()
+  }
 }
 
 export function hasUnconfirmedWrites(connection: Connection): boolean {
-  const writes = writesOf(connection)
-  const isWaiting = connection.streams.some((one) => isProgramStream(one) && one.writeBufferLength > 0)
-  return isWaiting || writes.made > writes.confirmed
+  return withUnconfirmedWrites(connection).length > 0
+}
+
+/**
+ * Whether the program relies on the node to deliver a stream: it has closed it, and does not learn of the delivery from an answer. A stream that is
+ * still open is a feed or a transfer that the program cancels, and one that it still reads is a request that it gives up.
+ */
+export function owesDelivery(connection: Connection): boolean {
+  return withUnconfirmedWrites(connection).some((stream) => {
+    const awaitsAnswer = stream.remoteWriteStatus !== 'closed' && stream.listenerCount('message') > 0
+    return stream.writeStatus !== 'writable' && !awaitsAnswer && !answered.has(stream)
+  })
+}
+
+function withUnconfirmedWrites(connection: Connection): Stream[] {
+  const waiting = connection.streams.filter((one) => isProgramStream(one) && one.writeBufferLength > 0)
+  return [...waiting, ...writesOf(connection).unconfirmed.keys()]
 }
 
 /** Notes that a ping is sent. Returns the function to call when it has been answered. */
@@ -52,7 +96,8 @@ export function notePing(connection: Connection): () => void {
   const { pinged } = writes
   return () => {
     if (writes.pinged !== pinged) return
-    writes.confirmed = pinged.made
+    for (const [stream, write] of writes.unconfirmed)
+      if (write <= pinged.made) writes.unconfirmed.delete(stream)
     writes.pinged = undefined
   }
 }

@@ -177,6 +177,14 @@ export class Reachability {
     return this.#behindNat.size > 0 || (this.#eligible.spanMachines && this.#listensOnlyOnLoopback)
   }
 
+  /** Whether this node is closed, and not even a neighbour has dialled it. */
+  get isUndialled(): boolean {
+    return (
+      this.isClosed &&
+      !this.#host.getConnections().some((one) => one.direction === 'inbound' && isDirect(one))
+    )
+  }
+
   get #listensOnlyOnLoopback(): boolean {
     return [...this.directAddresses(), ...this.#listening].map(ipOf).every(isLoopbackIp)
   }
