@@ -80,7 +80,7 @@ export interface Invocation {
   readonly rival?: string | null
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
-  /** The run has no effects. It only asks a class for its fields (events/class-upgrade.ts), or tests an upgrade or a tick. */
+  /** The run has no effects. It only asks a class for its fields (events/class-upgrade.ts), or shows what a handler would do. */
   readonly isTrial?: true
   /** What an ordered object stores beside its state, such as rows. Includes the changes of the event's earlier handlers. */
   readonly attachments?: Attachments

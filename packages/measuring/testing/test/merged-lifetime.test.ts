@@ -45,7 +45,7 @@ for (const [when, apart] of [
   describe(`if the sides meet ${when} the shorter lifetime has ended`, () => {
     for (const [how, merge, first, answers] of [
       ['the latest write has the longer one', LATEST, undefined, [['cake']]],
-      ['the latest write has none', LATEST, { items: ['tea'] }, [['cake']]],
+      ['the latest write has none', LATEST, { items: ['tea'] }, []],
       [
         'onMerge chooses the longer one',
         union(`this.replication = { lifetime: '30d' }`),
@@ -64,6 +64,14 @@ for (const [when, apart] of [
         undefined,
         [['cake']]
       ],
+      [
+        'onMerge looks for the longer one',
+        union(
+          `this.replication = all.find(({ state }) => state.replication.lifetime !== '5m').state.replication`
+        ),
+        undefined,
+        [['cake']]
+      ],
       ['onMerge clears it', union('this.replication = { lifetime: null }'), undefined, [['cake']]],
       ['onMerge chooses the shorter one', union(`this.replication = { lifetime: '5m' }`), undefined, []],
       ['onMerge builds a state without one', `onMerge() { return { items: ['x'] } }`, { items: ['tea'] }, []],
@@ -79,6 +87,59 @@ for (const [when, apart] of [
       })
     }
   })
+
+describe('a session that one side has revoked, and the other has used', () => {
+  const REVOKED = 'all.some(({ state }) => state.isRevoked)'
+  const SEEN = 'Math.max(...all.map(({ state }) => state.seen))'
+
+  for (const [how, merge, revoke = 'this.isRevoked = true'] of [
+    ['changes `this`', `this.isRevoked = ${REVOKED}`],
+    ['changes `this`, and only the lifetime was changed', `this.seen = ${SEEN}`, ''],
+    ['starts from the first state', `return { ...all[0].state, seen: ${SEEN} }`, ''],
+    [
+      'starts from the latest state',
+      `return { ...all.toSorted((a, b) => b.writtenAt - a.writtenAt)[0].state, isRevoked: ${REVOKED} }`
+    ],
+    ['fails', `throw new Error('a bug')`]
+  ])
+    for (const apart of ['1s', '6m'])
+      test(`ends if onMerge ${how}, after ${apart} apart`, async () => {
+        const code = `export default {
+          seen: 0,
+          isRevoked: false,
+          replication: { lifetime: '30d' },
+          onUpdate({ revoke }) {
+            if (!revoke) return void this.seen++
+            ${revoke}
+            this.replication = { lifetime: '5m' }
+          },
+          onMerge(all) { ${merge} }
+        }`
+        for (const [revoking, using] of [
+          ['left', 'right'],
+          ['right', 'left']
+        ] as const) {
+          await using k = await twoSides(code)
+          await k.split()
+          await send(k[revoking], { revoke: true })
+          await k.network.advance('5s')
+          await send(k[using], {})
+          await k.network.advance(apart)
+          await k.heal()
+          await k.network.advance('5m')
+          const stored = k.network.replicas('k').flatMap(({ versions }) => versions)
+          assert.ok(stored.every(({ expiresAt = Infinity }) => expiresAt < k.network.time))
+          assert.deepEqual(await k.answers(), [])
+        }
+      })
+})
+
+test('a get that is the first to see onMerge fail finds nothing after the shorter lifetime', async () => {
+  await using k = await emptiedAndFilled(`onMerge() { throw new Error('a bug') }`)
+  await k.network.advance('6m')
+  await k.meet()
+  assert.deepEqual(await k.answers(), [])
+})
 
 test('a longer lifetime that one side has chosen holds even if onMerge keeps the shorter one', async () => {
   await using k = await twoSides(cart(LATEST))

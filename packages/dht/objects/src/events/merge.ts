@@ -26,13 +26,14 @@ import {
   withTimersOfMerge
 } from '@halley/model'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
-import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
+import type { Invocation, MergedVersion, Outcome, Succeeded } from '../invocation.ts'
 import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
+import { isTransient } from './class-upgrade.ts'
 import { mergedStateParts } from './crdt.ts'
 import { type Merged, type MergeResult, mergeAll } from './merge-in-pairs.ts'
-import { hasExpired, withMergedLifetime } from './merged-lifetime.ts'
+import { hasExpired, withMergedLifetime, withRuledLifetimes } from './merged-lifetime.ts'
 import { withMissedTicks } from './missed-ticks.ts'
 import { applyTimerActions, timersFull } from './timers.ts'
 
@@ -57,10 +58,15 @@ export function afterMerge<S extends EventFacts>(
 ): Step {
   const groups = groupsOf(facts.live, handler)
   if (groups.length === 0) return event(facts)
-  return mergeAll(facts, groups, mergeEach, (merged) => event(withoutExpired(merged)))
+  return mergeAll(facts, groups, mergeEach, (merged) => {
+    const runs = facts.outcomes.slice(0, facts.outcomes.length - merged.outcomes.length)
+    const maySucceedLater = runs.some((run) => !run.ok && isTransient(run.failure))
+    const apart = maySucceedLater ? [] : groups.flat().filter((version) => merged.live.includes(version))
+    return event(withoutExpired(apart.length === 0 ? merged : withRuledLifetimes(merged, apart)))
+  })
 }
 
-/** Runs onMerge for each group, then the trials of missed ticks, and then `next`, with facts that lack those outcomes. */
+/** Runs onMerge for each group, then the trials for its lifetime and its missed ticks, and then `next`, with facts that lack those outcomes. */
 function mergeEach<S extends EventFacts>(
   facts: S,
   groups: readonly Group[],
@@ -79,7 +85,13 @@ function mergeEach<S extends EventFacts>(
       results.push({ group, failure: outcome.ok ? undefined : outcome.failure })
       continue
     }
-    const result = withMissedTicks(rest, { merged, members: speakersOf(facts, group), outcome }, trials)
+    const members = speakersOf(facts, group)
+    const rivals = group.filter((version) => !members.includes(version))
+    const tryOn = (versions: Group): Step => invokeMerge(facts, [...rivals, ...versions], { isTrial: true })
+    const lasting = withMergedLifetime(rest, { merged, members, hasRival: rivals.length > 0, tryOn }, trials)
+    if ('next' in lasting) return lasting.next
+    trials += lasting.runs
+    const result = withMissedTicks(rest, { merged: lasting.merged, members, outcome }, trials)
     if ('next' in result) return result.next
     trials += result.runs
     results.push({ group, merged: withInheritedIdentity(result.merged, group, facts) })
@@ -154,7 +166,7 @@ function timeOf(version: Sibling, group: Group): number {
   return isAmongTicks ? version.writtenAt : clientTimeOf(version)
 }
 
-function invokeMerge(facts: EventFacts, group: Group): Step {
+export function invokeMerge(facts: EventFacts, group: Group, more?: Partial<Invocation>): Step {
   const latest = group.at(-1) as Sibling
   const own = speakersOf(facts, group)
   const siblings = group.map((sibling): MergedVersion => {
@@ -163,7 +175,7 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
   })
   // As for a tick, the owner gets the message of a failure from an inspection.
   const isConfidential = latest.ownership !== undefined && handles(latest, 'onGet')
-  const parts = { ...mergedStateParts(own), siblings, ...(isConfidential && { isConfidential }) }
+  const parts = { ...mergedStateParts(own), siblings, ...(isConfidential && { isConfidential }), ...more }
   return invoke(facts, latest.code as Code, 'merge', parts)
 }
 
@@ -174,8 +186,7 @@ function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sib
   const combined = { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
   const merged = withChosenTimers(facts, combined, outcome)
   // Versions with too many timers between them stay siblings, until some have run.
-  if (timersFull(merged.timers)) return undefined
-  return withMergedLifetime(facts, merged, { members, hasRival: members.length < group.length })
+  return timersFull(merged.timers) ? undefined : merged
 }
 
 /**
