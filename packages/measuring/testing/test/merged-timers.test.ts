@@ -103,6 +103,16 @@ describe('onMerge', () => {
       )
     })
 
+  for (const options of [`{ after: '1m' }`, '{ at: Date.now() + 60_000 }'])
+    test(`keeps a timer if it clears it, and catches the error of setting it to ${options}`, async () => {
+      const inMerge = `try { comet.clearTimer('late'); comet.setTimer('late', ${options}) } catch {}`
+      await using k = await crossed(inMerge)
+      await send(k.right, { set: { late: { after: '5m' } } })
+      await k.heal()
+      await k.network.advance('6m')
+      assert.deepEqual(await k.answers(), [{ a: 9, b: 0, late: 1 }])
+    })
+
   test('leaves a timer that one side can later move, like any other', async () => {
     await using k = await crossed(`comet.setTimer('flush', { at: all[0].writtenAt + 600_000 })`)
     await k.heal()
@@ -199,16 +209,29 @@ describe('a timer that has run only on the other side', () => {
 
   for (const [what, action, answers] of [
     ['delete the object', 'comet.deleteSelf()', []],
-    ['set another timer', `comet.setTimer('flush', { after: '1s' })`, [{ b: 1, once: 2 }]],
-    ['call other nodes', 'return comet.lookup().then(() => void this.done.b++)', [{ b: 1, once: 1 }]]
+    ['set another timer', `comet.setTimer('flush', { after: '1s' })`, [{ b: 1 }]],
+    ['call other nodes', 'return comet.lookup().then(() => void this.done.b++)', [{ b: 1 }]]
   ] as const)
     test(`runs again if the other side's change makes it ${what}`, async () => {
       await using k = await missed(
-        slow({ inTimer: `if (name === 'once' && this.done.b === 0) ${action}` }),
+        slow({ inTimer: `if (name === 'once') { if (this.done.b === 0) ${action}; return }` }),
         ONCE
       )
       await k.returnAfter('5m')
       assert.deepEqual(await k.answers(), answers)
+    })
+
+  for (const [what, action, isRepeated] of [
+    ['charge a fee', 'this.done.fee = (this.done.fee ?? 0) + 1', false],
+    ['set another timer', `comet.setTimer('fee', { after: '1s' })`, false],
+    ['note the time', 'this.ranAt = Date.now(); this.ranOn = new Date()', true],
+    ['set its own timer', `comet.setTimer('once', { after: '1h' })`, true]
+  ] as const)
+    test(`${isRepeated ? 'does' : 'leaves'} the other side's work if it would also ${what} again`, async () => {
+      const inTimer = `if (name === 'once') { ${action}; if (this.done.b === 0) this.done.b++; return }`
+      await using k = await missed(slow({ inTimer }), ONCE)
+      await k.returnAfter('5m')
+      assert.deepEqual(await k.answers(), [isRepeated ? { b: 1 } : { b: 0, fee: 1 }])
     })
 
   test('does not run again if its ticks go on, or if onMerge decides about it, and its trials leave no trace', async () => {

@@ -40,6 +40,13 @@ export const report = (action) => {
   define(actions, actions.length, action, true, true)
 }
 
+/** Takes back the event's actions of this type. @param {string} type */
+export const withdraw = (type) => {
+  const all = /** @type {{ type: string }[]} */ (actions ?? [])
+  actions = undefined
+  for (let index = 0; index < all.length; index++) if (all[index].type !== type) report(all[index])
+}
+
 let copyOut = copy
 
 /** @type {Services['aroundCopies']} */

@@ -15,8 +15,17 @@ export let caller
 /** @type {unknown[] | undefined} */
 let places
 
+/** @type {(() => void) | undefined} */
+let refusalListener
+
+/** Has the listener called before each further refusal of this event. @param {() => void} listener */
+export const onRefusal = (listener) => {
+  refusalListener = listener
+}
+
 /** @type {(what: string) => never} */
 export const impure = (what) => {
+  refusalListener?.()
   throw new Failure(
     what +
       ' is not available ' +

@@ -1,8 +1,9 @@
 // `comet.setTimer` and `comet.clearTimer`, which record actions (actions.js). Only the types of the arguments are checked here; the node parses the times.
-import { act, MAX_CHARACTERS } from './actions.js'
-import { apply, Failure, inherits, slice, toWellFormed, world } from './built-ins.js'
-import { impure, pure } from './event.js'
+import { act, MAX_CHARACTERS, withdraw } from './actions.js'
+import { apply, Failure, inherits, slice, toWellFormed, tryToDefine, world } from './built-ins.js'
+import { impure, onRefusal, pure } from './event.js'
 
+const NativeDate = Date
 const dates = Date.prototype
 const { getTime } = dates
 
@@ -13,9 +14,21 @@ const momentOf = (date) => {
   throw new Failure('comet.setTimer() got an invalid Date')
 }
 
+/**
+ * Of the code that must be pure, only a merge may use timers. Up to 0.8.0 it could not, so it may catch the error of a helper that clears a timer, and then
+ * sets it from the clock. That helper now fails halfway, and must neither leave the timer cleared nor end the merge.
+ * @param {string} call
+ */
+const beginPure = (call) => {
+  if (pure !== 'merge') impure(call)
+  onRefusal(() => withdraw('clearTimer'))
+  // The interpreter's own refusal cannot be caught.
+  tryToDefine(NativeDate, 'now', { __proto__: null, value: () => impure('Date.now()') })
+}
+
 /** A merge has no clock, so it can set a timer only for an absolute time. @param {{ at?: unknown } | undefined} options */
 const checkPure = (options) => {
-  if (pure !== 'merge') impure('comet.setTimer()')
+  beginPure('comet.setTimer()')
   if (options?.at === undefined) impure('comet.setTimer() without { at }')
 }
 
@@ -56,7 +69,7 @@ export const timerMethods = {
     })
   },
   clearTimer(name) {
-    if (pure && pure !== 'merge') impure('comet.clearTimer()')
+    if (pure) beginPure('comet.clearTimer()')
     if (typeof name !== 'string')
       throw new Failure('comet.clearTimer() needs the name of the timer, which is text')
     act({

@@ -1,13 +1,21 @@
 // Decides whether a timer that has run on only one side of a partition has to run again on the merged state. Dropping it could strand the other side's
 // work, and running it could repeat the first side's tick. So onTimer is tried on both states, without effect:
 //
-//   [trial on the merged state] [trial on the state that has had the tick] ──► the timer stays due if the first does something that the second does not
+//   [trial on the merged state] [trial on the state that has had the tick] ──► the timer stays due if only the first has work to do
 //
-// A queue then finds the other side's job. A tick that counts, or draws an id, does the same on both, and is not repeated.
-import { areSameBytes, missedTimers, type Sibling, TIMERS, withTimerDue } from '@halley/model'
+// A queue then finds the other side's job. A tick that charges a fee or draws an id would do so twice, so it does not run again, whatever else it would do.
+import {
+  areSameBytes,
+  type Millis,
+  missedTimers,
+  type Sibling,
+  TIMERS,
+  timeOfDate,
+  withTimerDue
+} from '@halley/model'
 import type { Outcome, Succeeded } from '../invocation.ts'
-import { type EventFacts, handles, type Step } from '../step.ts'
-import { changedPaths } from './changed-paths.ts'
+import { type EventFacts, handles, propertiesOf, type Step } from '../step.ts'
+import { changedPaths, valueAt } from './changed-paths.ts'
 import { isTransient } from './class-upgrade.ts'
 import { invokeTick, tickOf, timersFull } from './timers.ts'
 
@@ -31,23 +39,34 @@ export function withMissedTicks(
   let result = merged
   let runs = 0
   for (const { timer, ahead } of missed) {
-    const effects: string[][] = []
+    const trials: Outcome[] = []
     for (const version of [merged, ahead]) {
       const trial = facts.outcomes[at + runs++]
       // Both get the same randomness.
       const parts = { isTrial: true, seed: facts.seed } as const
       if (trial === undefined) return { next: invokeTick(facts, version, tickOf(timer, facts.now), parts) }
       if (!trial.ok && isTransient(trial.failure)) return { next: { do: 'fail', failure: trial.failure } }
-      effects.push(effectsOf(version, trial))
+      trials.push(trial)
     }
-    const [onMerged = [], again] = effects
-    const repeated = new Set(again)
+    const [onMerged, again] = trials as [Outcome, Outcome]
+    if (!isIdle(ahead, again, timer.name, facts.now)) continue
+    const repeated = new Set(effectsOf(ahead, again))
+    const hasWork = effectsOf(merged, onMerged).some((effect) => !repeated.has(effect))
     // Several homes may be merging because the timer is overdue. With the minimum delay, they take turns again, and only one ticks.
     const { failures: _, scheduled: __, ...schedule } = timer
     const due = withTimerDue(result, { ...schedule, due: Math.floor(facts.now) + facts.options.timerLeastMs })
-    if (onMerged.some((effect) => !repeated.has(effect)) && timersFull(due.timers) === undefined) result = due
+    if (hasWork && timersFull(due.timers) === undefined) result = due
   }
   return { merged: result, runs }
+}
+
+/** Whether a tick does no more than note the time, and set its own timer again. */
+function isIdle(version: Sibling, trial: Outcome, name: string, now: Millis): boolean {
+  if (!trial.ok || trial.deleteSelf) return false
+  if (trial.timers?.some((action) => action.type === 'set' && action.name !== name)) return false
+  const state = propertiesOf(trial)
+  const values = changedPaths(version, trial).map((path) => valueAt(state, path))
+  return values.every((value) => (timeOfDate(value) ?? value) === Math.floor(now))
 }
 
 /** What a tick does, without the values that it stores. A trial that would call other nodes fails. */
