@@ -69,6 +69,44 @@ describe('a write that has missed a conversion', () => {
     assert.deepEqual([await k.answers(), await failuresOf(k)], [[['cake', 'tea']], []])
   })
 
+  const BOTH = 'onGet() { return this.list ?? this.items }'
+  const normalised = LATEST.replace('return', 'const { list, items } =').replace(
+    / }$/,
+    '; return { items: list ?? items } }'
+  )
+
+  for (const [how, more, answers] of [
+    [
+      'onMerge reads both shapes',
+      [union('items').replace('state.items', 'state.list ?? state.items')],
+      [['cake', 'tea']]
+    ],
+    ['onMerge converts the latest write', [normalised], [['tea', 'cake']]],
+    ['the latest write wins, and onGet reads both shapes', [LATEST, BOTH], [['tea', 'cake']]],
+    ['it stays a sibling, and onGet reads both shapes', [BOTH], [['tea'], ['tea', 'cake']]]
+  ] as const)
+    test(`needs no onUpgrade if ${how}`, async () => {
+      await using k = await behind(cart('list'), cart('items', RENAME), cart('items', ...more))
+      assert.deepEqual([(await k.answers()).sort(), await failuresOf(k)], [answers, []])
+    })
+
+  test('needs no onUpgrade if onMerge reads both types, or if readers get its whole state', async () => {
+    const named = cart('items', 'onUpgrade({ items }) { this.items = items.map((name) => ({ name })) }')
+    const merge = `onMerge(all) {
+      const names = all.flatMap(({ state }) => state.items.map((item) => item.name ?? item))
+      this.items = [...new Set(names)].sort().map((name) => ({ name }))
+    }`
+    await using typed = await behind(cart('items'), named, cart('items', merge))
+    assert.deepEqual(await typed.answers(), [[{ name: 'cake' }, { name: 'tea' }]])
+    await using whole = await behind(cart('list'), cart('items', RENAME), 'export default { items: [] }')
+    assert.match(JSON.stringify(await whole.answers()), /cake/)
+  })
+
+  test('is kept if onGet reads both shapes, but onMerge drops the old one', async () => {
+    await using k = await behind(cart('list'), cart('items', RENAME), cart('items', union('items'), BOTH))
+    assert.match(String(await failuresOf(k)), /converted list\./)
+  })
+
   test('is merged if the last onUpgrade only compares the old value, or gives it its default', async () => {
     const later = (upgrade: string) => cart('items', 'isOpen: true', union('items'), upgrade)
     const convert = 'this.items = old.items; if (old.status) this.isOpen = old.status === "open"'
@@ -176,6 +214,16 @@ describe('a write that has missed a conversion', () => {
     await k.left.deploy('k', { code: cart('items', ANY_SHAPE) })
     assert.deepEqual(await k.answers(), [['cake']])
   })
+})
+
+test("a deploy's trials do not make an onUpgrade loop that steps by an old value", async () => {
+  await using k = await twoSides('export default { step: 5 }')
+  const code = `export default {
+    slots: [],
+    onUpgrade({ step }) { let last; for (let at = 0; at < 20; at += step) last = at; this.slots = [last] }
+  }`
+  const { usage } = await k.left.deploy('k', { code })
+  assert.ok(usage!.instructions < 10_000, `${usage!.instructions} instructions`)
 })
 
 test('a write that has missed only the last deploy is upgraded, whatever that uses of its state', async () => {

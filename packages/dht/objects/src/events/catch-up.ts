@@ -80,7 +80,7 @@ function upgradeAsDeployer(facts: EventFacts, { version, successor }: Replaced, 
   const missed = missedBy(version, successor, code)
   const request = { op: 'merge', key: facts.key } as const
   const run = takesItsPlace ? upgrade : upgradeBeside
-  const result = run({ ...facts, request, caller }, { code, version, inputs, missed }, at)
+  const result = run({ ...facts, request, caller }, { code, version, inputs, missed, successor }, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
   // As for a tick, the owner gets the message of a failure from an inspection.
   if (!hasOwner(successor) || !handles(successor, 'onGet')) return result

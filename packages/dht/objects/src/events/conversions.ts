@@ -1,5 +1,5 @@
 // Remembers which parts of a state the upgrades have converted. A version keeps only its latest code, so a concurrent write that has missed an earlier
-// conversion can be upgraded only if the latest onUpgrade still converts that part (upgrade.ts).
+// conversion can be upgraded only if the latest code still converts that part (upgrade.ts), or reads it as it is (old-shapes.ts).
 //
 //   { list: ['tea'] }  ──►  { items: ['tea'] }              has converted  .list
 //   { items: ['tea'] }  ──►  { items: [{ name: 'tea' }] }   has converted  .items[]:string
@@ -7,6 +7,7 @@
 // A part is a path, and with a type it stands only for the values of that type. The shapes of the states only name the suspects. A trial of the upgrade
 // decides whether it has converted one, or has merely dropped it.
 import {
+  areSameBytes,
   CONVERSION_LIMITS,
   type Code,
   type Content,
@@ -15,7 +16,7 @@ import {
   encodeValue,
   isPlainObject
 } from '@halley/model'
-import { propertiesOf } from '../step.ts'
+import { propertiesOf, type Step } from '../step.ts'
 
 type State = Pick<Content, 'state'>
 
@@ -65,11 +66,54 @@ export function missedBy(version: Content, successor: Content | undefined, next:
   return [...new Set(missed.map(({ part }) => part))].filter((part) => shape.has(part))
 }
 
-/** A way to find out whether an upgrade depends on a part of a state. */
-export type Variation = 'other values' | 'no property'
+/** A way to find out whether a handler depends on a part of a state. */
+type Variation = 'other values' | 'no property'
+
+/** Either alone misses some conversions: a comparison may give the same for another value, and a default may equal the converted one. */
+const VARIATIONS: readonly Variation[] = ['other values', 'no property']
+
+/** A handler's run without effect: the step that starts it, or its result, which is undefined if it has failed. */
+export type Trial =
+  | { readonly next: Step }
+  | { readonly result: EncodedValue | undefined; readonly runs: number }
+
+interface Experiment {
+  /** The state that the handler has got. */
+  readonly given: State
+  /** Whether a result is the one for that state, although the part has been varied. */
+  readonly isUnaffected: (result: EncodedValue, part: string, variation: Variation) => boolean
+  /** @param at the index of the trial's first outcome */
+  readonly tryOn: (state: EncodedValue, at: number) => Trial
+}
+
+/** The next trial, or the parts on which a handler's result depends. `end` is the index after the last trial's outcome. */
+export function tryParts(
+  { given, isUnaffected, tryOn }: Experiment,
+  parts: readonly string[],
+  at: number
+): { readonly next: Step } | { readonly used: readonly string[]; readonly end: number } {
+  const used: string[] = []
+  let end = at
+  for (const part of parts)
+    for (const variation of VARIATIONS) {
+      const trial = tryOn(varied(given, part, variation), end)
+      if ('next' in trial) return trial
+      end += trial.runs
+      if (trial.result !== undefined && isUnaffected(trial.result, part, variation)) continue
+      used.push(part)
+      break
+    }
+  return { used, end }
+}
+
+/** The test for a handler that returns a state: it has dropped the part, or has only carried it along. */
+export function unlessConverted(real: State): Experiment['isUnaffected'] {
+  return (result, part, variation) =>
+    areSameBytes(result, real.state) || areSameBytes(result, varied(real, part, variation))
+}
 
 /** The state with other values of the same types in this part, or without it if it is a property. */
-export function varied(version: State, part: string, variation: Variation): EncodedValue {
+function varied(version: State, part: string, variation: Variation): EncodedValue {
   const visit = (value: unknown, path: string): unknown => {
     if (part === path) return variation === 'no property' ? undefined : otherThan(value)
     if (part === `${path}:${typeOf(value)}`) return otherThan(value)
@@ -77,6 +121,15 @@ export function varied(version: State, part: string, variation: Variation): Enco
     return mapChildren(value, (child, step) => visit(child, path + step))
   }
   return encodeValue(visit(propertiesOf(version) ?? {}, ''), 'the state', Number.POSITIVE_INFINITY)
+}
+
+export function hasPart(version: State, part: string): boolean {
+  return shapeOf(version).has(part)
+}
+
+/** Whether the part stands for the values of one type, and not for a whole property. */
+export function isTyped(part: string): boolean {
+  return TYPE.test(part)
 }
 
 /** A part as an author would write it. */
@@ -135,8 +188,9 @@ const MARK = '?'
 
 function otherThan(value: unknown): unknown {
   if (typeof value === 'string') return MARK + value
-  if (typeof value === 'number') return value === 0 ? 1 : 0
-  if (typeof value === 'bigint') return value === 0n ? 1n : 0n
+  // A zero could make an onUpgrade that steps by this value loop until its limit.
+  if (typeof value === 'number') return 2 * value || 1
+  if (typeof value === 'bigint') return 2n * value || 1n
   if (typeof value === 'boolean') return !value
   if (value instanceof Uint8Array) return Uint8Array.from([...value, 0])
   if (value instanceof Set) return new Set([...value, MARK])

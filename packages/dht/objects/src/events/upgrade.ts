@@ -5,10 +5,9 @@
 // A trial repeats the upgrade without effect, and with one thing changed:
 //
 //   a part of the state   shows whether the upgrade converts that part, or only drops or copies it (conversions.ts). A deploy remembers what it converts,
-//                         and the upgrade of a write that has missed that deploy must convert it too.
+//                         and the upgrade of a write that has missed that deploy must convert it too, unless other handlers read it (old-shapes.ts).
 //   the randomness        gives the items of a concurrent write ids of their own.
 import {
-  areSameBytes,
   type Caller,
   type Code,
   defined,
@@ -29,7 +28,8 @@ import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { changedPaths, valueAt } from './changed-paths.ts'
 import { classUpgrade, isClass, isTransient, type Upgraded } from './class-upgrade.ts'
-import { showPart, suspectsOf, type Variation, varied } from './conversions.ts'
+import { showPart, suspectsOf, type Trial, tryParts, unlessConverted } from './conversions.ts'
+import { tryOldShape } from './old-shapes.ts'
 
 export interface Upgrade {
   readonly code: Code
@@ -38,6 +38,8 @@ export interface Upgrade {
   readonly inputs: Pick<UpgradeInputs, 'time' | 'seed'>
   /** The parts that earlier code has converted, and that the version still has. */
   readonly missed: readonly string[]
+  /** The deployed version that the upgraded one will meet, unless the upgrade belongs to a deploy. */
+  readonly successor?: Sibling
 }
 
 type Run = { readonly next: Step } | Upgraded
@@ -66,8 +68,8 @@ export function upgradeForDeploy(
   if (!hasSucceeded(result) || declared === undefined || !asked.code.handlers.includes('onUpgrade'))
     return result
   const suspects = suspectsOf(asked.version, result.outcome, declared)
-  const trials = tryParts(facts, asked, result, suspects, at)
-  return 'next' in trials ? trials : { ...result, runs: trials.runs, converted: trials.used }
+  const trials = tryUpgrade(facts, asked, result, suspects, at)
+  return 'next' in trials ? trials : { ...result, runs: trials.end - at, converted: trials.used }
 }
 
 /**
@@ -88,10 +90,14 @@ export function upgradeBeside(facts: EventFacts, asked: Upgrade, at: number): Up
 export function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
   const result = runUpgrade(facts, asked, at)
   if (!hasSucceeded(result)) return result
-  const trials = tryParts(facts, asked, result, asked.missed, at)
+  const trials = tryUpgrade(facts, asked, result, asked.missed, at)
   if ('next' in trials) return trials
   const ignored = asked.missed.filter((part) => !trials.used.includes(part))
-  return { ...result, runs: trials.runs, ...(ignored.length > 0 && { unconverted: notConverted(ignored) }) }
+  const upgraded = { ...asked.version, state: result.outcome.state }
+  const reading = tryOldShape(facts, upgraded, asked.successor, ignored, trials.end)
+  if ('next' in reading) return reading
+  const { unread, end } = reading
+  return { ...result, runs: end - at, ...(unread.length > 0 && { unconverted: notConverted(unread) }) }
 }
 
 interface Success extends Upgraded {
@@ -104,31 +110,20 @@ function hasSucceeded(result: UpgradeResult): result is Success {
   )
 }
 
-/** Either alone misses some conversions: a comparison may give the same for another value, and a default may equal the converted one. */
-const VARIATIONS: readonly Variation[] = ['other values', 'no property']
-
 /** The next trial, or the parts on which the result depends, apart from carrying them along. */
-function tryParts(
+function tryUpgrade(
   facts: EventFacts,
   asked: Upgrade,
-  { outcome: real, runs: before }: Success,
+  { outcome, runs }: Success,
   parts: readonly string[],
   at: number
-): { readonly next: Step } | { readonly used: readonly string[]; readonly runs: number } {
-  const used: string[] = []
-  let runs = before
-  for (const part of parts)
-    for (const variation of VARIATIONS) {
-      const version = { ...asked.version, state: varied(asked.version, part, variation) }
-      const trial = runTrial(facts, { ...asked, version }, at + runs)
-      if ('next' in trial) return trial
-      runs += trial.runs
-      const unchanged = [real.state, varied(real, part, variation)]
-      if (hasSucceeded(trial) && unchanged.some((state) => areSameBytes(state, trial.outcome.state))) continue
-      used.push(part)
-      break
-    }
-  return { used, runs }
+): ReturnType<typeof tryParts> {
+  const tryOn = (state: EncodedValue, index: number): Trial => {
+    const trial = runTrial(facts, { ...asked, version: { ...asked.version, state } }, index)
+    if ('next' in trial) return trial
+    return { result: hasSucceeded(trial) ? trial.outcome.state : undefined, runs: trial.runs }
+  }
+  return tryParts({ given: asked.version, isUnaffected: unlessConverted(outcome), tryOn }, parts, at + runs)
 }
 
 /** The state of `fresh`, with the values of `repeated` in the properties that both have, and that hold no list. */
