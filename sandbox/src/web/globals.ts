@@ -38,7 +38,7 @@ const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|t
 const CRDT_NAME = /\bcrdt\b/
 
 /** Code that defines a global of this name must go on finding none, as in `globalThis.crdt ??= {}`. */
-const OWN_CRDT = /\bglobalThis\.crdt\s*(?:\?\?|\|\|)?=(?!=)/
+const OWN_CRDT = /\b(?:globalThis|self|window|global|root)(?:\.crdt|\[['"]crdt['"]\])\s*(?:\?\?|\|\|)?=(?!=)/
 
 const LOCALE_NAMES = /toLocale|localeCompare/
 

@@ -13,7 +13,9 @@ test('an object keeps its own variable or global named crdt', async () => {
   for (const own of [
     'const crdt = { x: 1 }',
     'globalThis.crdt ??= { x: 1 }',
-    'globalThis.crdt = globalThis.crdt || {}; crdt.x = 1'
+    'globalThis.crdt = globalThis.crdt || {}; crdt.x = 1',
+    '((root) => { root.crdt = root.crdt || {}; root.crdt.x = 1 })(globalThis)',
+    'globalThis["crdt"] ??= { x: 1 }'
   ]) {
     await node.put(own, { code: `${own}; export default { onGet: () => crdt.x }` })
     assert.equal((await node.get(own)).value, 1, own)
