@@ -18,14 +18,17 @@ const CODE = `export default {
   onTimer() {}
 }`
 
-test('try refuses a handler that leaves more than 16 timers, as a node does', async (t) => {
+test('try warns of a handler that leaves more than 16 timers, which a node refuses', async (t) => {
   const file = join(temporaryFolder(t), 'timers.aso.js')
   await writeFile(file, CODE)
-  for (const event of [['--event', 'merge', '--siblings', '[{}, {}]'], []]) {
-    const { code, err } = await captured('try', file, ...event)
-    assert.equal(code, 1)
-    assert.match(err, /would have 17 timers; at most 16.*TIMER_INVALID/s)
-    assert.equal((await captured('try', file, ...event, '--state', '{"cleared": 1}')).code, 0)
+  const warningsOf = async (...args: string[]) => {
+    const { code, out } = await captured('try', file, '--json', ...args)
+    assert.equal(code, 0)
+    return JSON.stringify(JSON.parse(out).warnings)
   }
-  assert.equal((await captured('try', file, '--state', '{"deletes": true}')).code, 0)
+  for (const event of [['--event', 'merge', '--siblings', '[{}, {}]'], []]) {
+    assert.match(await warningsOf(...event), /TIMER_INVALID.*would have 17 timers; at most 16/)
+    assert.doesNotMatch(await warningsOf(...event, '--state', '{"cleared": 1}'), /TIMER_INVALID/)
+  }
+  assert.doesNotMatch(await warningsOf('--state', '{"deletes": true}'), /TIMER_INVALID/)
 })

@@ -10,6 +10,7 @@ export {
   sharesOf,
   TRIAL_SANDBOX,
   type Trial,
+  timerWarnings,
   trialJson,
   trialLimits,
   warningsAbout

@@ -38,7 +38,7 @@ import type {
 } from '@halley/sandbox'
 import { declarationOf, mergeFields, orRefused, withCheckedFields } from './crdt.ts'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
-import { checkSends, refused, runOrdered, trialRefusal } from './ordered.ts'
+import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
 
 export const EVENTS = [
   'get',
@@ -114,14 +114,9 @@ export async function runEvent(
   }
   const given = defined({ state })
   const run = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
-    checkTimerCount(
-      trial.ordered === true
-        ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
-        : checkSends(
-            await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true),
-            false
-          )
-    )
+    trial.ordered === true
+      ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
+      : checkSends(await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true), false)
   const first = await run({
     ...given,
     event: event === 'put' ? eventOf(event, trial, payload) : eventOf('load', trial, undefined)
@@ -152,17 +147,18 @@ export async function runEvent(
   })
 }
 
-/** Fails a trial whose handler leaves more timers than an object may have. */
-function checkTimerCount(ended: Ended): Ended {
-  const { outcome } = ended
+/** A warning if the handler leaves more timers than an object may have. */
+export function timerWarnings({ actions }: Finished): Warning[] {
   const names = new Set<string>()
-  for (const action of outcome.ok ? outcome.actions : []) {
+  for (const action of actions) {
     if (action.type === 'setTimer') names.add(action.name)
     if (action.type === 'clearTimer') names.delete(action.name)
-    if (action.type === 'deleteSelf') return ended
+    if (action.type === 'deleteSelf') return []
   }
   const failure = timersFull([...names])
-  return failure === undefined ? ended : refused(failure, outcome.usage)
+  return failure === undefined
+    ? []
+    : [{ message: `a node refuses this with ${failure.code}: ${failure.message}` }]
 }
 
 /** Lints the code. The parser is loaded only here, so that commands which do not need it start faster. */

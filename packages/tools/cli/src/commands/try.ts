@@ -33,6 +33,7 @@ import {
   runEvent,
   sharesOf,
   type Trial,
+  timerWarnings,
   trialJson,
   trialLimits,
   warningsAbout
@@ -195,7 +196,7 @@ async function report(sandbox: Sandbox, code: string, file: string, options: Try
   }
   const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
   if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
-  const warnings = await warningsAbout(code, outcome, trial.ordered)
+  const warnings = [...(await warningsAbout(code, outcome, trial.ordered)), ...timerWarnings(outcome)]
   const shares = sharesOf(outcome, code, limits, deployed)
   const { DEFAULT_LIMITS } = await import('@halley/sandbox')
   const all = { ...DEFAULT_LIMITS, ...trialLimits(code, limits, deployed) }
