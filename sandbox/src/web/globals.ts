@@ -40,6 +40,15 @@ const CRDT_NAME = /\bcrdt\b/
 /** Code that defines a global of this name must go on finding none, as in `globalThis.crdt ??= {}`. */
 const OWN_CRDT = /\b(?:globalThis|self|window|global|root)(?:\.crdt|\[['"]crdt['"]\])\s*(?:\?\?|\|\|)?=(?!=)/
 
+/** So must code that asks whether there is one, unless it wants Halley's types. */
+const ASKS_FOR_CRDT = /\b(?:typeof\s+|globalThis\.)crdt\b/
+const CRDT_TYPE = /\bcrdt\??\.(?:counter|set|latest|max|min|map)\b/
+
+function needsCrdt(code: string): boolean {
+  if (!CRDT_NAME.test(code) || OWN_CRDT.test(code)) return false
+  return !ASKS_FOR_CRDT.test(code) || CRDT_TYPE.test(code)
+}
+
 const LOCALE_NAMES = /toLocale|localeCompare/
 
 export interface Globals {
@@ -71,7 +80,7 @@ export function globalsFor(code: string): Globals {
   })
   if (isStandard && groups.includes('run') && LOCALE_NAMES.test(code))
     installers.push(guestScript('workflows/locales'))
-  const hasCrdt = CRDT_NAME.test(code) && !OWN_CRDT.test(code)
+  const hasCrdt = needsCrdt(code)
   if (hasCrdt) installers.push(guestScript('crdt/main'))
   return { installers, rules, hasStandardStreams, hasCrdt }
 }

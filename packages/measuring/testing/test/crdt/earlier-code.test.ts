@@ -12,6 +12,8 @@ test('an object keeps its own variable or global named crdt', async () => {
   const node = network.nodes[0]!
   for (const own of [
     'const crdt = { x: 1 }',
+    'const crdt = globalThis.crdt ?? { x: 1 }',
+    'if (typeof crdt === "undefined") Object.assign(globalThis, { crdt: { x: 1 } })',
     'globalThis.crdt ??= { x: 1 }',
     'globalThis.crdt = globalThis.crdt || {}; crdt.x = 1',
     '((root) => { root.crdt = root.crdt || {}; root.crdt.x = 1 })(globalThis)',
@@ -20,6 +22,13 @@ test('an object keeps its own variable or global named crdt', async () => {
     await node.put(own, { code: `${own}; export default { onGet: () => crdt.x }` })
     assert.equal((await node.get(own)).value, 1, own)
   }
+})
+
+test('an object that asks for the global gets it if it declares a field', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const node = network.nodes[0]!
+  await node.put('k', { code: 'export default { n: typeof crdt === "undefined" ? 0 : crdt.counter(7) }' })
+  assert.deepEqual((await node.get('k')).value, { n: 7 })
 })
 
 test('a node without the global refuses only the classes that have crdt fields', async (t) => {
