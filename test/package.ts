@@ -235,11 +235,12 @@ function checkStart(terminal: Terminal, home: string): void {
   }
 }
 
-/** The node has its own copy of libp2p, but a program's modules still recognise its errors and chunks, and can add formats of addresses. */
+/** The node has its own copy of libp2p, but a program's modules still recognise its errors, chunks and CIDs, and can add formats of addresses. */
 function checkSharedLibraries(terminal: Terminal, home: string): void {
-  const program = `import { UnsupportedProtocolError } from '@libp2p/interface'
+  const program = `import { TypedEventEmitter, UnsupportedProtocolError } from '@libp2p/interface'
     import { multiaddr, registry } from '@multiformats/multiaddr'
     import { createNode } from '${manifest.name}'
+    import { CID } from 'multiformats/cid'
     import { Uint8ArrayList } from 'uint8arraylist'
     registry.addProtocol({ code: 2059, name: 'pigeon' })
     const dialFilter = (addresses) => addresses.filter((address) => String(address).includes('/pigeon'))
@@ -252,9 +253,13 @@ function checkSharedLibraries(terminal: Terminal, home: string): void {
     const stream = await connection.newStream('/ipfs/ping/1.0.0')
     const hasSameLists = stream.readBuffer instanceof Uint8ArrayList
     console.log(ann.addresses()[0].includes('/pigeon'), refusal instanceof UnsupportedProtocolError, hasSameLists)
+    console.log(ben.libp2p instanceof TypedEventEmitter, connection.remotePeer.toCID() instanceof CID)
     stream.abort(new Error('done'))
     await Promise.all([ann, ben, cat].map((node) => node.stop()))`
-  assert.equal(terminal.run(home, 'node', '--input-type=module', '--eval', program), 'true true true\n')
+  assert.equal(
+    terminal.run(home, 'node', '--input-type=module', '--eval', program),
+    'true true true\ntrue true\n'
+  )
 }
 
 /** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */

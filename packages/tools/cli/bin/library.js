@@ -19,9 +19,10 @@ const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const NATIVE = ['esbuild', 'lmdb', 'udx-native']
 
 /**
- * A program's libp2p services need the node's own copy of these, for `instanceof`. The other libraries of libp2p recognise the objects of a second copy.
+ * A program and its libp2p services need the node's own copy of these, for `instanceof`. The other libraries of libp2p recognise the objects of a second
+ * copy. Sharing those of peer ids, addresses and streams too would add 200 modules to each start.
  */
-const SHARED = /^(?:@libp2p\/interface|uint8arraylist)$/
+const SHARED = /^(?:@libp2p\/interface|multiformats\/cid|uint8arraylist)$/
 
 const TEXT_BESIDE = /readFileSync\(new URL\('([^']+)', import\.meta\.url\), 'utf8'\)/
 const THREAD_BESIDE = /new Worker\(new URL\('([^']+)', import\.meta\.url\), \{/
@@ -81,6 +82,8 @@ function leaveShared(bundler) {
   bundler.onResolve({ filter: /^@multiformats\/multiaddr$/ }, ({ path, kind }) =>
     kind === 'dynamic-import' ? { path, external: true } : undefined
   )
+  // `@libp2p/interface` exports all of this library, whose class is the base of the node and its services.
+  bundler.onResolve({ filter: /^main-event$/ }, () => ({ path: '@libp2p/interface', external: true }))
   bundler.onResolve({ filter: SHARED }, async ({ path, resolveDir, kind, pluginData }) => {
     if (pluginData === SHARED) return undefined
     /** @param {string} folder */
