@@ -80,12 +80,12 @@ function mergeEach<S extends EventFacts>(
   let trials = 0
   for (const [at, group] of groups.entries()) {
     const outcome = facts.outcomes[at] as Outcome
-    const merged = outcome.ok ? mergedVersion(facts, group, outcome) : undefined
+    const members = speakersOf(facts, group)
+    const merged = outcome.ok ? mergedVersion(facts, members, outcome) : undefined
     if (!outcome.ok || merged === undefined) {
       results.push({ group, failure: outcome.ok ? undefined : outcome.failure })
       continue
     }
-    const members = speakersOf(facts, group)
     const rivals = group.filter((version) => !members.includes(version))
     const tryOn = (versions: Group): Step => invokeMerge(facts, [...rivals, ...versions], { isTrial: true })
     const lasting = withMergedLifetime(rest, { merged, members, hasRival: rivals.length > 0, tryOn }, trials)
@@ -180,8 +180,7 @@ export function invokeMerge(facts: EventFacts, group: Group, more?: Partial<Invo
 }
 
 /** Every coordinator gets the same result from the same versions. */
-function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sibling | undefined {
-  const members = speakersOf(facts, group)
+function mergedVersion(facts: EventFacts, members: Group, outcome: Succeeded): Sibling | undefined {
   const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
   const combined = { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
   const merged = withChosenTimers(facts, combined, outcome)
