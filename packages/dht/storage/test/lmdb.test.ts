@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { openLmdbEngine } from '../src/lmdb/engine.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { testConformance } from './conformance.ts'
@@ -22,6 +23,20 @@ describe('lmdb: the database file', () => {
       copy.next()
       await storage.close()
       assert.throws(() => copy.next(), { code: 'CLOSED' })
+    }))
+
+  it('gets set no timer until the next commit, and then see it', (t) =>
+    withFolder(async (folder) => {
+      const engine = await openLmdbEngine(join(folder, 'test.mdb'), MAP)
+      const get = () => text(engine.get('record', bytes('a')))
+      await engine.commit([put('a', 'first')])
+      get()
+      await setTimeout(1)
+      const timers = t.mock.method(globalThis, 'setTimeout').mock
+      assert.deepEqual([get(), timers.callCount()], ['first', 0])
+      await engine.commit([put('a', 'second')])
+      assert.equal(get(), 'second')
+      await engine.close()
     }))
 
   it('a flipped bit leads to a typed error, and the other keys can still be read', () =>
