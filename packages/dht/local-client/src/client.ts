@@ -52,7 +52,6 @@ import {
   SIGNATURE_CHARACTERS,
   sha256,
   showDot,
-  showWriteWarning,
   type Value,
   type VersionVector,
   WAIT_MS,
@@ -65,6 +64,7 @@ import { callerOf, NO_PROVIDER } from './callers.ts'
 import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
 import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
+import type { SendDirectly } from './direct.ts'
 import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
 import { checkGuards, warnAuthor } from './guards.ts'
@@ -85,6 +85,7 @@ import type {
   WriteResult
 } from './options.ts'
 import { demandOf, withClaim } from './owners.ts'
+import { encodedContext, type Success, toGetResult, toWriteResult, wrongResponse } from './results.ts'
 import { proveUser, type User } from './users.ts'
 
 /** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
@@ -143,8 +144,6 @@ export interface SignIn {
 /** A state that a watch yields. If a method is watched, `reads` names the other instances that the method has read. */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
-type Success = Exclude<ClientResponse, FailedResponse>
-
 /** @param isDeployed the coordinator reports that the object has no budget. One of 0.5.0 never does */
 type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
 
@@ -164,11 +163,13 @@ interface InstanceReads {
   ): AsyncGenerator<ClientResponse, void, void>
 }
 
-/** Gives the internal reads of a client. The static block of `Client` assigns this function and the next, because they use private fields. */
+/** Gives the internal reads of a client. The static block of `Client` assigns this function and the next two, because they use private fields. */
 export let readsThrough: (client: Client) => InstanceReads
 
 /** Counts a call that has failed before it reached `Client.call`. */
 export let countUnsentCall: (client: Client) => void
+
+export let sendThrough: (client: Client) => SendDirectly
 
 export class Client {
   readonly #node: Asked
@@ -430,6 +431,10 @@ export class Client {
     countUnsentCall = (client) => {
       for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const) client.#counters.add(name)
     }
+    sendThrough = (client) => (request, sender) => {
+      client.#counters.add(request.op === 'get' ? 'gets' : 'puts')
+      return client.#send(request, sender)
+    }
     readsThrough = (client) => ({
       read: (request, object) => client.#node.request(request, { id: client.#self, object }),
       async *follow(request, reader, signal) {
@@ -676,47 +681,4 @@ function payloadOf(payload: Value | undefined): { payload?: EncodedValue } {
 
 function pinOf(pin: string | undefined): { pin?: string } {
   return pin === undefined ? {} : { pin: parsePin(pin) }
-}
-
-/** The context of an ordered object has one entry, which is its revision. */
-function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
-  const [revision] = isOrdered(key) ? Object.values(vector) : []
-  return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
-}
-
-function toGetResult(key: Key, response: Success, decode: ResultDecoder): GetResult {
-  if (response.op !== 'get') throw wrongResponse(response)
-  const { coordinator, usage, context } = response
-  const answer = { ...encodedContext(key, context), usage, coordinator }
-  const replies = response.replies.map(({ value, dot, ownedBy }) => ({
-    value: decode(value, 'the reply'),
-    version: showDot(dot),
-    ...(ownedBy !== undefined && { ownedBy })
-  }))
-  const last = replies.at(-1)
-  if (last === undefined) return { ...answer, found: false }
-  return { ...answer, found: true, ...last, ...(replies.length > 1 ? { siblings: replies } : {}) }
-}
-
-function toWriteResult(key: Key, response: Success): WriteResult {
-  if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
-  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent, ttlIgnored } =
-    response
-  const warnings = response.warnings?.map((warning) => ({ message: showWriteWarning(warning) }))
-  return {
-    versions: dots.map(showDot),
-    ...encodedContext(key, context),
-    usage,
-    coordinator,
-    ...defined({ signed, value: value && decodeValue(value, 'the answer'), code }),
-    ...(codeKept ? { codeKept } : {}),
-    ...(ttlIgnored && { ttlIgnored }),
-    ...(warnings && { warnings }),
-    ...(concurrent === undefined ? {} : { concurrent: concurrent.map(showDot) })
-  }
-}
-
-// The error for a peer's response that belongs to another kind of request.
-function wrongResponse({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
-  return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
 }

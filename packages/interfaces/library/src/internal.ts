@@ -3,7 +3,17 @@
 
 export type { ClassParts } from '@halley/classes'
 export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
-export { type Asked, Client, Logs, Operators } from '@halley/local-client'
+export {
+  type Asked,
+  Client,
+  directlyTo,
+  Logs,
+  Operators,
+  type SendDirectly,
+  type Sender,
+  toGetResult,
+  toWriteResult
+} from '@halley/local-client'
 export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
 export {

@@ -35,7 +35,7 @@ import { retryOptions } from './retries.ts'
 import { CONTEXT_HEADER, contextOf, parseTags, type Tag } from './tags.ts'
 
 const PIN_HEADER = 'halley-pin'
-const UPDATE_HEADER = 'halley-update'
+export const UPDATE_HEADER = 'halley-update'
 const PROOF_HEADER = 'halley-proof'
 export const JWT_HEADER = 'halley-jwt'
 
@@ -88,14 +88,15 @@ export function readDelete(call: Call): DeleteOptions {
   }
 }
 
-export function readPut(call: Call): PutOptions {
+/** @param properties the result of `readPutBody`, if the caller has it already */
+export function readPut(call: Call, properties?: Record<string, unknown>): PutOptions {
   const query = readQuery(call)
   const { body } = call
   if (body === undefined) {
     throw invalid('a PUT needs a body: JSON such as {"value": 1}, or handler code as text/javascript')
   }
   return {
-    ...(body.type === 'code' ? { code: body.text } : readPutJson(call, body)),
+    ...(body.type === 'code' ? { code: body.text } : readPutJson(properties ?? readPutBody(call, body))),
     ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),
@@ -142,9 +143,12 @@ export function readFlag(query: Record<string, string>, name: string): boolean |
   throw invalid(`the parameter "${name}" has to be "true", or absent`)
 }
 
-function readPutJson(call: Call, body: Body): PutOptions {
-  const advice = '; to store a value, wrap it: {"value": …}'
-  const { code, signature, value, n, r, w, ttl } = checkProperties(call, body, advice)
+/** The properties of a put's JSON body. */
+export function readPutBody(call: Call, body: Body): Record<string, unknown> {
+  return checkProperties(call, body, '; to store a value, wrap it: {"value": …}')
+}
+
+function readPutJson({ code, signature, value, n, r, w, ttl }: Record<string, unknown>): PutOptions {
   return {
     ...optional('code', code, TEXT),
     ...optional('signature', signature, TEXT),

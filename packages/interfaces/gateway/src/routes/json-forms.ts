@@ -37,8 +37,12 @@ const SMALL_RESULT_BYTES = 2_048
 /** Makes the node return a large result as JSON text (`JsonText`) instead of decoding it. Only the writer of `jsonWriterFor` may look at such a result. */
 export function resultsAsJson<Options extends object>(call: Call, options: Options): Options {
   const decoding: Options & { [DECODER]?: ResultDecoder } = options
-  decoding[DECODER] = takesTypes(call) ? decodeTyped : decodePlain
+  decoding[DECODER] = jsonDecoderFor(call)
   return options
+}
+
+export function jsonDecoderFor(call: Call): ResultDecoder {
+  return takesTypes(call) ? decodeTyped : decodePlain
 }
 
 const [decodeTyped, decodePlain] = [true, false].map(

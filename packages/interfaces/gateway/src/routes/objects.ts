@@ -20,6 +20,7 @@ import {
   showDot,
   type WriteResult
 } from 'halley'
+import { directlyTo, type SendDirectly, toGetResult, toWriteResult } from 'halley/internal'
 import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
 import { endOfRound } from '../event-loop.ts'
@@ -34,11 +35,13 @@ import {
   readInspect,
   readKey,
   readPut,
+  readPutBody,
   readQuery
 } from '../parsing/read-request.ts'
 import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
 import { ACTING_QUERY, JWT_HEADER, OWNED_BY_QUERY, type RouteDescription } from './description.ts'
-import { type JsonWriter, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
+import { SET_QUERY, senderOf, usualFormOf, usualPut } from './direct.ts'
+import { type JsonWriter, jsonDecoderFor, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { mayOperate } from './may-operate.ts'
 import { peek } from './peek.ts'
 import { watchRoute } from './watching.ts'
@@ -339,9 +342,9 @@ export function keySpaceRoutes(node: HalleyNode, stopping: AbortSignal): Route[]
 /** @param path of one object, such as `/v1/objects/:key` */
 export function objectRoutes(path: string, store: ObjectStore, nodeId: string): Route[] {
   const routes: Route[] = [
-    { method: 'PUT', path, about: PUT, answer: (call) => put(store, call) },
+    { method: 'PUT', path, about: PUT, answer: (call) => put(store, call, directlyTo(store)) },
     { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
-    { method: 'GET', path, about: GET, answer: (call) => get(store, call) },
+    { method: 'GET', path, about: GET, answer: (call) => get(store, call, directlyTo(store)) },
     { method: 'GET', path: `${path}/inspect`, about: INSPECT, answer: (call) => inspect(store, call) },
     { method: 'GET', path: `${path}/logs`, about: LOGS, answer: (call) => logs(store, call, nodeId) },
     { method: 'GET', path: `${path}/source`, about: SOURCE, answer: (call) => source(store, call) },
@@ -350,15 +353,32 @@ export function objectRoutes(path: string, store: ObjectStore, nodeId: string): 
   return routes.map((route) => ({ ...route, about: { ...route.about, isOnSockets: true } }))
 }
 
-async function put(store: ObjectStore, call: Call): Promise<Answer> {
+const mayBeUsualPut = usualFormOf(PUT, ['', SET_QUERY])
+const isUsualGet = usualFormOf(GET, [''])
+
+async function put(store: ObjectStore, call: Call, send: SendDirectly | undefined): Promise<Answer> {
   const key = readKey(call)
-  const { value, ...options } = { ...readPut(call), signal: call.signal() }
-  const written = isSet(call, options, value)
-    ? await store.set(key, value, options)
-    : await store.put(key, value === undefined ? options : { ...options, value })
+  const properties =
+    call.body?.type === 'json' && mayBeUsualPut(call) ? readPutBody(call, call.body) : undefined
+  const usual = send && properties && usualPut(call, key, properties)
+  const written =
+    send && usual
+      ? toWriteResult(key, await send(usual, senderOf(call, call.signal())))
+      : await putWithOptions(store, key, call, properties)
   // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
   return writeAnswer(call, written, tagged(written, tag))
+}
+
+function putWithOptions(
+  store: ObjectStore,
+  key: string,
+  call: Call,
+  properties: Record<string, unknown> | undefined
+): Promise<WriteResult> {
+  const { value, ...options } = { ...readPut(call, properties), signal: call.signal() }
+  if (isSet(call, options, value)) return store.set(key, value, options)
+  return store.put(key, value === undefined ? options : { ...options, value })
 }
 
 async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
@@ -366,12 +386,15 @@ async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
   return writeAnswer(call, await store.deploy(key, options))
 }
 
-async function get(store: ObjectStore, call: Call): Promise<Answer> {
+async function get(store: ObjectStore, call: Call, send: SendDirectly | undefined): Promise<Answer> {
   const key = readKey(call)
-  const options = resultsAsJson(call, readGet(call))
   const isHead = call.method === 'HEAD'
+  const isUsual = send !== undefined && !isHead && isUsualGet(call)
+  const options = isUsual ? senderOf(call) : resultsAsJson(call, readGet(call))
   await endOfRound()
-  const result = await (isHead ? peek(store, key, options) : store.get(key, options))
+  const result = isUsual
+    ? toGetResult(key, await send({ op: 'get', key }, options), jsonDecoderFor(call))
+    : await (isHead ? peek(store, key, options) : store.get(key, options))
   const { context } = result
   if (!result.found) throw new ObjectNotFound(key, { read: result })
   if ('isWithheld' in result) return { status: 200, headers: tagged(result, tagOf(context)) }

@@ -11,7 +11,9 @@ import {
   discoverAllNodes,
   exportPage,
   NO_PROVIDER,
-  pageQuery
+  offerDirectly,
+  pageQuery,
+  sendThrough
 } from '@halley/local-client'
 import { decodeValue, parseKey, REPLICAS } from '@halley/model'
 import { optionWarnings } from '@halley/model/spelling'
@@ -132,6 +134,7 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
       return stopping
     }
   }
+  offerDirectly(running, sendThrough(client))
   return running
 }
 
