@@ -1,9 +1,10 @@
 // A silent connection that carries a program's stream. `npm run nat -- gaps` has real gaps.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
-import type { MessageStream, Stream } from '@libp2p/interface'
+import type { Connection, MessageStream, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { checkAlive } from '../src/libp2p/heartbeats.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
@@ -164,5 +165,66 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     t.mock.timers.tick(100)
     assert.deepEqual([await isAlive, writer.status], [false, 'aborted'])
     t.mock.timers.reset()
+  })
+})
+
+describe("a service's stream on a silent connection", { timeout: 120_000 }, () => {
+  afterEach(stopAll)
+
+  const FEED = '/feed/1.0.0'
+
+  /** Like gossipsub, the near node's service keeps one stream, and opens another only when it is told of a connection. */
+  async function withService() {
+    const options = { dialTimeoutMs: 60_000, relayConnections: 0 }
+    const far = await startNode(new Recorder(), options)
+    await far.libp2p.handle([FEED, PROTOCOL], () => {})
+    const near = await startNode(new Recorder(), { ...options, listen: [], bootstrap: far.addresses() })
+    const service: { connection?: Connection; isOpen?: boolean } = {}
+    await near.libp2p.register(FEED, {
+      async onConnect(_, connection) {
+        if (service.connection !== undefined) return
+        service.connection = connection
+        const stream = await connection.newStream(FEED)
+        service.isOpen = true
+        stream.addEventListener('close', () =>
+          Object.assign(service, { connection: undefined, isOpen: false })
+        )
+      }
+    })
+    await until(() => service.isOpen, 'the first stream')
+    const line = byTimeline.get(far.libp2p.getConnections()[0]!.timeline)!.below
+    return { near, far, service, connection: service.connection!, line }
+  }
+
+  it('does not keep that connection', async () => {
+    const { connection, line } = await withService()
+    line.pause()
+    const isAlive = checkAlive(connection, 100)
+    await until(() => isStalled(connection) || connection.status !== 'open', 'the verdict')
+    assert.deepEqual([isStalled(connection), await isAlive], [false, false])
+  })
+
+  it('moves to a connection that the service has passed over', async () => {
+    const { near, far, service, connection, line } = await withService()
+    await connection.newStream(PROTOCOL)
+    const identified = once(near.libp2p, 'peer:identify')
+    const second = await near.libp2p.dial(far.libp2p.getMultiaddrs(), { force: true })
+    await identified
+    line.pause()
+    void checkAlive(connection, 100)
+    await until(() => service.isOpen && service.connection === second, 'the second stream', STALL_MS - 5_000)
+    assert.ok(isStalled(connection))
+    line.resume()
+  })
+
+  it('is opened again when the stalled connection is back', async (t) => {
+    const { near, service, connection, line } = await withService()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    await connection.newStream(PROTOCOL)
+    line.pause()
+    void checkAlive(connection, 100)
+    await until(() => !service.isOpen, 'the end of the stream', STALL_MS - 5_000)
+    line.resume()
+    await until(() => service.isOpen && service.connection === connection, 'the second stream')
   })
 })

@@ -13,7 +13,7 @@ import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
-import { carriesProgram, isStalled, STALL_MS, setStalled } from './stalls.ts'
+import { isIrreplaceable, isStalled, STALL_MS, setStalled } from './stalls.ts'
 import { afterAdaptiveTimeout } from './timeouts.ts'
 import { notePing } from './unconfirmed.ts'
 
@@ -85,10 +85,10 @@ export async function checkAlive(
   }
 }
 
-/** Stalls the connection if it carries a program's stream. Returns whether it is stalled. */
+/** Stalls the connection if it carries a program's stream that cannot be replaced. Returns whether it is stalled. */
 export function stall(connection: Connection): boolean {
   if (isStalled(connection)) return true
-  if (connection.status !== 'open' || !carriesProgram(connection)) return false
+  if (connection.status !== 'open' || !isIrreplaceable(connection)) return false
   setStalled(connection, true)
   void checkAlive(connection, STALL_MS, { isFinal: true }).then(
     (isAlive) => isAlive && setStalled(connection, false)

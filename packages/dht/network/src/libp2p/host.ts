@@ -31,6 +31,7 @@ import { findMovedPeers } from './moved-peers.ts'
 import { muxer } from './muxer.ts'
 import { proposing, withOptimisticStreams } from './optimistic.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
+import { replaceServiceStreams } from './service-streams.ts'
 import { ProgramServices } from './services.ts'
 import { avoidingStalled } from './stalls.ts'
 import { MOST_GROWTH, withDialTimeout } from './timeouts.ts'
@@ -209,6 +210,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const expectTransientPeer = limitTransientPeers(host)
   const dialer = host.services.connectionManager
   dialer.openConnection = avoidingStalled(host, dialer.openConnection.bind(dialer))
+  replaceServiceStreams(host, (host as unknown as { components: Components }).components.registrar)
   findMovedPeers(host, (peer) => directory.has(peer))
   confirmNamedAddresses(host, settings.listen)
   pushChanges(host)

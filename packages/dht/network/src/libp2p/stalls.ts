@@ -10,10 +10,13 @@
 import { getOrInsert } from '@halley/model'
 import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/interface'
 import { HALLEY_PROTOCOLS, isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
-import { hasUnconfirmedWrites } from './unconfirmed.ts'
+import { hasUnconfirmedWrites, withUnconfirmedWrites } from './unconfirmed.ts'
 
 /** TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection for 40. */
 export const STALL_MS = 45_000
+
+/** The streams of the program that its services open again on the next connection (service-streams.ts). They end like the node's own. */
+export const replaceable = new WeakSet<Stream>()
 
 const stalled = new WeakSet<Connection>()
 const listeners = new WeakMap<Connection, ((isStalled: boolean) => void)[]>()
@@ -34,7 +37,7 @@ export function onStall(connection: Connection, listener: (isStalled: boolean) =
 export function setStalled(connection: Connection, isNowStalled: boolean): void {
   if (isNowStalled) {
     stalled.add(connection)
-    for (const stream of connection.streams.filter(carriesMessages))
+    for (const stream of connection.streams.filter((one) => carriesMessages(one) || replaceable.has(one)))
       stream.abort(new Error('the connection is silent'))
   } else stalled.delete(connection)
   for (const listener of listeners.get(connection) ?? []) listener(isNowStalled)
@@ -44,6 +47,13 @@ export function setStalled(connection: Connection, isNowStalled: boolean): void 
 export function carriesProgram(connection: Connection): boolean {
   const hasStream = connection.streams.some((stream) => isProgramStream(stream) || isRelaying(stream))
   return hasStream || hasUnconfirmedWrites(connection)
+}
+
+/** Whether a silent connection is stalled instead of closed. */
+export function isIrreplaceable(connection: Connection): boolean {
+  return [...connection.streams, ...withUnconfirmedWrites(connection)].some(
+    (stream) => isRelaying(stream) || (isProgramStream(stream) && !replaceable.has(stream))
+  )
 }
 
 function isRelaying({ protocol }: Stream): boolean {

@@ -84,7 +84,7 @@ export function owesDelivery(connection: Connection): boolean {
   })
 }
 
-function withUnconfirmedWrites(connection: Connection): Stream[] {
+export function withUnconfirmedWrites(connection: Connection): Stream[] {
   const waiting = connection.streams.filter((one) => isProgramStream(one) && one.writeBufferLength > 0)
   return [...waiting, ...writesOf(connection).unconfirmed.keys()]
 }

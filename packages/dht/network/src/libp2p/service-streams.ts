@@ -1,0 +1,33 @@
+// The streams of a program's protocols that have a topology, such as those of gossipsub. Their service opens a stream when it is told of a
+// connection, and keeps it until it ends. So such a stream does not wait on a silent connection (stalls.ts), and its service is told of the next one.
+import { setImmediate } from 'node:timers/promises'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import { isProgramStream } from '../protocol.ts'
+import { isLive, isStalled, onStall, replaceable } from './stalls.ts'
+import type { Components } from './types.ts'
+
+export function replaceServiceStreams(host: Libp2p, registrar: Components['registrar']): void {
+  function offerConnection({ protocol }: Stream, { remotePeer }: Connection): void {
+    const live = host.getConnections(remotePeer).find((one) => isLive(one) && one.limits === undefined)
+    if (live === undefined) return
+    // registrar.ts checks the peer's admission, and reports a failure.
+    for (const topology of registrar.getTopologies(protocol)) void topology.onConnect?.(remotePeer, live)
+  }
+
+  // The service may have passed over a newer connection, because it still had this stream.
+  async function replace(stream: Stream, connection: Connection): Promise<void> {
+    // The service has to see the end of its stream first.
+    await setImmediate()
+    if (isLive(connection)) return
+    offerConnection(stream, connection)
+    if (isStalled(connection)) onStall(connection, (is) => is || offerConnection(stream, connection))
+  }
+
+  host.use((stream, connection, next) => {
+    if (isProgramStream(stream) && registrar.getTopologies(stream.protocol).length > 0) {
+      replaceable.add(stream)
+      stream.addEventListener('close', () => void replace(stream, connection))
+    }
+    return next(stream, connection)
+  })
+}
