@@ -69,6 +69,26 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     assert.deepEqual([reader.readBufferLength, writer.status], [4, 'open'])
   })
 
+  for (const isBack of [false, true])
+    it(`is reported as a reconnection when it ends beside a newer one${isBack ? ', unless it has come back' : ''}`, async () => {
+      const { near, far, atNear, connection, line } = await inGap()
+      const events: string[] = []
+      for (const event of ['peer:disconnect', 'peer:connect'] as const)
+        near.libp2p.addEventListener(event, () => events.push(event))
+      void checkAlive(connection, 100)
+      await until(() => isStalled(connection), 'the stall')
+      await near.libp2p.dial(far.libp2p.peerId)
+      await atNear.until('the return of the peer', () => atNear.connected.has(far.self))
+      if (isBack) {
+        line.resume()
+        await until(() => !isStalled(connection), 'the answer')
+      }
+      connection.abort(new Error('silent for too long'))
+      await until(() => !near.libp2p.getConnections().includes(connection), 'the end')
+      assert.deepEqual(events, isBack ? [] : ['peer:disconnect', 'peer:connect'])
+      assert.ok(atNear.connected.has(far.self))
+    })
+
   it('is passed over by dials, which share one new connection unless they are forced', async () => {
     const { near, far, connection } = await inGap()
     void checkAlive(connection, 100)

@@ -24,7 +24,7 @@ import type { AccessControl } from '../cluster/access-control.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { dialPeer, parsedPeerId, speaks } from '../libp2p/dial.ts'
 import type { Host } from '../libp2p/host.ts'
-import { isStalled, onStall } from '../libp2p/stalls.ts'
+import { isStalled, onDisconnect, onStall } from '../libp2p/stalls.ts'
 import { withAdaptiveTimeout } from '../libp2p/timeouts.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/routing-table.ts'
@@ -136,7 +136,7 @@ export class Presence {
       ({ detail }) => isStalled(detail) || this.#loseIfStalled(detail)
     )
     libp2p.addEventListener('peer:identify', ({ detail }) => this.#onNewAddresses(detail))
-    libp2p.addEventListener('peer:disconnect', ({ detail }) => void this.#onDisconnect(detail.toString()))
+    onDisconnect(libp2p, (id) => void this.#onDisconnect(id))
   }
 
   /** The connected peers that speak Halley. */

@@ -6,6 +6,7 @@ import { steadyMs } from '@halley/clock'
 import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { onBytesOf } from '../libp2p/heartbeats.ts'
+import { onDisconnect } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 
 /** A receipt is due after this time, and after this many bytes. It comes in time for an RPC down to about 32 kbit/s. */
@@ -35,10 +36,14 @@ export class SlowLines {
   readonly #peers = new Map<NodeId, Arrivals>()
 
   /** @param agent this node's, which tells its peers whether to send receipts. One may come before its sender is admitted here. */
-  constructor(host: Pick<Libp2p, 'addEventListener'>, agent: string, parent: SlowLinesParent) {
+  constructor(
+    host: Pick<Libp2p, 'addEventListener' | 'getConnections'>,
+    agent: string,
+    parent: SlowLinesParent
+  ) {
     this.#takesReceipts = takesReceipts(agent)
     this.#parent = parent
-    host.addEventListener('peer:disconnect', ({ detail }) => this.#peers.delete(detail.toString()))
+    onDisconnect(host, (peer) => this.#peers.delete(peer))
   }
 
   /** A node of the same cluster is connected. */
