@@ -67,6 +67,10 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     ...RELEASES.toReversed().map((commit) =>
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
     ),
+    ...['xor', 'ring'].map((placement) =>
+      step(`upgrade aged ${placement}`, `node test/upgrade/aged/main.ts --placement ${placement}`, 30)
+    ),
+    { ...step('upgrade internet', 'node test/upgrade/internet.ts', 30), skip: whyNoNetworkNamespaces },
     step('package', 'node test/package.ts', 30, PACKED),
     ...partsOf('interop').filter(({ name }) => FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Processes, Started } from '../force/processes.ts'
+import type { Processes, Started, Surroundings } from '../force/processes.ts'
 import { freePorts, LAUNCHER } from '../support/program.ts'
 import { eventually, LIMIT_MS, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
@@ -15,7 +15,7 @@ interface Place {
   readonly listen: string
   readonly http: string
   launcher?: string
-  up?: Started
+  up?: Started | undefined
   /** The end of what it wrote to stderr. */
   said: string
 }
@@ -33,22 +33,32 @@ interface Body {
   readonly beforeStop?: readonly string[]
 }
 
+/** How the program of a version is started. */
+type Launch = (launcher: string) => Surroundings
+
 export class Network {
   readonly names = NAMES
   /** Things that no node should do: exit with a failure, or log a fault. */
   readonly faults: string[] = []
   readonly #processes: Processes
   readonly #placement: string
+  readonly #launch: Launch
   readonly #places = new Map<string, Place>()
   #turn = 0
 
-  private constructor(processes: Processes, placement: string) {
+  private constructor(processes: Processes, placement: string, launch: Launch) {
     this.#processes = processes
+    this.#launch = launch
     this.#placement = placement
   }
 
-  static async start(processes: Processes, placement: string, launcher: string): Promise<Network> {
-    const network = new Network(processes, placement)
+  static async start(
+    processes: Processes,
+    placement: string,
+    launcher: string,
+    launch: Launch = (launcher) => ({ launcher })
+  ): Promise<Network> {
+    const network = new Network(processes, placement, launch)
     // Outgoing sockets never get these ports, so they stay free while a node is down.
     let port = await freePorts(2 * NAMES.length)
     for (const name of NAMES) {
@@ -63,6 +73,11 @@ export class Network {
   /** Where clients reach the nodes, whether they are up or not. */
   get urls(): string[] {
     return [...this.#places.values()].map(({ http }) => `http://${http}`)
+  }
+
+  /** The names of the nodes that run. */
+  get up(): string[] {
+    return NAMES.filter((name) => this.#place(name).up !== undefined)
   }
 
   /**
@@ -87,6 +102,11 @@ export class Network {
 
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
   async replace(name: string, launcher: string, how: 'stop' | 'kill'): Promise<void> {
+    await this.stop(name, how)
+    await this.restart(name, launcher)
+  }
+
+  async stop(name: string, how: 'stop' | 'kill'): Promise<void> {
     const { up } = this.#place(name)
     assert.ok(up !== undefined, `${name} is not up`)
     if (how === 'kill') await this.#processes.kill(up)
@@ -94,9 +114,17 @@ export class Network {
       const code = await this.#processes.stop(up)
       if (code !== 0) this.faults.push(`${name} ended with ${code}: ${this.#place(name).said}`)
     }
+    this.#place(name).up = undefined
+  }
+
+  async restart(name: string, launcher: string): Promise<void> {
     await prepareFolder(this.#processes, `${this.#placement}-${name}`, launcher)
     await this.#start(name, launcher)
     await this.#healthy([name])
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    for (const { up } of this.#places.values()) up?.process.kill(signal)
   }
 
   expect(what: string, found: unknown, expected: unknown): void {
@@ -105,13 +133,13 @@ export class Network {
   }
 
   async expectAllUnderstood(): Promise<void> {
-    for (const [at, name] of NAMES.entries())
-      this.expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
+    for (const name of this.up)
+      this.expect(`the number of messages that ${name} could not read`, await this.#unread(name), 0)
   }
 
   /** How many messages of its peers a node could not read. */
-  async #unread(at: number): Promise<number | undefined> {
-    return (await this.ask(at, 'GET', 'status')).counters?.malformedMessages
+  async #unread(name: string): Promise<number | undefined> {
+    return (await this.ask(NAMES.indexOf(name), 'GET', 'status')).counters?.malformedMessages
   }
 
   /**
@@ -151,7 +179,7 @@ export class Network {
       others,
       ['--placement', this.#placement],
       {
-        ...{ listen: place.listen, http: place.http, launcher },
+        ...{ listen: place.listen, http: place.http, ...this.#launch(launcher) },
         onError: (text) => this.#said(name, text)
       }
     )
