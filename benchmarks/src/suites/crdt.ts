@@ -100,7 +100,10 @@ export async function bench(_input?: string, isShort = false): Promise<CrdtRow[]
   return rows
 }
 
-async function takeTurn({ key, node, entries, micros }: Trial, { leadIn, updates }: typeof FULL): Promise<void> {
+async function takeTurn(
+  { key, node, entries, micros }: Trial,
+  { leadIn, updates }: typeof FULL
+): Promise<void> {
   const update = (n: number) => node.put(key, { value: { n: n % entries }, update: true })
   // The garbage of the previous turn is collected meanwhile.
   await repeat(leadIn, 1, update)
