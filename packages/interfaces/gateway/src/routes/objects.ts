@@ -66,7 +66,7 @@ const CONDITION_HEADERS = {
 }
 export const RETRY_HEADERS = {
   'Idempotency-Key':
-    'a random id, such as a UUID: a [retry](../build/client.md#retries) with the same id gets the first response',
+    'a random id, such as a UUID: a [retry](../build/client.md#retries) with the same id gets the first response. Send `Halley-Elapsed` too, or a retry after a crash may run again',
   'Halley-Elapsed':
     'with `Idempotency-Key`: milliseconds since the first attempt, `0` for that one. A retry with this header is not run if an earlier attempt may have been'
 }
