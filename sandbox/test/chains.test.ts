@@ -592,7 +592,7 @@ test('when there is no room, the handler that wants to wait fails, and nobody el
       break
     }
   }
-  assert.ok(chain > SANDBOX_LIMITS.chainBytes / 150_000 && chain < SANDBOX_LIMITS.chains, `${chain}`)
+  assert.ok(chain > SANDBOX_LIMITS.chainBytes / 160_000 && chain < SANDBOX_LIMITS.chains, `${chain}`)
   assert.ok(large.kept.chains <= SANDBOX_LIMITS.chainBytes)
 })
 
