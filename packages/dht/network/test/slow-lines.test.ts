@@ -60,6 +60,24 @@ it('a long frame that arrives within a quarter of a second is no delay', (t) => 
   assert.equal(lines.takes('not admitted yet', new Uint8Array(0)), true)
 })
 
+it('a line stays slow while TCP may be repeating a lost packet, unless its peer is gone', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const [host, onSlow] = [new EventTarget(), t.mock.fn()]
+  const lines = new SlowLines(host as never, `halley/test forms/${LEVELS.release09}`, { send() {}, onSlow })
+  lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline: {} } as never)
+  const reportsAfter = (ms: number): number => {
+    for (let passed = 0; passed < ms; passed += 50) t.mock.timers.tick(50)
+    return onSlow.mock.callCount()
+  }
+  lines.takes('peer', new Uint8Array(0))
+  assert.equal(reportsAfter(500), 1)
+  lines.takes('peer', new Uint8Array(0))
+  assert.deepEqual([reportsAfter(700), reportsAfter(10_000)], [2, 4])
+  lines.takes('peer', new Uint8Array(0))
+  host.dispatchEvent(new CustomEvent('peer:disconnect', { detail: 'peer' }))
+  assert.equal(reportsAfter(10_000), 5)
+})
+
 describe('on a slow line', { timeout: 120_000 }, () => {
   afterEach(stopAll)
 
@@ -69,8 +87,8 @@ describe('on a slow line', { timeout: 120_000 }, () => {
     await atFar.until('the frame', () => atFar.frames.length === 1)
     far.send(near.self, bytes('done'))
     await atNear.until('the answer', () => atNear.texts().includes('done'))
-    assert.ok(atFar.delays > 0)
-    assert.deepEqual([atNear.delays, atNear.texts()], [atFar.delays, ['done']])
+    assert.ok(atFar.delays > 0 && atNear.delays > 0)
+    assert.deepEqual(atNear.texts(), ['done'])
   })
 
   it('an earlier release gets no receipts', async () => {

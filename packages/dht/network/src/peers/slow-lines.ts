@@ -14,6 +14,12 @@ const RECEIPT = { ms: 250, bytes: 4_096 }
 /** Bytes that follow a longer pause belong to another transfer. */
 const PAUSE_MS = 1_000
 
+/**
+ * A full line loses packets, and nothing arrives until TCP has sent them again, which can take two seconds. So a line is reported as slow this many
+ * times more, at intervals below the timeout of an RPC.
+ */
+const REPEAT = { times: 2, ms: 750 }
+
 const EMPTY = new Uint8Array(0)
 
 interface SlowLinesParent {
@@ -28,6 +34,8 @@ interface Arrivals {
   bytes: number
   firstMs: number
   lastMs: number
+  /** Repeats the last report. */
+  timer?: NodeJS.Timeout
 }
 
 export class SlowLines {
@@ -59,7 +67,7 @@ export class SlowLines {
     const arrivals = this.#peers.get(peer)
     if (arrivals !== undefined) arrivals.bytes = 0
     const isReceipt = frame.length === 0 && this.#takesReceipts
-    if (isReceipt) this.#parent.onSlow(peer)
+    if (isReceipt) this.#report(peer)
     return isReceipt
   }
 
@@ -73,8 +81,19 @@ export class SlowLines {
     arrivals.bytes += bytes
     if (arrivals.bytes < RECEIPT.bytes || now - arrivals.firstMs < RECEIPT.ms) return
     arrivals.bytes = 0
-    this.#parent.onSlow(peer)
+    this.#report(peer)
     if (arrivals.takesReceipts) this.#parent.send(peer, EMPTY)
+  }
+
+  #report(peer: NodeId, repeats = REPEAT.times): void {
+    this.#parent.onSlow(peer)
+    const arrivals = this.#peers.get(peer)
+    if (arrivals === undefined) return
+    clearTimeout(arrivals.timer)
+    const repeat = (): void => {
+      if (this.#peers.get(peer) === arrivals) this.#report(peer, repeats - 1)
+    }
+    if (repeats > 0) arrivals.timer = setTimeout(repeat, REPEAT.ms).unref()
   }
 }
 
