@@ -62,7 +62,8 @@ it('a long frame that arrives within a quarter of a second is no delay', (t) => 
 
 it('a line stays slow while TCP may be repeating a lost packet, unless its peer is gone', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
-  const [host, onSlow] = [new EventTarget(), t.mock.fn()]
+  const host = Object.assign(new EventTarget(), { getConnections: () => [] })
+  const onSlow = t.mock.fn()
   const lines = new SlowLines(host as never, `halley/test forms/${LEVELS.release09}`, { send() {}, onSlow })
   lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline: {} } as never)
   const reportsAfter = (ms: number): number => {
