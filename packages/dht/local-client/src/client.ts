@@ -169,6 +169,7 @@ export let readsThrough: (client: Client) => InstanceReads
 /** Counts a call that has failed before it reached `Client.call`. */
 export let countUnsentCall: (client: Client) => void
 
+/** Gives the gateway's direct way to the driver (direct.ts). */
 export let sendThrough: (client: Client) => SendDirectly
 
 export class Client {
