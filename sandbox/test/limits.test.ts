@@ -158,6 +158,21 @@ test('a state of 100 KB of the smallest values fits', async () => {
   assert.ok(outcome.ok, outcome.ok ? '' : outcome.error.message)
 })
 
+test('a module that is loaded again with crdt must fit the limits both times, also once it is cached', async () => {
+  const costs = {
+    loadInstructions: [5_000, 'for (let i = 0; i < 5_000; i++);'],
+    loadSteps: [30_000, 'JSON.stringify("ab".repeat(20_000))'],
+    loadMemoryBytes: [100_000, 'new Uint8Array(200_000)'],
+    stackBytes: [16_000, '(function down(n) { if (n > 0) down(n - 1) })(150)']
+  } as const
+  for (const [name, [limit, work]] of Object.entries(costs)) {
+    const code = `if (typeof crdt === 'undefined') { ${work} }; export default { n: crdt.counter() }`
+    assert.ok((await sandbox.invoke({ code, event: event('load') })).ok, name)
+    const limited = await sandbox.invoke({ code, event: event('load'), limits: { [name]: limit } })
+    assert.ok(!limited.ok && limited.error.limit === name, name)
+  }
+})
+
 test('a failed load reports the same usage, whatever was loaded before', async () => {
   const code = `const table = ${JSON.stringify(Array.from({ length: 500 }, (_, at) => at))}; export default { onGet () { return table.length } }`
   for (const limits of [{ loadSteps: 30_000 }, { loadMemoryBytes: 10_000 }, { loadInstructions: 3 }]) {

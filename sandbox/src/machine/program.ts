@@ -7,7 +7,7 @@ import { hasWorkflowMarks, isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
-import { type Globals, globalsFor } from '../web/globals.ts'
+import { type Globals, globalsFor, withGlobalCrdt } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
 import { CLASS } from './heap.ts'
@@ -54,11 +54,48 @@ export interface Program {
   readonly used: Used & { readonly stack: number }
 }
 
-/** @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading */
+/**
+ * A module that fails because `crdt` is not defined is loaded again, with that global. No other code gets it, so code for releases without it keeps its
+ * meaning. Loading is deterministic, so all nodes decide alike.
+ * @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading
+ */
 export function loadProgram(interpreter: Interpreter, images: Images, code: string, limits: Limits): Program {
+  const globals = globalsFor(code)
+  try {
+    return loadWith(globals, interpreter, images, code, limits)
+  } catch (failure) {
+    if (!(failure instanceof InvocationFailure && failure.message.startsWith(LACKS_CRDT))) throw failure
+    const first = { ...(failure.used as Used), stack: stackUsed(interpreter, images) }
+    const program = loadWith(withGlobalCrdt(globals), interpreter, images, code, limits)
+    // A cached program must fit only those limits under which both loads would end as they did.
+    return { ...program, used: largerOf(first, program.used) }
+  }
+}
+
+const LACKS_CRDT = "the code is invalid: ReferenceError: 'crdt' is not defined"
+
+function largerOf(a: Program['used'], b: Program['used']): Program['used'] {
+  return {
+    instructions: Math.max(a.instructions, b.instructions),
+    steps: Math.max(a.steps, b.steps),
+    memory: Math.max(a.memory, b.memory),
+    stack: Math.max(a.stack, b.stack)
+  }
+}
+
+function stackUsed({ instance }: Interpreter, images: Images): number {
+  return images.resting - (instance.meters.stackLow.value >>> 0)
+}
+
+function loadWith(
+  globals: Globals,
+  interpreter: Interpreter,
+  images: Images,
+  code: string,
+  limits: Limits
+): Program {
   const { instance } = interpreter
   const { meters } = instance
-  const globals = globalsFor(code)
   const { hasStandardStreams } = globals
   // Compiling the streams library takes 20 ms, which is too long for an attempt: a short run in the caller's thread. A worker then runs the event instead.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
@@ -85,7 +122,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
     const place = stopped instanceof ClockForbidden ? placeOfTrap(interpreter, budget) : {}
     throw new InvocationFailure({ ...asCodeError(error), ...place }, used)
   }
-  const used = { ...spent(floor, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
+  const used = { ...spent(floor, instance, budget), stack: stackUsed(interpreter, images) }
   disarm(instance)
   const described = describeProgram(interpreter, images, adopted, head, code)
   const isRun = isWorkflow(code)

@@ -35,20 +35,6 @@ const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events
  */
 const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
 
-const CRDT_NAME = /\bcrdt\b/
-
-/** Code that defines a global of this name must go on finding none, as in `globalThis.crdt ??= {}`. */
-const OWN_CRDT = /\b(?:globalThis|self|window|global|root)(?:\.crdt|\[['"]crdt['"]\])\s*(?:\?\?|\|\|)?=(?!=)/
-
-/** So must code that asks whether there is one, unless it wants Halley's types. */
-const ASKS_FOR_CRDT = /\b(?:typeof\s+|globalThis\.)crdt\b/
-const CRDT_TYPE = /\bcrdt\??\.(?:counter|set|latest|max|min|map)\b/
-
-function needsCrdt(code: string): boolean {
-  if (!CRDT_NAME.test(code) || OWN_CRDT.test(code)) return false
-  return !ASKS_FOR_CRDT.test(code) || CRDT_TYPE.test(code)
-}
-
 const LOCALE_NAMES = /toLocale|localeCompare/
 
 export interface Globals {
@@ -56,7 +42,7 @@ export interface Globals {
   readonly installers: readonly string[]
   readonly rules: number
   readonly hasStandardStreams: boolean
-  /** Whether they include `crdt`, which is no web global, but is installed in the same way (../guest/crdt). */
+  /** Whether they include the types of `crdt`, which are no web global, but are installed in the same way (../guest/crdt). */
   readonly hasCrdt: boolean
 }
 
@@ -80,9 +66,16 @@ export function globalsFor(code: string): Globals {
   })
   if (isStandard && groups.includes('run') && LOCALE_NAMES.test(code))
     installers.push(guestScript('workflows/locales'))
-  const hasCrdt = needsCrdt(code)
+  const hasCrdt = requested.includes('crdt')
   if (hasCrdt) installers.push(guestScript('crdt/main'))
   return { installers, rules, hasStandardStreams, hasCrdt }
+}
+
+/** The same globals and `crdt`. A bundle that imports the types finds them under a symbol, so it leaves that name to its author. */
+export function withGlobalCrdt(globals: Globals): Globals {
+  const types = globals.hasCrdt ? [] : [guestScript('crdt/main')]
+  const name = "() => ({ crdt: globalThis[Symbol.for('halley.crdt')] })"
+  return { ...globals, installers: [...globals.installers, ...types, name], hasCrdt: true }
 }
 
 function streamsInstallers(isStandard: boolean): string[] {

@@ -1,4 +1,4 @@
-// Fields that merge by themselves (docs/build/objects/crdt.md). This script defines the global `crdt`. If the object uses it, the script replaces the types by
+// Fields that merge by themselves (docs/build/objects/crdt.md). This script defines their types. If the object uses them, the script replaces them by
 // their initial values once the module has loaded, and wraps the handlers. The node does the merging, and learns what it needs from an action:
 //
 //   { type: 'crdt', declaration }   from each event that creates or upgrades the state
@@ -8,8 +8,8 @@ import { aroundCopies, onLoaded, report } from '../host.js'
 import { constructField, crdtTypes, hasTypes, readField } from './types.js'
 import { beginWatching, endWatching, refuseProperties, whileUnwatched } from './watching.js'
 
-/** A compiled class has the initialisers of its typed fields under this key (packages/ordered/aso/src/guest/crdt.js). */
-const INITIALISERS = Symbol.for('halley.crdt')
+/** The key of the types in `globalThis`, and of the initialisers of its typed fields in a compiled class (packages/ordered/aso/src/guest/crdt.js). */
+const CRDT_KEY = Symbol.for('halley.crdt')
 
 /** A handler of this name marks the code as having such fields (packages/dht/model/src/crdt/declaration.ts). */
 const CRDT_MARK = 'on(crdt)'
@@ -49,7 +49,7 @@ const wrapped = (handler, name, declaration) => {
 
 /** @param {Fields} object the default export @returns {Record<string, FieldDeclaration>} */
 const takeFields = (object) => {
-  const initialisers = /** @type {Record<string, () => unknown> | undefined} */ (object[INITIALISERS])
+  const initialisers = /** @type {Record<string, () => unknown> | undefined} */ (object[CRDT_KEY])
   /** @type {Record<string, FieldDeclaration>} */
   const fields = {}
   for (const name of Object.keys(initialisers ?? object)) {
@@ -62,7 +62,7 @@ const takeFields = (object) => {
 }
 
 onLoaded((object) => {
-  if (typeof object !== 'object' || object === null || !(hasTypes || INITIALISERS in object)) return
+  if (typeof object !== 'object' || object === null || !(hasTypes || CRDT_KEY in object)) return
   const fields = takeFields(object)
   if (Object.keys(fields).length === 0) return
   /** @type {FieldDeclaration} */
@@ -82,4 +82,4 @@ onLoaded((object) => {
   aroundCopies(whileUnwatched)
 })
 
-export default { crdt: Object.freeze({ ...crdtTypes, [INITIALISERS]: constructField }) }
+export default { [CRDT_KEY]: Object.freeze({ ...crdtTypes, [CRDT_KEY]: constructField }) }

@@ -17,18 +17,28 @@ test('an object keeps its own variable or global named crdt', async () => {
     'globalThis.crdt ??= { x: 1 }',
     'globalThis.crdt = globalThis.crdt || {}; crdt.x = 1',
     '((root) => { root.crdt = root.crdt || {}; root.crdt.x = 1 })(globalThis)',
-    'globalThis["crdt"] ??= { x: 1 }'
+    'globalThis["crdt"] ??= { x: 1 }',
+    '((scope) => { scope.crdt ||= { x: 1 } })(globalThis)',
+    'if (!("crdt" in globalThis)) Object.defineProperty(globalThis, "crdt", { value: { x: 1 } })',
+    'const { crdt = { x: 1 } } = globalThis',
+    'try { crdt } catch { Reflect.set(globalThis, "crdt", { x: 1 }) }',
+    'if (typeof crdt === "undefined") Object.assign(globalThis, { crdt: new Map() }); crdt.set("a", 0); crdt.x = crdt.size'
   ]) {
     await node.put(own, { code: `${own}; export default { onGet: () => crdt.x }` })
     assert.equal((await node.get(own)).value, 1, own)
   }
 })
 
-test('an object that asks for the global gets it if it declares a field', async () => {
+test('a bundle may import the types and have a global of their name', async (t) => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
-  await node.put('k', { code: 'export default { n: typeof crdt === "undefined" ? 0 : crdt.counter(7) }' })
-  assert.deepEqual((await node.get('k')).value, { n: 7 })
+  const path = join(temporaryFolder(t), 'both.aso.js')
+  const source = `import * as halley from 'halley-dht/object'
+    globalThis.crdt ??= { x: 1 }
+    export default { x: crdt.x, tags: halley.crdt.set(['a']) }`
+  writeFileSync(path, source)
+  await node.put('k', { code: await readObject(path) })
+  assert.deepEqual((await node.get('k')).value, { x: 1, tags: new Set(['a']) })
 })
 
 test('a node without the global refuses only the classes that have crdt fields', async (t) => {
@@ -40,7 +50,7 @@ test('a node without the global refuses only the classes that have crdt fields',
       const { Refusal } = halley
       export default class { n = ${field}; add() { throw new Refusal('NO', 'no') } }`
     writeFileSync(path, source)
-    const code = (await readObject(path)).replace(/\{crdt(:\w+)?\}=globalThis/, '{crdt$1}={}')
+    const code = (await readObject(path)).replace('// halley globals: crdt\n', '')
     return network.nodes[0]!.classes.deploy(name, { code })
   }
   await deploy('plain', '0')

@@ -14,7 +14,9 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
   random: [/^crypto$/],
   subtle: [/^CryptoKey$/, /^subtle$/],
   scope: [/^(?:self|DOMException|performance|queueMicrotask)$/, /^(?:captureStackTrace|fromAsync)$/],
-  events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/]
+  events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/],
+  // The symbol under which the `crdt` of 'halley-dht/object' finds the sandbox's types (../guest/crdt.js).
+  crdt: [/^halley\.crdt$/]
 }
 
 /**

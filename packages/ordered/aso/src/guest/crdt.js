@@ -9,8 +9,9 @@ function refuseOlderNode() {
 
 /** An older node fails only at the first use, because `import * as` brings this into a bundle that has no such field. */
 function crdtOfSandbox() {
-  const { crdt } = /** @type {{ crdt?: Record<PropertyKey, Function> }} */ (globalThis)
-  return crdt ?? /** @type {Record<PropertyKey, Function>} */ (new Proxy({}, { get: refuseOlderNode }))
+  /** @type {Record<PropertyKey, Function>} */
+  const types = Reflect.get(globalThis, CRDT_KEY) ?? new Proxy({}, { get: refuseOlderNode })
+  return types
 }
 
 export const crdtTypesOfSandbox = /* @__PURE__ */ crdtOfSandbox()
