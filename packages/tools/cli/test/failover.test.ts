@@ -67,6 +67,19 @@ test('commands use the next node while the first is down, unless they would chan
   assert.match((await through(down, `${down}/b`)('health')).err, /no node answers at .*; nor at .*\/b/)
 })
 
+test('the commands of the tracker pass over nodes that run none', async (t) => {
+  const { first, second, down, through } = await setUp(t)
+  const halley = through(first.url, down, second.url)
+  assert.match((await halley('tracker', 'status')).err, /TRACKER_ABSENT/)
+  const answer = JSON.stringify({ running: true, swarms: [] })
+  second.handle = (_path, response) =>
+    void response.writeHead(200, { 'content-type': 'application/json' }).end(answer)
+  for (const command of ['status', 'swarms']) {
+    const { code, out, err } = await halley('tracker', command, '--json')
+    assert.deepEqual([code, err, JSON.parse(out).swarms], [0, '', []])
+  }
+})
+
 test('a node that is paused gets no write', async (t) => {
   const { first, halley } = await setUp(t)
   first.handle = () => {}

@@ -90,18 +90,25 @@ export function firstNode<T extends Target>(target: T): T {
   return at(target, target.node)
 }
 
+/** Chooses between the first node that answers and those that follow it in the file. */
+export type ChooseNode = (first: Target, others: readonly Target[]) => Promise<Target>
+
 /**
  * The first node that answers, for a command whose requests all have to reach the same one. Warns if that is not the first of the file.
  * @throws CliError NODE_UNREACHABLE
  */
 export async function oneNode<T extends Target & { readonly json?: boolean }>(
   target: T,
-  terminal: Terminal
+  terminal: Terminal,
+  choose: ChooseNode = async (first) => first
 ): Promise<T> {
   if (target.failover === undefined) return target
-  const node = await firstToAnswer(target, target.failover.nodes)
+  const { nodes } = target.failover
+  const first = await firstToAnswer(target, nodes)
+  const others = nodes.slice(nodes.indexOf(first) + 1).map((other) => at(target, other))
+  const { node } = await choose(at(target, first), others)
   const warning = `${target.node} does not answer, so ${node} is asked instead`
-  if (node !== target.node) printWarning(terminal, target, warning)
+  if (first !== target.node) printWarning(terminal, target, warning)
   return at(target, node)
 }
 

@@ -6,7 +6,7 @@
 import { isPlainObject, type OptionTable, QUORUM_OPTIONS } from '@halley/model'
 import { Command as BaseCommand, InvalidArgumentError, Option } from 'commander'
 import { getJson, type Target } from '../gateway/ask.ts'
-import { failoverOf, oneNode } from '../gateway/failover.ts'
+import { type ChooseNode, failoverOf, oneNode } from '../gateway/failover.ts'
 import { findOwnerKey, OWNER_FILE } from '../gateway/owner.ts'
 import { FittedHelp } from '../output/help.ts'
 import type { Terminal } from '../output/terminal.ts'
@@ -100,10 +100,10 @@ export class Command extends BaseCommand {
     })
   }
 
-  /** Like `withNode`, for commands whose requests all have to reach one node: the first that answers. */
-  withOneNode(terminal: Terminal): this {
+  /** Like `withNode`, for commands whose requests all have to reach one node: the first that answers, unless `choose` takes another. */
+  withOneNode(terminal: Terminal, choose?: ChooseNode): this {
     return this.withNode().hook('preAction', async () => {
-      const { node } = await oneNode(this.opts<NodeOptions>(), terminal)
+      const { node } = await oneNode(this.opts<NodeOptions>(), terminal, choose)
       this.setOptionValue('node', node).setOptionValue('failover', undefined)
     })
   }

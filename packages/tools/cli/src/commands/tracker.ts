@@ -4,6 +4,7 @@ import {
   type ApiRequest,
   aligned,
   ask,
+  asResult,
   bytesOf,
   CliError,
   type Command,
@@ -30,6 +31,8 @@ import { Argument, InvalidArgumentError } from 'commander'
 
 /** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
 const STORING_MS = 600_000
+/** A node has this long to say whether it runs a tracker. */
+const ASKING_MS = 5_000
 /** The longest page that a node gives. */
 const PAGE = 10_000
 
@@ -44,8 +47,24 @@ export function addTracker(program: Command, terminal: Terminal): void {
   const forTorrents = [addStatus, addSwarms, addSet, addDeploy, addAllow, addDeny, addList]
   const forUsers = [addAddKey, addRevokeKey, addKeys, addFeed]
   // Some nodes may run no tracker, so all requests of a command go to one node.
-  for (const add of [...forTorrents, ...forUsers]) add(parent, terminal).withOneNode(terminal)
+  for (const add of [...forTorrents, ...forUsers]) add(parent, terminal).withOneNode(terminal, trackerAmong)
   parent.examples('halley tracker status', 'halley tracker deny --file blacklist.txt')
+}
+
+/** The first of the other nodes that runs a tracker, if `first` says that it runs none. Otherwise `first`, whose error the command then reports. */
+async function trackerAmong(first: Target, others: readonly Target[]): Promise<Target> {
+  const isRunning = async (target: Target): Promise<boolean | undefined> => {
+    const asked = ask<{ running: boolean }>(target, {
+      method: 'GET',
+      path: '/v1/tracker',
+      silenceMs: ASKING_MS
+    })
+    const reply = await asked.catch(asResult)
+    return reply instanceof CliError ? undefined : reply.body.running
+  }
+  if ((await isRunning(first)) !== false) return first
+  for (const other of others) if (await isRunning(other)) return other
+  return first
 }
 
 function addStatus(parent: Command, terminal: Terminal): Command {
