@@ -488,8 +488,17 @@ describe('quorum read: homes that refuse copies', () => {
     assert.deepEqual(hear(`C full, ${OLD}`, 'A is silent'), ['reading, asks B', 'reading, asks DEF'])
   })
 
-  it('asks no more nodes in a strict quorum', () => {
-    const { hear } = reading({ narrow: 'CAB', strict: true })
-    assert.deepEqual(hear(`C full, ${OLD}`, `A full, ${OLD}`), ['reading', 'settled'])
+  it('finds the copy of a former home in a strict quorum too', () => {
+    const { machine, hear } = reading({ narrow: 'CAB', strict: true })
+    assert.deepEqual(
+      hear(`C full, ${OLD}`, `A full, ${OLD}`, `B full, ${OLD}`, 'D is silent', `E says ${NEW}`),
+      ['reading, asks B', 'reading, asks DE', 'reading', 'reading', 'settled']
+    )
+    assert.equal(show(machine.record), NEW)
+  })
+
+  it('still counts only homes in a strict quorum', () => {
+    const { hear } = reading({ narrow: 'CAB', strict: true, down: 'AB' })
+    assert.equal(hear(`C full, ${OLD}`, `D says ${NEW}`, `E says ${NEW}`).at(-1), 'failed')
   })
 })

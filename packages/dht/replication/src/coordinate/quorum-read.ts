@@ -27,7 +27,7 @@
 //
 // Full nodes (`#widenIfFull`). A home without free storage still answers reads, but its copy may be stale, because fallbacks take its writes.
 // Its answer is merged, but does not count towards R. If fewer than R other homes remain, the read asks the whole list, waits for all, and
-// counts every answer.
+// counts every answer. A strict read asks the same nodes, although it counts only homes: a full home also refuses the copies of former homes.
 //
 // The object's own N and R (`#followOwnQuorum`). An object may choose its quorum, and stores that choice in its record. So the read starts with
 // the default quorum, and switches when an answer shows another.
@@ -103,8 +103,7 @@ export class QuorumRead {
 
   answered(node: NodeId, record: ObjectRecord, isFull = false): NodeId[] {
     this.#answers.add(node, record)
-    // In a strict quorum no write is acknowledged by fallbacks.
-    if (isFull && !this.#plan.strict && !this.#full.includes(node)) this.#full.push(node)
+    if (isFull && !this.#full.includes(node)) this.#full.push(node)
 
     const more = this.#followOwnQuorum()
     more.push(...this.#widenIfUnknown())

@@ -257,8 +257,8 @@ const REPLICATION: readonly Mutation[] = [
     what: 'counts a full home towards the read quorum',
     caughtBy: 'two-full-homes.txt',
     file: 'dht/replication/src/coordinate/quorum-read.ts',
-    find: 'if (isFull && !this.#plan.strict',
-    replace: 'if (false && !this.#plan.strict'
+    find: 'if (isFull && !this.#full',
+    replace: 'if (false && !this.#full'
   },
   {
     what: 'forgets the first answer of a read',
