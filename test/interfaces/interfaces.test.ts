@@ -28,6 +28,8 @@ const CORRECTED: Readonly<Record<string, string>> = {
   '@halley/aso comet.put(2)!': 'the same',
   'halley-dht/yjs/object YDocument.canWrite()': 'a subclass returns what it returned, or a promise of that',
   'halley Logs.heard(3)!': 'it takes what it took, and the outcomes of a batch',
+  'halley HalleyNode.topics': 'it is a subtype of what it was, which adds `join`',
+  '@halley/testing TestNode.topics': 'the same',
   'halley Value': 'it has gained Date, Map and Set, which only programs that store them get back',
   '@halley/client Value': 'the same',
   '@halley/sandbox Value': 'the same',

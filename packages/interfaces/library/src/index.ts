@@ -152,7 +152,7 @@ export type {
   SwarmPeer,
   SwarmSocket
 } from './topics/swarm/api.ts'
-export type { FindOptions, TopicPeer, Topics } from './topics/topics.ts'
+export type { FindOptions, JoinableTopics, TopicPeer, Topics } from './topics/topics.ts'
 
 // ── released helpers ──
 // Halley's own packages import these from internal.ts, where new ones go too. They are also here because they have been released.

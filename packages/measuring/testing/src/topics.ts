@@ -1,7 +1,7 @@
 // `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key is derived from that name.
 import { sha256 } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import { HalleyError, type Topics } from 'halley'
+import { HalleyError, type JoinableTopics } from 'halley'
 import type { Client } from 'halley/internal'
 import { type Channels, JoiningTopics, type SwarmParts, Swarms } from 'halley/topics'
 import type { SimulatedNode } from './classes.ts'
@@ -54,7 +54,7 @@ export function testTopics(
     started ??= start()
     return time.during(started.then(act))
   }
-  const api: Topics = {
+  const api: JoinableTopics = {
     async join(topic, options) {
       if (!simulation.machine(id).isUp) throw new HalleyError('STOPPING', `${id} is down, and joins no topic`)
       return during((topics) => topics.join(topic, options))

@@ -44,7 +44,7 @@ import type { HealthNotice, HealthProblem } from '@halley/model/problems'
 import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { RepairReport } from '../driver/operator-requests.ts'
-import type { Topics } from '../topics/topics.ts'
+import type { JoinableTopics } from '../topics/topics.ts'
 import type { FailedSends } from './failed-sends.ts'
 import type { KeysPage } from './keys.ts'
 import type { KeysOptions } from './keys-options.ts'
@@ -63,7 +63,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** The [libp2p node](../build/libp2p.md) that this node runs on, for your own protocols. It stops with this node. */
   readonly libp2p: NodeLibp2p<Services>
   /** Announces this node under [topics](../start/dht.md#announce-and-find-peers), and finds other peers. */
-  readonly topics: Topics
+  readonly topics: JoinableTopics
   /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
   /** The [logs, failures and calls](../build/testing.md#finding-errors) of classes, from all nodes. */

@@ -25,7 +25,7 @@ import { importAlwaysWritable } from '../backup/import.ts'
 import { collectPatiently } from '../backup/patient-pages.ts'
 import { usableAddresses } from '../driver/cluster/ring.ts'
 import type { Health } from '../health/health.ts'
-import type { Topics } from '../topics/topics.ts'
+import type { JoinableTopics } from '../topics/topics.ts'
 import type { Compacted, HalleyNode, OrderedObjects, StopOptions } from './api.ts'
 import { type CopyChecksums, copyChecksum } from './copy-checksums.ts'
 import { listKeys } from './keys.ts'
@@ -38,7 +38,7 @@ interface Parts extends Omit<OperatedParts, 'records' | 'addressesOf' | 'started
   readonly client: Client
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
-  readonly topics: Topics
+  readonly topics: JoinableTopics
   readonly activity: Activity
   readonly releases: Releases
   readonly provider: SignIn | undefined

@@ -2,9 +2,9 @@
 import { HalleyError } from '@halley/local-client'
 import type { Swarm, SwarmOptions } from './swarm/api.ts'
 import type { Swarms } from './swarm/swarms.ts'
-import { NodeTopics, type TopicParts, type Topics } from './topics.ts'
+import { type JoinableTopics, NodeTopics, type TopicParts } from './topics.ts'
 
-export class JoiningTopics extends NodeTopics implements Topics {
+export class JoiningTopics extends NodeTopics implements JoinableTopics {
   readonly #load: (topics: NodeTopics) => Promise<Swarms>
   #swarms: Promise<Swarms> | undefined
   #hasEnded = false

@@ -15,12 +15,6 @@ import { type OnShortfall, pathOf, rootOf, Tree, type TreeParts } from './tree.t
 /** [Peer discovery](../start/dht.md#announce-and-find-peers). A topic is any text, or bytes. */
 export interface Topics {
   /**
-   * Keeps this node connected to the peers that have [joined the same topic](../build/swarms.md), with one socket for each. It resolves at once,
-   * and the work continues in the background. Only peers that know the name get a socket, and `find` does not list them.
-   * @throws HalleyError REQUEST_INVALID for a wrong option, or if the node has joined this topic already
-   */
-  join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm>
-  /**
    * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
    * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes. A node that needs a relay and finds none
    * is announced with a warning.
@@ -38,6 +32,16 @@ export interface Topics {
    * @throws HalleyError as a get does, if too few peers were found because a part of the topic could not be read
    */
   find(topic: string | Uint8Array, options?: FindOptions): Promise<TopicPeer[]>
+}
+
+/** The type of `node.topics`. It is separate from `Topics`, which programs also implement, as in a test double. */
+export interface JoinableTopics extends Topics {
+  /**
+   * Keeps this node connected to the peers that have [joined the same topic](../build/swarms.md), with one socket for each. It resolves at once,
+   * and the work continues in the background. Only peers that know the name get a socket, and `find` does not list them.
+   * @throws HalleyError REQUEST_INVALID for a wrong option, or if the node has joined this topic already
+   */
+  join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm>
 }
 
 export interface FindOptions {
@@ -101,7 +105,7 @@ const SAME_AGE_MS = 30_000
 
 type Abortable = Pick<FindOptions, 'signal'>
 
-export class NodeTopics implements Omit<Topics, 'join'> {
+export class NodeTopics implements Topics {
   readonly #parts: TopicParts
   readonly #tree: Tree
   readonly #queue: Queue

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { Topics } from '../../src/index.ts'
 import { JoiningTopics } from '../../src/topics/joining.ts'
 import type { TopicParts } from '../../src/topics/topics.ts'
+
+// The compiler checks this: the test doubles of programs from before swarms have no `join`.
+void ({ announce: async () => {}, withdraw: async () => {}, find: async () => [] } satisfies Topics)
 
 it('loads the code of swarms again after a failure, which does not fail the stop', async () => {
   let loads = 0
