@@ -23,6 +23,7 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     'test/libp2p/plain-peers.test.ts'
   ],
   '@libp2p/mdns': ['test/descriptors/descriptors.test.ts'],
+  '@libp2p/tcp': ['test/libp2p/paused-peer.test.ts'],
   '@libp2p/utils': [
     `${NETWORK}/cut-off.test.ts`,
     `${NETWORK}/encrypter.test.ts`,

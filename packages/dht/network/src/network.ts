@@ -26,6 +26,7 @@ import { parsedPeerId } from './libp2p/dial.ts'
 import { confirmWrites, onBytesOf, sendHeartbeats } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
+import { reportStalls } from './libp2p/peer-events.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import { isStalled } from './libp2p/stalls.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
@@ -187,6 +188,7 @@ export async function createLibp2pNetwork(
     privateKey,
     listen
   })
+  reportStalls(host)
   await network.acceptStreams()
   try {
     await services.during(() => startHost(host, listen))
@@ -231,6 +233,7 @@ class Libp2pNetwork implements Network {
   readonly #directory: Directory
   readonly #links: Lanes
   readonly #silence: Silence
+  readonly #pauses: Pauses
   readonly #presence: Presence
   readonly #idle: IdleConnections
   readonly #overlay: Overlay
@@ -324,6 +327,7 @@ class Libp2pNetwork implements Network {
         this.#presence.resumed(peer)
       }
     })
+    this.#pauses = pauses
     sendHeartbeats(host, tuning, pauses.timer)
     // Closes the connections to a peer that is sent frames, and answers nothing.
     this.#silence = new Silence(host, tuning.dialTimeoutMs, pauses)
@@ -719,7 +723,7 @@ class Libp2pNetwork implements Network {
     this.#idle.stop()
     this.#datagrams?.stop()
     await Promise.all([this.#links.stop(), this.#udp.close()])
-    await closeInOrder(this.#host)
+    await closeInOrder(this.#host, this.#pauses)
     await this.#upnp?.close()
     await this.#punch.stop()
     await this.#services.during(() => this.#host.stop())

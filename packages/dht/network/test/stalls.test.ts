@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatPeerVersion, ownPeerVersion } from '@halley/model'
-import type { Connection, MessageStream, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, MessageStream, Stream } from '@libp2p/interface'
+import { PING_PROTOCOL } from '@libp2p/ping'
 import { until } from '../../../../test/support/wait.ts'
 import { checkAlive } from '../src/libp2p/heartbeats.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
@@ -38,6 +39,13 @@ async function inGap() {
   return { near, far, atNear, atFar, connection, farEnd, writer, reader, line }
 }
 
+/** The names of these events, as they come. */
+function eventsOf(host: Libp2p, ...names: ('peer:connect' | 'peer:disconnect')[]): string[] {
+  const events: string[] = []
+  for (const name of names) host.addEventListener(name, () => events.push(name))
+  return events
+}
+
 it('a silent connection with only the streams of Halley is closed at once', {
   timeout: 120_000
 }, async (t) => {
@@ -69,12 +77,58 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     assert.deepEqual([reader.readBufferLength, writer.status], [4, 'open'])
   })
 
+  it('is reported as a disconnection at once, and only once', async (t) => {
+    const { near, connection, writer } = await inGap()
+    t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+    const events = eventsOf(near.libp2p, 'peer:disconnect', 'peer:connect')
+    void checkAlive(connection, 100)
+    await until(() => isStalled(connection), 'the stall')
+    assert.deepEqual([events, near.libp2p.getPeers(), writer.status], [['peer:disconnect'], [], 'open'])
+    connection.abort(new Error('silent for too long'))
+    await until(() => near.libp2p.getConnections().length === 0, 'the end')
+    assert.deepEqual(events, ['peer:disconnect'])
+  })
+
+  for (const [protocol, status] of [
+    [PROTOCOL, 'aborted'],
+    [PING_PROTOCOL, 'open']
+  ] as const)
+    it(`is reported when it is back, and its stream is ${status} if the listener dials ${protocol}`, async (t) => {
+      const { near, far, connection, writer, line } = await inGap()
+      t.mock.method(near.libp2p, 'dial', () => Promise.reject(new Error('no route')))
+      const events = eventsOf(near.libp2p, 'peer:disconnect', 'peer:connect')
+      const dials: Promise<Stream>[] = []
+      near.libp2p.addEventListener('peer:connect', ({ detail }) => {
+        dials.push(near.libp2p.dialProtocol(detail, protocol))
+      })
+      void checkAlive(connection, 100)
+      await until(() => isStalled(connection), 'the stall')
+      line.resume()
+      await until(() => dials.length > 0, 'the dial')
+      const reopened = await dials[0]!
+      await near.libp2p.dialProtocol(far.libp2p.peerId, PROTOCOL)
+      assert.deepEqual(events, ['peer:disconnect', 'peer:connect'])
+      assert.deepEqual([writer.status, reopened.status], [status, 'open'])
+    })
+
+  for (const reopens of [false, true])
+    it(`is reported ${reopens ? 'once' : 'twice'} if it ends beside a newer one ${reopens ? 'with' : 'without'} a stream`, async () => {
+      const { near, far, connection } = await inGap()
+      const events = eventsOf(near.libp2p, 'peer:disconnect', 'peer:connect')
+      void checkAlive(connection, 100)
+      await until(() => isStalled(connection), 'the stall')
+      const newer = await near.libp2p.dial(far.libp2p.peerId)
+      assert.deepEqual(events.splice(0), ['peer:disconnect', 'peer:connect'])
+      if (reopens) await newer.newStream(PROTOCOL)
+      connection.abort(new Error('silent for too long'))
+      await until(() => !near.libp2p.getConnections().includes(connection), 'the end')
+      assert.deepEqual(events, reopens ? [] : ['peer:disconnect', 'peer:connect'])
+    })
+
   for (const isBack of [false, true])
-    it(`is reported as a reconnection when it ends beside a newer one${isBack ? ', unless it has come back' : ''}`, async () => {
+    it(`is reported to a listener of only peer:connect when it ends beside a newer one${isBack ? ', unless it has come back' : ''}`, async () => {
       const { near, far, atNear, connection, line } = await inGap()
-      const events: string[] = []
-      for (const event of ['peer:disconnect', 'peer:connect'] as const)
-        near.libp2p.addEventListener(event, () => events.push(event))
+      const events = eventsOf(near.libp2p, 'peer:connect')
       void checkAlive(connection, 100)
       await until(() => isStalled(connection), 'the stall')
       await near.libp2p.dial(far.libp2p.peerId)
@@ -85,7 +139,7 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
       }
       connection.abort(new Error('silent for too long'))
       await until(() => !near.libp2p.getConnections().includes(connection), 'the end')
-      assert.deepEqual(events, isBack ? [] : ['peer:disconnect', 'peer:connect'])
+      assert.deepEqual(events, isBack ? [] : ['peer:connect'])
       assert.ok(atNear.connected.has(far.self))
     })
 

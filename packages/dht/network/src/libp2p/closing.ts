@@ -9,7 +9,7 @@ import { ping } from './heartbeats.ts'
 import { byTimeline } from './muxer.ts'
 import { isLive, STALL_MS } from './stalls.ts'
 import { withAdaptiveTimeout } from './timeouts.ts'
-import { hasUnconfirmedWrites, owesDelivery } from './unconfirmed.ts'
+import { hasUnconfirmedWrites, owesDelivery, unconfirmedBytes } from './unconfirmed.ts'
 
 /** How long each step of closing waits, in milliseconds. */
 const CLOSE_MS = 300
@@ -22,14 +22,21 @@ const CHECK_MS = 1_000
 const PATIENCE_MS = 3_000
 /** How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop. That is 15 MB at 1 Mbit/s. */
 const DELIVERY_MS = 120_000
+/** What a machine keeps for a paused process, and what Node reads from a socket at once. */
+const ONE_READ_BYTES = 64 * 1024
 
-export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>): Promise<void> {
+/** Tells a paused peer from a gap (peers/pauses.ts). */
+interface PauseChecks {
+  check(connection: Connection, ms: number, onVerdict: (isPaused: boolean) => void): () => void
+}
+
+export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>, pauses: PauseChecks): Promise<void> {
   // A stalled connection has used up the usual patience. A delivery fails if the peer is gone, whose streams then end with an error.
   await Promise.allSettled(
     host
       .getConnections()
       .filter((one) => (isLive(one) ? isUsedByProgram(one) : owesDelivery(one)))
-      .map(deliverInTime)
+      .map((one) => deliverInTime(one, pauses))
   )
   const relayed = host.getConnections().filter(({ direct }) => !direct)
   const carriers = relayed.length > 0 ? host.getConnections().filter(carriesRelayed) : []
@@ -42,15 +49,30 @@ function isUsedByProgram(connection: Connection): boolean {
   return connection.streams.some(isProgramStream) || hasUnconfirmedWrites(connection)
 }
 
-async function deliverInTime(connection: Connection): Promise<void> {
+async function deliverInTime(connection: Connection, pauses: PauseChecks): Promise<void> {
   const late = setTimeout(() => hangUp(connection, 'the node stops before all bytes are read'), DELIVERY_MS)
   // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut off.
   const needless = Promise.withResolvers<void>()
   const checks = setInterval(() => hasUnconfirmedWrites(connection) || needless.resolve(), PATIENCE_MS)
+  const cancelCheck = mayLeaveToMachine(connection)
+    ? pauses.check(connection, PATIENCE_MS, (isPaused) => isPaused && needless.resolve())
+    : undefined
   await Promise.race([deliver(connection), needless.promise]).finally(() => {
     clearTimeout(late)
     clearInterval(checks)
+    cancelCheck?.()
   })
+}
+
+/**
+ * Whether a paused peer gets the last bytes from its machine, after this node has gone. It must read them all before it writes to the closed socket.
+ * So they have to be few, and no stream may be open on which it could report its progress.
+ */
+function mayLeaveToMachine(connection: Connection): boolean {
+  const isDone = (stream: Stream): boolean => stream.writeStatus !== 'writable' && !isCongested(stream)
+  return (
+    connection.streams.filter(isProgramStream).every(isDone) && unconfirmedBytes(connection) <= ONE_READ_BYTES
+  )
 }
 
 /**

@@ -33,7 +33,7 @@ import { proposing, withOptimisticStreams } from './optimistic.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { replaceServiceStreams } from './service-streams.ts'
 import { ProgramServices } from './services.ts'
-import { avoidingStalled, reportReconnections } from './stalls.ts'
+import { avoidingStalled } from './stalls.ts'
 import { MOST_GROWTH, withDialTimeout } from './timeouts.ts'
 import { limitTransientPeers } from './transient-peers.ts'
 import { withBuiltIn } from './transports.ts'
@@ -211,7 +211,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const dialer = host.services.connectionManager
   dialer.openConnection = avoidingStalled(host, dialer.openConnection.bind(dialer))
   replaceServiceStreams(host, (host as unknown as { components: Components }).components.registrar)
-  reportReconnections(host)
   findMovedPeers(host, (peer) => directory.has(peer))
   confirmNamedAddresses(host, settings.listen)
   pushChanges(host)

@@ -64,39 +64,13 @@ function carriesMessages(stream: Stream): boolean {
   return HALLEY_PROTOCOLS.has(stream.protocol) && !isRelaying(stream)
 }
 
-/**
- * Tells the program that a peer has gone and come back, when its stalled connections end after a new one has opened. libp2p reports neither, because the
- * peer always had a connection. A program that opens its streams on `peer:connect` would be left without any.
- */
-export function reportReconnections(host: Libp2p): void {
-  const superseded = new WeakSet<Connection>()
-  host.addEventListener('connection:open', ({ detail: opened }) => {
-    const older = host.getConnections(opened.remotePeer).filter((one) => one !== opened)
-    if (!older.every(isStalled)) return
-    const onBack = (): void => {
-      for (const one of older) superseded.delete(one)
-    }
-    for (const one of older) {
-      superseded.add(one)
-      onStall(one, onBack)
-    }
-  })
-  host.addEventListener('connection:close', ({ detail: closed }) => {
-    if (!superseded.has(closed)) return
-    const left = host.getConnections(closed.remotePeer)
-    if (!left.some(isLive) || left.some((one) => superseded.has(one))) return
-    for (const event of ['peer:disconnect', 'peer:connect'] as const)
-      host.safeDispatchEvent(event, { detail: closed.remotePeer })
-  })
-}
-
-/** Calls the listener when a peer has no connection left, and not for the reconnections that are reported to the program. */
+/** Calls the listener when a peer has no connection left, and not for the events that only the program is meant to get (peer-events.ts). */
 export function onDisconnect(
   host: Pick<Libp2p, 'addEventListener' | 'getConnections'>,
   listener: (peer: string) => void
 ): void {
   host.addEventListener('peer:disconnect', ({ detail: peer }) => {
-    if (!host.getConnections(peer).some(isLive)) listener(peer.toString())
+    if (host.getConnections(peer).length === 0) listener(peer.toString())
   })
 }
 

@@ -1,9 +1,11 @@
 // Knows whether a connection may still hold bytes that the program has written. A stream cannot tell: its bytes leave it for the buffers of
 // the system and of relays, and it leaves its connection when both ends have closed it. The answer to a ping confirms all that preceded the ping.
+import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { getOrInsert } from '@halley/model'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
+import { byTimeline } from './muxer.ts'
 
 /** The least time between two pings that confirm closed streams, so that a program with a stream for each request pays for few of them. */
 const CONFIRM_MS = 1_000
@@ -14,7 +16,9 @@ interface Writes {
   /** The number of each stream's last write, until that is confirmed or the stream has failed. */
   readonly unconfirmed: Map<Stream, number>
   /** What preceded the ping in flight. Yamux lets further pings share its answer. */
-  pinged: { readonly made: number } | undefined
+  pinged: { readonly made: number; readonly socketBytes: number | undefined } | undefined
+  /** What the socket had written before the last ping that was answered. */
+  confirmedBytes: number
   isConfirming: boolean
 }
 
@@ -27,6 +31,7 @@ function writesOf(connection: Connection): Writes {
     made: 0,
     unconfirmed: new Map(),
     pinged: undefined,
+    confirmedBytes: 0,
     isConfirming: false
   }))
 }
@@ -89,15 +94,26 @@ export function withUnconfirmedWrites(connection: Connection): Stream[] {
   return [...waiting, ...writesOf(connection).unconfirmed.keys()]
 }
 
+/** How many bytes of all streams the peer may not have read. Infinite if the transport is not TCP. */
+export function unconfirmedBytes(connection: Connection): number {
+  return (socketBytesOf(connection) ?? Number.POSITIVE_INFINITY) - writesOf(connection).confirmedBytes
+}
+
+function socketBytesOf({ timeline }: Connection): number | undefined {
+  const transport = byTimeline.get(timeline)?.below as { socket?: Socket } | undefined
+  return transport?.socket?.bytesWritten
+}
+
 /** Notes that a ping is sent. Returns the function to call when it has been answered. */
 export function notePing(connection: Connection): () => void {
   const writes = writesOf(connection)
-  writes.pinged ??= { made: writes.made }
+  writes.pinged ??= { made: writes.made, socketBytes: socketBytesOf(connection) }
   const { pinged } = writes
   return () => {
     if (writes.pinged !== pinged) return
     for (const [stream, write] of writes.unconfirmed)
       if (write <= pinged.made) writes.unconfirmed.delete(stream)
+    writes.confirmedBytes = pinged.socketBytes ?? 0
     writes.pinged = undefined
   }
 }

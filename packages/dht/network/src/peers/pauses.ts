@@ -45,19 +45,23 @@ export class Pauses {
   /** Calls `giveUp` after `ms`, or after a multiple of that while the peer is paused. */
   readonly timer: SilenceTimer = (connection, ms, giveUp) => {
     let silentMs = 0
-    let trial: Trial | undefined
-    const dial = (): void => {
-      trial = this.#try(connection)
-      cancel = afterAdaptiveTimeout(ms / 2, judge)
-    }
-    const judge = (): void => {
+    const judge = (isPaused: boolean): void => {
       silentMs += ms
-      const isPaused = trial?.end() === 'ignored'
       if (!isPaused || silentMs >= LONGEST_MS) return giveUp()
-      cancel = afterAdaptiveTimeout(ms / 2, dial)
+      cancel = this.check(connection, ms, judge)
       if (!this.has(connection)) this.#keep(connection)
     }
-    let cancel = afterAdaptiveTimeout(ms / 2, dial)
+    let cancel = this.check(connection, ms, judge)
+    return () => cancel()
+  }
+
+  /** Dials the peer after half of `ms`, and gives the verdict at its end. Returns a function that cancels this. */
+  check(connection: Connection, ms: number, onVerdict: (isPaused: boolean) => void): () => void {
+    let trial: Trial | undefined
+    let cancel = afterAdaptiveTimeout(ms / 2, () => {
+      trial = this.#try(connection)
+      cancel = afterAdaptiveTimeout(ms / 2, () => onVerdict(trial?.end() === 'ignored'))
+    })
     return () => {
       cancel()
       trial?.end()
