@@ -20,6 +20,7 @@
 // Plain JavaScript, so that any Node can run it.
 import { spawnSync } from 'node:child_process'
 import {
+  appendFileSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -51,6 +52,8 @@ const ENTRIES = {
   yjs: 'packages/interfaces/client/src/yjs/provider',
   'yjs-object': 'packages/interfaces/client/src/yjs/document'
 }
+
+const PROJECT_LIBP2P = 'packages/interfaces/library/src/start/project-libp2p'
 
 /** The sources of the library and of all below it, which are bundled (packages/tools/cli/bin/library.js). */
 const BUNDLED = /^(?:packages\/(?:dht|ordered|interfaces\/(?:cores|library))|sandbox)\//
@@ -92,7 +95,7 @@ rmSync(DIST, { recursive: true, force: true })
 mkdirSync(DIST)
 if (isPacked()) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
-  const imported = Object.values(ENTRIES).map((source) => `${source}.ts`)
+  const imported = [...Object.values(ENTRIES), PROJECT_LIBP2P].map((source) => `${source}.ts`)
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' })) {
     const file = name.split(sep).join('/')
     const hasOnlyTypes = BUNDLED.test(file) || file.startsWith('packages/measuring/lab/')
@@ -106,6 +109,8 @@ if (isPacked()) {
   await bundleLibrary(entries, DIST, readFileSync(join(DIST, 'program/interpreter.wasm')))
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
+  const noting = `import { noteEntry } from './${PROJECT_LIBP2P}.js'\nnoteEntry(import.meta.url)\n`
+  appendFileSync(join(DIST, 'index.js'), noting)
   writeFileSync(join(DIST, 'lab.js'), "export * from './program/lab.mjs'\n")
   cpSync(join(DIST, 'program/client.js'), join(DIST, 'client.js'))
 } else {

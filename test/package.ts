@@ -94,6 +94,7 @@ try {
   checkLintThread(oldest, home)
   checkStart(oldest, home)
   checkSharedLibraries(oldest, home)
+  checkInstalledLibp2p(oldest, home)
   checkBundles(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)
@@ -235,7 +236,7 @@ function checkStart(terminal: Terminal, home: string): void {
   }
 }
 
-/** The node has its own copy of libp2p, but a program's modules still recognise its errors, chunks and CIDs, and can add formats of addresses. */
+/** In a bundle, the node has its own copy of libp2p. A program's modules still recognise its errors, chunks and CIDs, and can add formats of addresses. */
 function checkSharedLibraries(terminal: Terminal, home: string): void {
   const program = `import { TypedEventEmitter, UnsupportedProtocolError } from '@libp2p/interface'
     import { multiaddr, registry } from '@multiformats/multiaddr'
@@ -256,10 +257,56 @@ function checkSharedLibraries(terminal: Terminal, home: string): void {
     console.log(ben.libp2p instanceof TypedEventEmitter, connection.remotePeer.toCID() instanceof CID)
     stream.abort(new Error('done'))
     await Promise.all([ann, ben, cat].map((node) => node.stop()))`
-  assert.equal(
-    terminal.run(home, 'node', '--input-type=module', '--eval', program),
-    'true true true\ntrue true\n'
-  )
+  writeFileSync(join(home, 'pigeons.js'), program)
+  const flags = ['--bundle', '--platform=node', '--format=esm', '--outfile=out/pigeons.js']
+  const native = ['esbuild', 'lmdb', 'udx-native'].map((name) => `--external:${name}`)
+  terminal.run(home, 'npx', 'esbuild', 'pigeons.js', ...flags, ...native)
+  for (const file of ['pigeons.js', 'out/pigeons.js'])
+    assert.equal(terminal.run(home, 'node', file), 'true true true\ntrue true\n', file)
+}
+
+/** A project that uses libp2p itself gets a node on the installed libraries, whose objects are of the project's classes. */
+function checkInstalledLibp2p(terminal: Terminal, home: string): void {
+  const program = `import { once } from 'node:events'
+    import { isDeepStrictEqual } from 'node:util'
+    import { peerIdFromString } from '@libp2p/peer-id'
+    import { StreamClosedError } from '@libp2p/utils'
+    import { multiaddr } from '@multiformats/multiaddr'
+    import { createNode, HalleyError } from '${manifest.name}'
+    const ann = await createNode({ n: 1, ...JSON.parse(process.argv[1]) })
+    const ben = await createNode({ n: 1, visitor: true, bootstrap: ann.addresses() })
+    const [connection] = ben.libp2p.getConnections()
+    const stream = await connection.newStream('/ipfs/ping/1.0.0')
+    await stream.close()
+    const id = peerIdFromString(ann.id)
+    // A peer id caches its text.
+    id.toString()
+    const hasSameClasses = [
+      isDeepStrictEqual(connection.remotePeer, id),
+      isDeepStrictEqual(connection.remoteAddr, multiaddr(String(connection.remoteAddr))),
+      (await stream.onDrain().catch((error) => error)) instanceof StreamClosedError
+    ]
+    const [here, there] = [await ann.topics.join('chat'), await ben.topics.join('chat')]
+    await Promise.all([once(here, 'peer'), once(there, 'peer')])
+    console.log(...hasSameClasses, (await ben.get('').catch((error) => error)) instanceof HalleyError)
+    await Promise.all([ann.stop(), ben.stop()])`
+  const path = join(home, 'package.json')
+  const original = readFileSync(path, 'utf8')
+  for (const [fields, options, isInstalled] of [
+    [{}, {}, false],
+    [{}, { services: {} }, true],
+    [{ peerDependencies: { '@libp2p/peer-id': '*' } }, {}, true],
+    [{ overrides: {} }, {}, true]
+  ] as const) {
+    writeFileSync(path, JSON.stringify({ ...JSON.parse(original), ...fields }))
+    const said = terminal.run(home, 'node', '--input-type=module', '--eval', program, JSON.stringify(options))
+    assert.equal(
+      said,
+      `${isInstalled} ${isInstalled} ${isInstalled} true\n`,
+      JSON.stringify([fields, options])
+    )
+  }
+  writeFileSync(path, original)
 }
 
 /** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */

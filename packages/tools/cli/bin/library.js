@@ -4,6 +4,8 @@
 // of its own. A chunk reads no file beside it, so a program can bundle it again (docs/build/shipping.md): texts, the interpreter and the code of
 // threads are embedded. The build fails if a module still refers to its own URL.
 //
+// The modules of a node that depend on libp2p are bundled a second time, without it (packages/interfaces/library/src/start/project-libp2p.ts).
+//
 // This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
 import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
@@ -23,6 +25,11 @@ const NATIVE = ['esbuild', 'lmdb', 'udx-native']
  * copy. Sharing those of peer ids, addresses and streams too would add 200 modules to each start.
  */
 const SHARED = /^(?:@libp2p\/interface|multiformats\/cid|uint8arraylist)$/
+
+const ASSEMBLY = join(CHECKOUT, 'packages/interfaces/library/src/start/assemble-node.ts')
+const LIBP2P = /^(?:libp2p$|@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/
+/** Marks the second copy of a module. */
+const ON_INSTALLED = '?on-installed-libp2p'
 
 const TEXT_BESIDE = /readFileSync\(new URL\('([^']+)', import\.meta\.url\), 'utf8'\)/
 const THREAD_BESIDE = /new Worker\(new URL\('([^']+)', import\.meta\.url\), \{/
@@ -48,9 +55,13 @@ const COMMON = {
  * @param {Uint8Array} interpreter the metered binary of the sandbox
  */
 export async function bundleLibrary(entries, dist, interpreter) {
+  const dependents = await dependentsOfLibp2p()
   const { metafile } = await build({
     ...COMMON,
-    entryPoints: entries.map((entry) => join(CHECKOUT, entry)),
+    entryPoints: [
+      ...entries.map((entry) => join(CHECKOUT, entry)),
+      { in: ON_INSTALLED, out: 'chunks/on-installed-libp2p' }
+    ],
     outdir: dist,
     outbase: CHECKOUT,
     chunkNames: 'chunks/[name]-[hash]',
@@ -62,6 +73,7 @@ export async function bundleLibrary(entries, dist, interpreter) {
     supported: { 'import-meta': false },
     logOverride: { 'empty-import-meta': 'error' },
     plugins: [
+      { name: 'on-installed', setup: (bundler) => copyDependents(bundler, dependents) },
       { name: 'shared', setup: leaveShared },
       { name: 'built-ins', setup: requireBuiltIns },
       {
@@ -74,6 +86,50 @@ export async function bundleLibrary(entries, dist, interpreter) {
     ]
   })
   await saveLicences(join(dist, 'chunks'), Object.keys(metafile.inputs))
+}
+
+/** The paths of the assembly's sources that import libp2p, directly or through others. */
+async function dependentsOfLibp2p() {
+  /** @param {import('esbuild').PluginBuild} bundler */
+  const leaveLibraries = (bundler) =>
+    bundler.onResolve({ filter: /^[\w@]/ }, ({ path, kind }) =>
+      kind === 'entry-point' || path.startsWith('@halley/') ? undefined : { external: true }
+    )
+  const { metafile } = await build({
+    ...COMMON,
+    entryPoints: [ASSEMBLY],
+    absWorkingDir: CHECKOUT,
+    format: 'esm',
+    write: false,
+    metafile: true,
+    plugins: [{ name: 'libraries', setup: leaveLibraries }]
+  })
+  const sources = Object.entries(metafile.inputs)
+  /** @param {(imported: string) => boolean} isWanted */
+  const importersOf = (isWanted) =>
+    sources.filter(([, { imports }]) => imports.some(({ path }) => isWanted(path))).map(([source]) => source)
+  const found = new Set(importersOf((path) => LIBP2P.test(path)))
+  // The loop also visits what it adds.
+  for (const source of found)
+    for (const importer of importersOf((path) => path === source)) found.add(importer)
+  return new Set([...found].map((source) => join(CHECKOUT, source)))
+}
+
+/** Gives each dependent a second copy, which imports the installed libp2p. All other modules are shared. @param {import('esbuild').PluginBuild} bundler @param {Set<string>} dependents */
+function copyDependents(bundler, dependents) {
+  const copy = { suffix: ON_INSTALLED }
+  bundler.onResolve({ filter: /./ }, async ({ path, resolveDir, kind, pluginData }) => {
+    if (path === ON_INSTALLED) return { path: ASSEMBLY, ...copy }
+    if (pluginData !== ON_INSTALLED) return undefined
+    if (LIBP2P.test(path)) return { path, external: true }
+    const found = await bundler.resolve(path, { resolveDir, kind })
+    return dependents.has(found.path) ? { path: found.path, ...copy } : undefined
+  })
+  bundler.onLoad({ filter: /\.ts$/ }, async (module) =>
+    module.suffix === ON_INSTALLED
+      ? { ...(await withFilesBeside(module)), pluginData: ON_INSTALLED }
+      : undefined
+  )
 }
 
 /** Leaves the SHARED libraries outside. A module that needs another version of one, which is then installed beside it, gets that bundled. @param {import('esbuild').PluginBuild} bundler */

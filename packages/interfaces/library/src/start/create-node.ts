@@ -2,6 +2,9 @@
 import type { ServiceMap } from '@halley/network'
 import type { HalleyNode } from '../api/api.ts'
 import type { CreateNodeOptions } from './options.ts'
+import { assemblyForProject } from './project-libp2p.ts'
+
+type Assembly = typeof import('./assemble-node.ts')
 
 /**
  * Starts a node and joins the network.
@@ -11,11 +14,9 @@ import type { CreateNodeOptions } from './options.ts'
 export async function createNode<Services extends ServiceMap = ServiceMap>(
   options: CreateNodeOptions<Services> = {}
 ): Promise<HalleyNode<Services>> {
+  const url = assemblyForProject(options as CreateNodeOptions)
   // Loaded on demand, so that programs which use only simulated nodes do not load the code of network and disk.
-  const [{ assembleNode }, { withoutMistakes }] = await Promise.all([
-    import('./assemble-node.ts'),
-    import('./mistakes.ts')
-  ])
+  const { assembleNode }: Assembly = await (url === undefined ? import('./assemble-node.ts') : import(url))
   // The node only passes the services on, so it need not know their types.
-  return (await assembleNode(withoutMistakes(options as CreateNodeOptions))) as HalleyNode<Services>
+  return (await assembleNode(options as CreateNodeOptions)) as HalleyNode<Services>
 }
