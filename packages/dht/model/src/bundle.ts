@@ -93,6 +93,14 @@ export function warningLines(warnings: readonly BundleWarning[]): string {
   return [...new Set(lines)].sort().join('')
 }
 
+/** The bundle without the warnings before its last line, the source map. A later release of Halley may warn of more in the same files. */
+export function withoutWarnings(code: string): string {
+  const lines = code.trimEnd().split('\n')
+  const map = lines.pop()
+  while (lines.at(-1)?.startsWith('// halley warning: ')) lines.pop()
+  return [...lines, map].join('\n')
+}
+
 export function warningsIn(code: string): BundleWarning[] {
   if (!isBundle(code)) return []
   const lines = code.matchAll(/^\/\/ halley (warning|change): (.*)$/gm)

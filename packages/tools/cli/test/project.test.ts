@@ -7,6 +7,7 @@ import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type TriedUpgrade } from 'halley'
+import { readObject } from 'halley-dht/object'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { captured } from './captured.ts'
@@ -33,8 +34,20 @@ async function project(t: TestContext) {
   const deploy = (...args: string[]) => captured('deploy', folder, '--node', gateway.url, ...args)
   const versions = async () =>
     (await node.classes.list()).map(({ name, versions }) => `${name} ${versions.length}`).join(', ')
-  return { node, gateway, save, deploy, versions }
+  return { node, gateway, folder, save, deploy, versions }
 }
+
+test('a class that only gains a warning from a later bundler keeps its version', async (t) => {
+  const { node, folder, save, deploy, versions } = await project(t)
+  await save('queue.ts', 'export default class Queue { at = 0; onMerge() { this.at = Date.now() } }')
+  const code = await readObject(join(folder, 'queue.ts'))
+  const earlier = code.replace(/^\/\/ halley warning: .*\n/m, '')
+  assert.notEqual(earlier, code)
+  await node.classes.deploy('queue', { code: earlier })
+  await node.classes.deploy('queue', { code })
+  assert.equal(await versions(), 'queue 1')
+  assert.match((await deploy()).out, /^nothing has changed: queue/)
+})
 
 test('a project is deployed as one, without what has not changed', async (t) => {
   const { node, gateway, save, deploy, versions } = await project(t)

@@ -27,7 +27,8 @@ import {
   parseClassName,
   sha256,
   type Timer,
-  VALUE_BYTES
+  VALUE_BYTES,
+  withoutWarnings
 } from '@halley/model'
 import { type ClassGuard, hasMigrations } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/order'
@@ -269,11 +270,10 @@ export class NodeClasses {
     const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
     const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
     const before = records.get(name)
-    const mayInherit = description.isWorkflow && !rollback && takesCalls(before)
-    const former = mayInherit ? await this.#latestVersion(before) : undefined
+    const former = !rollback && takesCalls(before) ? await this.#latestVersion(before) : undefined
     const { code, warnings: aboutRules } = description.isWorkflow
       ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
-      : { code: options.code, warnings: [] }
+      : { code: codeToStore(options.code, former?.code), warnings: [] }
     const readByAll = this.#parts.readByAll?.() ?? OWN_LEVEL
     refuseNewerRules(code, readByAll)
     if (readByAll < LEVELS.fields) refuseNewerFeatures(description, code)
@@ -508,3 +508,8 @@ function failingAmong(timers: readonly Timer[], id: string): FailingTimer[] {
 
 /** A page of instances ends when it has this many. */
 const PAGE = 1_000
+
+/** Code that differs only in the bundler's warnings stays as it is stored. A new version would upgrade every instance, and end a pause. */
+function codeToStore(code: string, former: string | undefined): string {
+  return former !== undefined && withoutWarnings(former) === withoutWarnings(code) ? former : code
+}

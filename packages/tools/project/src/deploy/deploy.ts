@@ -57,8 +57,11 @@ export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): 
   const stored = mayInheritRules(code)
     ? Object.values(RULES).map((rules) => workflowUnder(code, rules))
     : [code]
-  const isCurrent =
-    stored.some((one) => view.versions.at(-1)?.hash === sha256(one)) && view.state !== 'removing'
+  return stored.some((one) => keeps(view, sha256(one), percent))
+}
+
+function keeps(view: ClassView, hash: string | undefined, percent: number): boolean {
+  const isCurrent = view.versions.at(-1)?.hash === hash && view.state !== 'removing'
   return isCurrent && (percent <= view.percent || view.isPaused === true)
 }
 
@@ -75,7 +78,10 @@ export async function plan(all: readonly Compiled[], cluster: Cluster, percent =
     }
     const change = view === undefined ? 'new' : 'changed'
     try {
-      plans.push({ ...one, change, view: await cluster.deploy(name, { code, percent, dryRun: true }) })
+      const next = await cluster.deploy(name, { code, percent, dryRun: true })
+      // The node keeps its version if the code differs only in the bundler's warnings.
+      const isKept = view !== undefined && keeps(view, next.versions.at(-1)?.hash, percent)
+      plans.push({ ...one, change: isKept ? 'unchanged' : change, view: next })
     } catch (error) {
       if (!lacksDryRuns(error)) throw refusal(file, error, ['nothing was deployed'])
       const outcome = await load(code)
