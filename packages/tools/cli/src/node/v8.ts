@@ -38,8 +38,8 @@ export async function tuneV8(hasSwarms: boolean): Promise<void> {
 // slower code.
 function tuneCompilers(): void {
   setFlagsFromString('--invocation-count-for-maglev=100')
-  setFlagsFromString('--invocation-count-for-turbofan=400')
-  setFlagsFromString('--minimum-invocations-after-ic-update=50')
+  setFlagsFromString('--invocation-count-for-turbofan=600')
+  setFlagsFromString('--minimum-invocations-after-ic-update=100')
 }
 
 function tuneCollector(hasSwarms: boolean): void {
