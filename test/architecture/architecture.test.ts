@@ -66,7 +66,7 @@ describe('the architecture', () => {
       shippedFiles()
         .filter((path) => read(path).includes('setFlagsFromString'))
         .sort(),
-      ['packages/applications/servers/src/archive/application.ts', 'packages/tools/cli/src/node/v8.ts']
+      ['packages/applications/servers/src/archive/application.ts', 'packages/tools/cli/src/node/heap.ts']
     ))
   it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
   it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))

@@ -17,10 +17,10 @@ import {
 } from 'halley'
 import { machineAddresses } from 'halley/internal'
 import { NO_TOKENS_WARNING } from '../commands/status.ts'
+import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { remoteFolder } from './remote-folder.ts'
 import { reserving } from './udp-ports.ts'
-import { tuneV8 } from './v8.ts'
 
 export interface NodeProcess extends CreateNodeOptions {
   readonly data: string
@@ -93,7 +93,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         served = await application?.begin(running, (text) => warn('application', text))
         announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
-        void tuneV8(torrents !== undefined)
+        void tuneHeap(torrents !== undefined)
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')

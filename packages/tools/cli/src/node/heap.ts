@@ -1,4 +1,6 @@
-// Adapts V8's garbage collector and compilers to a node that runs for a long time, once it has started.
+// Adapts V8's garbage collector to a node that runs for a long time, once it has started.
+//
+// The compilers keep their defaults. Lower thresholds warm a node up sooner, but a cluster that is short of CPU then rides out a pause worse.
 import { flushCompileCache } from 'node:module'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
@@ -19,13 +21,11 @@ const QUIET_MS = 100
 const WARM_SECONDS = 5
 
 /** To be called when the node has started. Its timers do not keep the process running. @param hasSwarms whether the node serves BitTorrent */
-export async function tuneV8(hasSwarms: boolean): Promise<void> {
+export async function tuneHeap(hasSwarms: boolean): Promise<void> {
   await setTimeout(SETTLED_MS, undefined, { ref: false })
   // The code compiled so far is saved for the next start. A process that is killed later could not save it.
   flushCompileCache()
-  // Flags are set only now, because V8 rejects the saved code of modules once a flag differs.
-  tuneCompilers()
-  tuneCollector(hasSwarms)
+  setFlags(hasSwarms)
   for (let busySeconds = 0; hasSwarms || busySeconds < WARM_SECONDS; busySeconds++) {
     const before = activeMs()
     await setTimeout(1_000, undefined, { ref: false })
@@ -33,17 +33,9 @@ export async function tuneV8(hasSwarms: boolean): Promise<void> {
   }
 }
 
-// V8's defaults suit web pages, whose code may never run again: a function is optimised after 3,000 calls, and only once it has seen no new
-// type for 500. A request passes over a thousand functions, most of them once. So a node would spend its first tens of thousands of requests in
-// slower code.
-function tuneCompilers(): void {
-  setFlagsFromString('--invocation-count-for-maglev=100')
-  setFlagsFromString('--invocation-count-for-turbofan=600')
-  setFlagsFromString('--minimum-invocations-after-ic-update=100')
-}
-
-function tuneCollector(hasSwarms: boolean): void {
-  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory.
+function setFlags(hasSwarms: boolean): void {
+  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is
+  // set only now, because V8 rejects the saved code of modules once a flag differs.
   setFlagsFromString('--heap-growing-percent=100')
   if (hasSwarms) limitYoungGeneration()
   // The V8 of Node 24 collects the whole heap after every 64 MB of buffers, which takes half the CPU time of large puts. With this flag they
