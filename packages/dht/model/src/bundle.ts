@@ -95,10 +95,10 @@ export function warningLines(warnings: readonly BundleWarning[]): string {
 
 /** The bundle without the warnings before its last line, the source map. A later release of Halley may warn of more in the same files. */
 export function withoutWarnings(code: string): string {
-  const lines = code.trimEnd().split('\n')
-  const map = lines.pop()
+  const lastLineAt = code.trimEnd().lastIndexOf('\n') + 1
+  const lines = code.slice(0, lastLineAt).split('\n').slice(0, -1)
   while (lines.at(-1)?.startsWith('// halley warning: ')) lines.pop()
-  return [...lines, map].join('\n')
+  return [...lines, code.slice(lastLineAt)].join('\n')
 }
 
 export function warningsIn(code: string): BundleWarning[] {

@@ -47,6 +47,8 @@ test('a class that only gains a warning from a later bundler keeps its version',
   await node.classes.deploy('queue', { code })
   assert.equal(await versions(), 'queue 1')
   assert.match((await deploy()).out, /^nothing has changed: queue/)
+  await node.classes.deploy('queue', { code: `${code}\n` })
+  assert.equal(await versions(), 'queue 2', 'any other difference makes a version')
 })
 
 test('a project is deployed as one, without what has not changed', async (t) => {
