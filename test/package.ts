@@ -265,7 +265,7 @@ function checkSharedLibraries(terminal: Terminal, home: string): void {
     assert.equal(terminal.run(home, 'node', file), 'true true true\ntrue true\n', file)
 }
 
-/** A project that uses libp2p itself gets a node on the installed libraries, whose objects are of the project's classes. */
+/** A node runs on the installed libraries, whose objects are of the project's classes, unless it visits and the project has no use for them. */
 function checkInstalledLibp2p(terminal: Terminal, home: string): void {
   const program = `import { once } from 'node:events'
     import { isDeepStrictEqual } from 'node:util'
@@ -273,9 +273,9 @@ function checkInstalledLibp2p(terminal: Terminal, home: string): void {
     import { StreamClosedError } from '@libp2p/utils'
     import { multiaddr } from '@multiformats/multiaddr'
     import { createNode, HalleyError } from '${manifest.name}'
-    const ann = await createNode({ n: 1, ...JSON.parse(process.argv[1]) })
-    const ben = await createNode({ n: 1, visitor: true, bootstrap: ann.addresses() })
-    const [connection] = ben.libp2p.getConnections()
+    const ben = await createNode({ n: 1, ...JSON.parse(process.argv[1]) })
+    const ann = await createNode({ n: 1 })
+    const connection = await ben.libp2p.dial(multiaddr(ann.addresses()[0]))
     const stream = await connection.newStream('/ipfs/ping/1.0.0')
     await stream.close()
     const id = peerIdFromString(ann.id)
@@ -293,10 +293,11 @@ function checkInstalledLibp2p(terminal: Terminal, home: string): void {
   const path = join(home, 'package.json')
   const original = readFileSync(path, 'utf8')
   for (const [fields, options, isInstalled] of [
-    [{}, {}, false],
-    [{}, { services: {} }, true],
-    [{ peerDependencies: { '@libp2p/peer-id': '*' } }, {}, true],
-    [{ overrides: {} }, {}, true]
+    [{}, { visitor: true }, false],
+    [{}, {}, true],
+    [{}, { visitor: true, services: {} }, true],
+    [{ peerDependencies: { '@libp2p/peer-id': '*' } }, { visitor: true }, true],
+    [{ dependencies: {}, devDependencies: {} }, { visitor: true }, true]
   ] as const) {
     writeFileSync(path, JSON.stringify({ ...JSON.parse(original), ...fields }))
     const said = terminal.run(home, 'node', '--input-type=module', '--eval', program, JSON.stringify(options))

@@ -5,29 +5,49 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { assemblyForProject, noteEntry } from '../src/start/project-libp2p.ts'
 
-it('the installed libp2p is chosen from when a project names it, and never in a bundle', (t) => {
-  const project = mkdtempSync(join(tmpdir(), 'halley-project-'))
-  t.after(() => {
-    noteEntry(undefined)
-    rmSync(project, { recursive: true })
-  })
-  const dist = join(project, 'node_modules/.pnpm/halley-dht/node_modules/halley-dht/dist')
-  const assembly = join(dist, 'chunks/on-installed-libp2p.js')
-  mkdirSync(join(dist, 'chunks'), { recursive: true })
-  writeFileSync(assembly, '')
-  const chosenWith = (manifest: object): string | undefined => {
-    writeFileSync(join(project, 'package.json'), JSON.stringify(manifest))
-    return assemblyForProject({})
+const PLAIN = { keywords: ['libp2p'], dependencies: { 'halley-dht': '*' } }
+const INSTALLED_AT = 'node_modules/.pnpm/halley-dht/node_modules/halley-dht/dist'
+let imports = 0
+
+/** Returns a function that tells whether a node with given options runs on the installed libp2p. The choice lasts, so each project imports the module anew. */
+async function project(t, manifest, dist = INSTALLED_AT, hasAssembly = true) {
+  const folder = mkdtempSync(join(tmpdir(), 'halley-project-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const assembly = join(folder, dist, 'chunks/on-installed-libp2p.js')
+  mkdirSync(join(folder, dist, 'chunks'), { recursive: true })
+  if (hasAssembly) writeFileSync(assembly, '')
+  if (manifest !== undefined) writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest))
+  const { assemblyForProject, noteEntry } = await import(`../src/start/project-libp2p.ts?${imports++}`)
+  noteEntry(pathToFileURL(join(folder, dist, 'index.js')).href)
+  return (options) => assemblyForProject(options) === pathToFileURL(assembly).href
+}
+
+it('a visitor runs on the copy of libp2p, until another node has needed the installed one', async (t) => {
+  const needs = [{ visitor: false }, { privateKey: {} }, { transports: [] }, { services: {} }]
+  for (const options of needs) {
+    const isInstalled = await project(t, PLAIN)
+    assert.equal(isInstalled({ visitor: true }), false)
+    assert.equal(isInstalled({ visitor: true, ...options }), true, JSON.stringify(options))
+    assert.equal(isInstalled({ visitor: true }), true)
   }
+})
 
-  noteEntry(pathToFileURL(join(dist, 'index.js')).href)
-  assert.equal(assemblyForProject({}), undefined, 'the project has no package.json')
-  assert.equal(chosenWith({ keywords: ['libp2p'], dependencies: { 'halley-dht': '*' } }), undefined)
-  assert.equal(chosenWith({ devDependencies: { '@libp2p/peer-id': '*' } }), pathToFileURL(assembly).href)
-  assert.equal(chosenWith({}), pathToFileURL(assembly).href)
+it('a visitor runs on the installed libp2p if the project may use it', async (t) => {
+  const manifests = [
+    undefined,
+    { workspaces: ['apps/*'] },
+    { dependencies: { 'a-library-on-halley': '*' } },
+    { ...PLAIN, devDependencies: { '@libp2p/peer-id': '*' } },
+    { ...PLAIN, devDependencies: { '@multiformats/multiaddr': '*' } },
+    { ...PLAIN, overrides: {} },
+    { ...PLAIN, resolutions: {} }
+  ]
+  for (const manifest of manifests)
+    assert.equal((await project(t, manifest))({ visitor: true }), true, JSON.stringify(manifest))
+  assert.equal((await project(t, PLAIN, 'linked/dist'))({ visitor: true }), true)
+})
 
-  noteEntry(pathToFileURL(join(project, 'out/app.mjs')).href)
-  assert.equal(assemblyForProject({ services: {} }), undefined)
+it('a bundle runs on the copy of libp2p', async (t) => {
+  assert.equal((await project(t, PLAIN, 'out', false))({ services: {} }), false)
 })
