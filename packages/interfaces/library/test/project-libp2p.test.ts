@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { it } from 'node:test'
+import { it, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 
 const PLAIN = { keywords: ['libp2p'], dependencies: { 'halley-dht': '*' } }
@@ -11,7 +11,12 @@ const INSTALLED_AT = 'node_modules/.pnpm/halley-dht/node_modules/halley-dht/dist
 let imports = 0
 
 /** Returns a function that tells whether a node with given options runs on the installed libp2p. The choice lasts, so each project imports the module anew. */
-async function project(t, manifest, dist = INSTALLED_AT, hasAssembly = true) {
+async function project(
+  t: TestContext,
+  manifest: object | undefined,
+  dist = INSTALLED_AT,
+  hasAssembly = true
+) {
   const folder = mkdtempSync(join(tmpdir(), 'halley-project-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const assembly = join(folder, dist, 'chunks/on-installed-libp2p.js')
@@ -20,7 +25,7 @@ async function project(t, manifest, dist = INSTALLED_AT, hasAssembly = true) {
   if (manifest !== undefined) writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest))
   const { assemblyForProject, noteEntry } = await import(`../src/start/project-libp2p.ts?${imports++}`)
   noteEntry(pathToFileURL(join(folder, dist, 'index.js')).href)
-  return (options) => assemblyForProject(options) === pathToFileURL(assembly).href
+  return (options: object) => assemblyForProject(options) === pathToFileURL(assembly).href
 }
 
 it('a visitor runs on the copy of libp2p, until another node has needed the installed one', async (t) => {
