@@ -38,8 +38,11 @@ async function project(t: TestContext) {
 }
 
 test('a class that only gains a warning from a later bundler keeps its version', async (t) => {
-  const { node, folder, save, deploy, versions } = await project(t)
-  await save('queue.ts', 'export default class Queue { at = 0; onMerge() { this.at = Date.now() } }')
+  const { node, gateway, folder, save, deploy, versions } = await project(t)
+  await save(
+    'queue.ts',
+    'export default class Queue { at = 0; onMerge() { this.at = Date.now() } onUpgrade() {} }'
+  )
   const code = await readObject(join(folder, 'queue.ts'))
   const earlier = code.replace(/^\/\/ halley warning: .*\n/m, '')
   assert.notEqual(earlier, code)
@@ -47,6 +50,18 @@ test('a class that only gains a warning from a later bundler keeps its version',
   await node.classes.deploy('queue', { code })
   assert.equal(await versions(), 'queue 1')
   assert.match((await deploy()).out, /^nothing has changed: queue/)
+
+  // A save would hide that of the deploy before from `halley undo`.
+  const saves = join(folder, '.saves')
+  const { code: status, err } = await captured(
+    'deploy',
+    join(folder, 'queue.ts'),
+    '--node',
+    gateway.url,
+    '--saves',
+    saves
+  )
+  assert.deepEqual([status, existsSync(saves)], [0, false], err)
   await node.classes.deploy('queue', { code: `${code}\n` })
   assert.equal(await versions(), 'queue 2', 'any other difference makes a version')
 })

@@ -260,7 +260,7 @@ export async function checkWritable(folder: string): Promise<void> {
 }
 
 /** Errors that mean that the nodes do not hand out all objects. The command then continues without a save. */
-const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT']
+export const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT']
 
 /** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */
 async function partnersIn(

@@ -1,13 +1,21 @@
 // Makes a deploy undoable, by saving the classes whose onUpgrade is about to change instances. Also finds the classes whose onUpgrade would change the
 // older instances that a file brings.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import { CliError, Retries, type Terminal } from '@halley/cli-kit'
-import { encodeValue, isWorkflow, NO_ATTACHMENTS, orderedKey, sha256 } from '@halley/model'
+import { CliError, Retries, type Terminal, unless } from '@halley/cli-kit'
+import {
+  encodeValue,
+  isWorkflow,
+  NO_ATTACHMENTS,
+  orderedKey,
+  sha256,
+  warningsIn,
+  withoutWarnings
+} from '@halley/model'
 import { classFieldsOf, TRIAL_PAYLOAD } from '@halley/objects'
 import { type Compiled, isDeployed, withSandbox } from '@halley/project'
 import type { ClassView } from 'halley'
 import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
-import { checkWritable, type SaveOptions, saveFirst } from './saves.ts'
+import { checkWritable, NEVER_SAVED, type SaveOptions, saveFirst } from './saves.ts'
 
 /** Whether a class has an onUpgrade; in doubt, yes. It runs the code, as ordered/classes/src/classes/changes.ts does, since the handler may be inherited. */
 async function hasOnUpgrade(code: string): Promise<boolean> {
@@ -37,10 +45,19 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
   for (const one of all) {
     const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
     if (view === undefined || isDeployed(one, view, options.percent)) continue
-    const list = (await hasOnUpgrade(one.code)) ? classes : code
-    list.push(view)
+    if (!(await hasOnUpgrade(one.code))) code.push(view)
+    // The save of a deploy that changes nothing would hide the one before it.
+    else if (!isDeployed(await asStored(one, view, retries), view, options.percent)) classes.push(view)
   }
   return { classes, code }
+}
+
+/** A node keeps its code if the new one differs only in the bundler's warnings. If it does not hand that code out, the save reports why. */
+async function asStored(one: Compiled, view: ClassView, retries: Retries): Promise<Compiled> {
+  const hash = view.versions.at(-1)?.hash
+  if (hash === undefined || warningsIn(one.code).length === 0) return one
+  const code = await deployedSource(retries, hash).catch(unless(...NEVER_SAVED))
+  return code !== undefined && withoutWarnings(code) === withoutWarnings(one.code) ? { ...one, code } : one
 }
 
 /** For a dry run: checks that the deploy could make its save, and says what that would be. @throws CliError FILE_UNWRITABLE */
