@@ -129,6 +129,28 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(held(k.network), times(3, 'whole'))
   })
 
+  test('also if such a node has replaced all homes of that side', async () => {
+    await using k = await twoSides(CART)
+    await send(k.left, { item: 'tea', lifetime: '10m' })
+    await k.split()
+    await send(k.left, { lifetime: '30d' })
+    await send(k.right, { item: 'cake' })
+    for (const _ of [1, 2]) await k.network.join({ bootstrap: k.right })
+    await k.network.advance('3m')
+    await k.right.stop({ leave: true })
+    await k.network.advance('1h')
+    assert.deepEqual(new Set(held(k.network)), new Set(['whole']))
+  })
+
+  test('but a younger home does not keep the older ones waiting', async () => {
+    await using network = await started({ nodes: 2 })
+    await fillCart(network.node)
+    await network.advance('10s')
+    await network.join()
+    await network.advance('35m')
+    assert.deepEqual(held(network), times(3, '†'))
+  })
+
   for (const open of [false, true])
     test(`but a visiting node is not waited for, with open: ${open}`, async () => {
       await using network = await started({ open })

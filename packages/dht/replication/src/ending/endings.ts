@@ -7,6 +7,7 @@
 // deletion would bring the object back. So does a version that a concurrent renewal could revive (model/src/record/expiry.ts).
 import {
   CLOCK_SKEW_MS,
+  creationTimeOf,
   endOfLife,
   firstExpiry,
   isEmptyRecord,
@@ -14,6 +15,7 @@ import {
   type Millis,
   type ObjectRecord,
   revivableSince,
+  type Sibling,
   withoutExpired
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
@@ -73,7 +75,7 @@ export class Endings {
    */
   due(step: Step, key: Key, record: ObjectRecord, isProposed = false): Ending | undefined {
     const skewMs = isProposed ? Math.min(CLOCK_SKEW_MS, this.#init.options.graceMs / 10) : 0
-    if (step === 'shrink') return this.#shrinking(key, record, skewMs)
+    if (step === 'shrink') return this.#shrinking(key, record, skewMs, isProposed)
     return this.#mayPurge(key, record, skewMs) ? { key, record } : undefined
   }
 
@@ -89,7 +91,7 @@ export class Endings {
     replica.write(key, change, { stored, refused: () => done(false) })
   }
 
-  #shrinking(key: Key, record: ObjectRecord, skewMs: Millis): Ending | undefined {
+  #shrinking(key: Key, record: ObjectRecord, skewMs: Millis, isProposed: boolean): Ending | undefined {
     const { options, contacts } = this.#init
     const expiry = firstExpiry(record)
     // Nothing is left to shrink. Releases before 0.9.0 index a tombstone like an expired value, and storing it again corrects its entry.
@@ -99,6 +101,10 @@ export class Endings {
     if (expiry > expiredBy) return undefined
     // Any node that had a copy may hold a renewal, and needs a while after its return to hand that over.
     const since = revivableSince(record, expiredBy)
+    // A home that is younger than the object may never have met that node, so it leaves the proposal to an older one.
+    const isWitness = (one: Sibling): boolean =>
+      contacts.knowsLossesSince(creationTimeOf(one) ?? one.writtenAt)
+    if (since !== undefined && !isProposed && !record.siblings.every(isWitness)) return undefined
     if (since === undefined || !contacts.hasLostAnySince(since, delayMs))
       return { key, record, shrunk: withoutExpired(record, expiredBy) }
     this.#probeLostNodes(since)

@@ -134,6 +134,11 @@ export class Contacts {
     )
   }
 
+  /** Whether this node would know of one that was lost after `time`, and does not yet count as gone for good. */
+  knowsLossesSince(time: Millis): boolean {
+    return this.#since <= Math.max(time, this.#init.wall() - this.#init.graceMs)
+  }
+
   /** The nodes that are down and were last heard after `time`, the most recently heard first. */
   downSince(time: Millis): NodeId[] {
     const down = this.#heardSince(time).filter(({ isDown }) => isDown)
