@@ -234,6 +234,47 @@ describe('a timer that has run only on the other side', () => {
       assert.deepEqual(await k.answers(), [isRepeated ? { b: 1 } : { b: 0, fee: 1 }])
     })
 
+  const FIRST_RESULT = 'all.map(({ state }) => state.result).find(Boolean) ?? 0'
+  const HIGHEST_RESULT = 'Math.max(...all.map(({ state }) => state.result))'
+
+  for (const [what, onTimer, merged, result] of [
+    ['name another winner', 'this.result = this.items.at(-1)', FIRST_RESULT, 'a'],
+    ['write another invoice', 'this.result = this.items.length', FIRST_RESULT, 1],
+    [
+      'charge a fee that it could not before',
+      'if (this.items.length > this.result) this.result++',
+      HIGHEST_RESULT,
+      1
+    ],
+    [
+      'delete what neither side alone would',
+      'this.result = 1; if (this.items[1]) comet.deleteSelf()',
+      HIGHEST_RESULT,
+      1
+    ],
+    [
+      'move a cursor, which it would have on both sides',
+      'this.result = this.items.at(-1).charCodeAt(0)',
+      HIGHEST_RESULT,
+      98
+    ]
+  ] as const)
+    test(`has the result ${result} if it would ${what}`, async () => {
+      await using k = await twoSides(`export default {
+        items: [],
+        result: 0,
+        onPut() { comet.setTimer('close', { after: '1m' }) },
+        onUpdate({ add }) { this.items.push(add) },
+        onTimer() { ${onTimer} },
+        onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort(); this.result = ${merged} }
+      }`)
+      await k.split()
+      await send(k.right, { add: 'a' })
+      await send(k.left, { add: 'b' })
+      await k.returnAfter('5m')
+      assert.deepEqual(await k.answers(), [{ items: ['a', 'b'], result }])
+    })
+
   test('does not run again if its ticks go on, or if onMerge decides about it, and its trials leave no trace', async () => {
     const inTimer = `comet.log(name); if (this.done.b === 0 && name !== 'count') this.done.seen = 1`
     const set = { beat: { every: '4m' }, once: { after: '1m' }, count: { after: '1m' } }

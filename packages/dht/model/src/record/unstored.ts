@@ -34,12 +34,15 @@ export interface MissedTimer {
   readonly timer: Timer
   /** The side on which it has run. */
   readonly ahead: Sibling
+  /** The side on which it is due. */
+  readonly behind: Sibling
 }
 
 /** The missed timers that `merged` has ended or postponed. One that still repeats is not among them, because its next tick sees the merged state. */
 export function missedTimers(merged: Sibling, members: readonly Sibling[], now: number): MissedTimer[] {
   const missed = new Map<string, MissedTimer>()
-  for (const timer of members.flatMap(({ timers = [] }) => timers)) {
+  const waiting = members.flatMap((behind) => (behind.timers ?? []).map((timer) => ({ timer, behind })))
+  for (const { timer, behind } of waiting) {
     const { name, due, on } = timer
     const next = timerNamed(merged, name)
     const willRun = next !== undefined && (next.every !== undefined || next.due <= now)
@@ -48,7 +51,7 @@ export function missedTimers(merged: Sibling, members: readonly Sibling[], now: 
       (member) =>
         timerHistoryOf(historyOf(member), name).advanced !== undefined && timerNamed(member, name) !== timer
     )
-    if (ahead !== undefined) missed.set(name, { timer, ahead })
+    if (ahead !== undefined) missed.set(name, { timer, ahead, behind })
   }
   return [...missed.values()]
 }

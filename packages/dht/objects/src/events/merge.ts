@@ -91,7 +91,7 @@ function mergeEach<S extends EventFacts>(
     const lasting = withMergedLifetime(rest, { merged, members, hasRival: rivals.length > 0, tryOn }, trials)
     if ('next' in lasting) return lasting.next
     trials += lasting.runs
-    const result = withMissedTicks(rest, { merged: lasting.merged, members, outcome }, trials)
+    const result = withMissedTicks(rest, { merged: lasting.merged, members, outcome, tryOn }, trials)
     if ('next' in result) return result.next
     trials += result.runs
     results.push({ group, merged: withInheritedIdentity(result.merged, group, facts) })

@@ -1,12 +1,17 @@
 // Decides whether a timer that has run on only one side of a partition has to run again on the merged state. Dropping it could strand the other side's
-// work, and running it could repeat the first side's tick. So onTimer is tried on both states, without effect:
+// work, and running it could repeat or overturn the first side's tick. So the handlers are tried, without effect:
 //
-//   [trial on the merged state] [trial on the state that has had the tick] ──► the timer stays due if only the first has work to do
+//   [tick] on the state that has had one    must be idle: a tick that always charges a fee or draws an id would do so twice
+//   [tick] on the merged state              must have work to do
+//   [tick] on the state that has missed it, and [merge] in both orders
+//                                           must do some of that work too: it is what would have happened had both sides been up
 //
-// A queue then finds the other side's job. A tick that charges a fee or draws an id would do so twice, so it does not run again, whatever else it would do.
+// A queue then does the other side's job, while an auction whose onMerge keeps the first winner does not get another.
 import {
   areSameBytes,
+  hasCrdtFields,
   type Millis,
+  type MissedTimer,
   missedTimers,
   type Sibling,
   TIMERS,
@@ -24,44 +29,77 @@ export interface Combined {
   readonly members: readonly Sibling[]
   /** That of onMerge. */
   readonly outcome: Succeeded
+  /** The step that tries onMerge on these versions in place of the members. */
+  readonly tryOn: (members: readonly Sibling[]) => Step
 }
 
 /** The next trial, or the merged version with the timers that have work left. @param at the index of the first trial's outcome */
 export function withMissedTicks(
   facts: EventFacts,
-  { merged, members, outcome }: Combined,
+  combined: Combined,
   at: number
 ): { readonly next: Step } | { readonly merged: Sibling; readonly runs: number } {
+  const { merged, members, outcome } = combined
   const isDecided = (name: string): boolean => outcome.timers?.some((action) => action.name === name) === true
-  const missed = (handles(merged, 'onTimer') ? missedTimers(merged, members, facts.now) : [])
+  const all = (handles(merged, 'onTimer') ? missedTimers(merged, members, facts.now) : [])
     .filter(({ timer, ahead }) => !isDecided(timer.name) && !areSameBytes(ahead.state, merged.state))
     .slice(0, TIMERS)
   let result = merged
   let runs = 0
-  for (const { timer, ahead } of missed) {
-    const trials: Outcome[] = []
-    for (const version of [merged, ahead]) {
+  for (const missed of all) {
+    const trials = hasWork(facts, combined, missed)
+    let asked = trials.next()
+    while (!asked.done) {
       const trial = facts.outcomes[at + runs++]
-      // Both get the same randomness.
-      const parts = { isTrial: true, seed: facts.seed } as const
-      if (trial === undefined) return { next: invokeTick(facts, version, tickOf(timer, facts.now), parts) }
+      if (trial === undefined) return { next: asked.value() }
       if (!trial.ok && isTransient(trial.failure)) return { next: { do: 'fail', failure: trial.failure } }
-      trials.push(trial)
+      asked = trials.next(trial)
     }
-    const [onMerged, again] = trials as [Outcome, Outcome]
-    if (!isIdle(ahead, again, timer.name, facts.now)) continue
-    const repeated = new Set(effectsOf(ahead, again))
-    const hasWork = effectsOf(merged, onMerged).some((effect) => !repeated.has(effect))
     // Several homes may be merging because the timer is overdue. With the minimum delay, they take turns again, and only one ticks.
-    const { failures: _, scheduled: __, ...schedule } = timer
+    const { failures: _, scheduled: __, ...schedule } = missed.timer
     const due = withTimerDue(result, { ...schedule, due: Math.floor(facts.now) + facts.options.timerLeastMs })
-    if (hasWork && timersFull(due.timers) === undefined) result = due
+    if (asked.value && timersFull(due.timers) === undefined) result = due
   }
   return { merged: result, runs }
 }
 
+/** Yields each trial, and is given its outcome. */
+function* hasWork(
+  facts: EventFacts,
+  { merged, members, tryOn }: Combined,
+  { timer, ahead, behind }: MissedTimer
+): Generator<() => Step, boolean, Outcome> {
+  // All get the same randomness.
+  const tickOn = (version: Sibling) => () =>
+    invokeTick(facts, version, tickOf(timer, facts.now), { isTrial: true, seed: facts.seed })
+  const again = yield tickOn(ahead)
+  if (!isIdle(ahead, again, timer.name, facts.now)) return false
+  const onMerged = yield tickOn(merged)
+  // A trial that would call other nodes fails.
+  if (!onMerged.ok) return true
+  if (without(timersSetBy(onMerged), timersSetBy(again)).length > 0) return true
+  let changes = without(changesOf(merged, onMerged), changesOf(ahead, again))
+  if (changes.length === 0 && !onMerged.deleteSelf) return false
+  // The stored form of a crdt field cannot be taken from a trial.
+  if (hasCrdtFields(merged)) return true
+
+  const onBehind = yield tickOn(behind)
+  if (!onBehind.ok || onBehind.deleteSelf) return true
+  if (onMerged.deleteSelf) return false
+  const ticked = { ...behind, state: onBehind.state }
+  const others = members.filter((member) => member !== behind)
+  for (const order of [
+    [ticked, ...others],
+    [...others, ticked]
+  ]) {
+    const both = yield () => tryOn(order)
+    if (both.ok) changes = without(changes, without(changes, changesOf(merged, both)))
+  }
+  return changes.length > 0
+}
+
 /** Whether a tick does no more than note the time, and set its own timer again. */
-function isIdle(version: Sibling, trial: Outcome, name: string, now: Millis): boolean {
+function isIdle(version: Sibling, trial: Outcome, name: string, now: Millis): trial is Succeeded {
   if (!trial.ok || trial.deleteSelf) return false
   if (trial.timers?.some((action) => action.type === 'set' && action.name !== name)) return false
   const state = propertiesOf(trial)
@@ -69,13 +107,16 @@ function isIdle(version: Sibling, trial: Outcome, name: string, now: Millis): bo
   return values.every((value) => (timeOfDate(value) ?? value) === Math.floor(now))
 }
 
-/** What a tick does, without the values that it stores. A trial that would call other nodes fails. */
-function effectsOf(version: Sibling, trial: Outcome): string[] {
-  if (!trial.ok) return ['fails']
-  const timers = (trial.timers ?? []).filter(({ type }) => type === 'set')
-  return [
-    ...(trial.deleteSelf ? ['deletes'] : []),
-    ...timers.map((action) => JSON.stringify(action)),
-    ...changedPaths(version, trial).map((path) => JSON.stringify(path))
-  ]
+function timersSetBy({ timers = [] }: Succeeded): string[] {
+  return timers.filter(({ type }) => type === 'set').map((action) => JSON.stringify(action))
+}
+
+/** The properties that a handler changes, without the values that it stores. */
+function changesOf(version: Sibling, trial: Succeeded): string[] {
+  return changedPaths(version, trial).map((path) => JSON.stringify(path))
+}
+
+function without(all: readonly string[], some: readonly string[]): string[] {
+  const unwanted = new Set(some)
+  return all.filter((one) => !unwanted.has(one))
 }
