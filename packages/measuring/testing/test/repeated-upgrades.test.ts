@@ -183,6 +183,55 @@ describe('a write that has missed a conversion', () => {
     assert.match(String(await failuresOf(k)), /converted title\./)
   })
 
+  describe('of a property that it has left alone', () => {
+    const named = cart(
+      'items',
+      'name: "Groceries"',
+      'onUpdate({ add, name }) { if (name) this.name = name; else this.items.push(add) }'
+    )
+    const titled = (...more: string[]) =>
+      cart('items', 'title: ""', 'onGet() { return [this.title, ...this.items] }', ...more)
+    const renaming = titled('onUpgrade({ items, name }) { this.items = items; this.title = name }')
+
+    for (const [how, more, answers] of [
+      ['is merged', [union('items')], [['Groceries', 'cake', 'tea']]],
+      [
+        'is merged if the last code drops the property',
+        [union('items'), 'onUpgrade({ items }) { this.items = items }'],
+        [['', 'cake', 'tea']]
+      ],
+      [
+        'is a sibling without an onMerge',
+        [],
+        [
+          ['', 'tea', 'cake'],
+          ['Groceries', 'tea']
+        ]
+      ]
+    ] as const)
+      test(how, async () => {
+        await using k = await behind(named, renaming, titled(...more))
+        assert.deepEqual([(await k.answers()).sort(), await failuresOf(k)], [answers, []])
+      })
+
+    test('is kept if the merge would reset the converted property', async () => {
+      await using k = await behind(named, renaming, titled(LATEST))
+      assert.deepEqual(await k.answers(), [['Groceries', 'tea']])
+      assert.match(String(await failuresOf(k)), /converted name\./)
+    })
+  })
+
+  test('leaves nothing of its trials in `local`', async () => {
+    const counting =
+      'onUpgrade({ list, items }) { this.items = list ?? items; local.runs = (local.runs ?? 0) + 1 }'
+    await using k = await behind(cart('list'), cart('items', RENAME), cart('items', union('items'), counting))
+    const runs = k.network.replicas('k').map(({ local }) => (local as { runs?: number } | null)?.runs ?? 0)
+    assert.ok(
+      runs.every((count) => count <= 2),
+      `one deploy and one write have counted ${runs}`
+    )
+  })
+
   test('leaves nothing of its trials in the log', async () => {
     const logging = 'onUpgrade({ list, items }) { this.items = list ?? items; comet.log(this.items) }'
     await using k = await behind(cart('list'), cart('items', RENAME), cart('items', union('items'), logging))
@@ -242,6 +291,41 @@ test('a write is merged if the deploys that it has missed have only added, empti
     later()
   )
   assert.deepEqual([await k.answers(), await failuresOf(k)], [[['cake', 'tea']], []])
+})
+
+describe('the upgrade of a write that was made after the deploy', () => {
+  async function upgraded(onUpgrade: string) {
+    await using k = await twoSides('export default { times: [], onUpdate() { this.times.push(Date.now()) } }')
+    await k.split()
+    await k.left.deploy('k', {
+      code: `export default { onUpgrade({ times }) { const now = Date.now(); ${onUpgrade} } }`
+    })
+    const { value: deployed } = await k.left.get('k')
+    await k.network.advance('20m')
+    await send(k.right, {})
+    await k.heal()
+    return { deployed, answers: await k.answers() }
+  }
+
+  for (const [what, onUpgrade, answer] of [
+    ['prunes by age', 'this.kept = times.filter((at) => at <= now).map(() => true)', { kept: [true] }],
+    [
+      'refills a budget',
+      'this.tokens = Math.min(1, Math.trunc((now - (times[0] ?? now)) / 1_000) + 1)',
+      { tokens: 1 }
+    ],
+    ['refuses the future', 'if (times[0] > now) return null; this.count = times.length', { count: 1 }]
+  ] as const)
+    test(`sees the present time if it ${what}`, async () => {
+      assert.deepEqual((await upgraded(onUpgrade)).answers, [answer])
+    })
+
+  test('stores the same stamps as the deploy, in any form', async () => {
+    const forms =
+      'now, Math.floor(now / 1_000), new Date(), new Date().toISOString(), new Map([[1, now]]), new Set([now])'
+    const { deployed, answers } = await upgraded(`this.stamps = [${forms}]; this.count = times.length`)
+    assert.deepEqual(answers, [{ ...(deployed as object), count: 1 }])
+  })
 })
 
 describe('what a deploy has stored', () => {

@@ -51,12 +51,20 @@ export interface Conversion {
   readonly part: string
   /** The start of the hash of that onUpgrade's code. */
   readonly by: string
+  /** A checksum of the values that the part had. It is short, so that it reveals little of them. */
+  readonly was: string
 }
 
 // Earlier releases refuse code with over 4,096 bytes of fields that they do not know. These limits add up to less.
 export const UPGRADE_CLAIMS_BYTES = 2_048
 export const UPGRADE_SEED_DIGITS = 32
-export const CONVERSION_LIMITS = { ofDeploy: 4, ofObject: 12, partBytes: 64, hashDigits: 8 } as const
+export const CONVERSION_LIMITS = {
+  ofDeploy: 4,
+  ofObject: 12,
+  partBytes: 64,
+  hashDigits: 8,
+  checksumDigits: 6
+} as const
 
 const UPGRADE_INPUTS = flagged({
   time: whole(),
@@ -64,7 +72,11 @@ const UPGRADE_INPUTS = flagged({
   claims: optional(bytes(UPGRADE_CLAIMS_BYTES))
 })
 
-const CONVERSION = struct({ part: utf8(CONVERSION_LIMITS.partBytes), by: hex(CONVERSION_LIMITS.hashDigits) })
+const CONVERSION = struct({
+  part: utf8(CONVERSION_LIMITS.partBytes),
+  by: hex(CONVERSION_LIMITS.hashDigits),
+  was: hex(CONVERSION_LIMITS.checksumDigits)
+})
 
 export interface RemovedFields {
   /** The oldest first. */

@@ -14,7 +14,8 @@ import {
   type Conversion,
   type EncodedValue,
   encodeValue,
-  isPlainObject
+  isPlainObject,
+  sha256
 } from '@halley/model'
 import { propertiesOf, type Step } from '../step.ts'
 
@@ -51,7 +52,7 @@ export function conversionsAfter(
   // A type that the state has again, such as after a rollback, needs no conversion.
   const kept = former.filter(({ part }) => !(TYPE.test(part) && shape?.has(part)))
   const by = hash.slice(0, CONVERSION_LIMITS.hashDigits)
-  const all = [...kept, ...converted.map((part) => ({ part, by }))]
+  const all = [...kept, ...converted.map((part) => ({ part, by, was: checksumOf(before, part, by) }))]
   return all.length === 0 ? undefined : all.slice(-CONVERSION_LIMITS.ofObject)
 }
 
@@ -64,6 +65,25 @@ export function missedBy(version: Content, successor: Content | undefined, next:
   if (missed.length === 0) return []
   const shape = shapeOf(version)
   return [...new Set(missed.map(({ part }) => part))].filter((part) => shape.has(part))
+}
+
+/** Whether the part still has the values that an upgrade of `successor` has converted, so that the write has added nothing to it. */
+export function isUntouched(version: State, successor: Content, part: string): boolean {
+  const conversions = successor.code?.conversions ?? []
+  return conversions.some((one) => one.part === part && one.was === checksumOf(version, part, one.by))
+}
+
+function checksumOf(version: State, part: string, salt: string): string {
+  const valuesIn = (value: unknown, path: string): unknown[] => {
+    if (part === path || part === `${path}:${typeOf(value)}`) return [value]
+    if (!part.startsWith(path)) return []
+    return childrenOf(value).flatMap(([step, child]) => valuesIn(child, path + step))
+  }
+  const values = [salt, ...valuesIn(propertiesOf(version) ?? {}, '')]
+  return sha256(encodeValue(values, 'the state', Number.POSITIVE_INFINITY)).slice(
+    0,
+    CONVERSION_LIMITS.checksumDigits
+  )
 }
 
 /** A way to find out whether a handler depends on a part of a state. */

@@ -2,30 +2,41 @@
 // protection. The trials follow its way to a reader:
 //
 //   [merge] with the deployed version, which may convert the old part ──► [get], which may show it
+//
+// Nor does a write that has left the old part alone, because the deployed version has that part's data. But the merge must keep them.
 import { areSameBytes, type Code, type EncodedValue, hasCrdtFields, type Sibling } from '@halley/model'
 import type { Succeeded } from '../invocation.ts'
-import { type EventFacts, handles, invoke, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, propertiesOf, type Step } from '../step.ts'
+import { areEqual, changedPaths, valueAt } from './changed-paths.ts'
 import { isTransient } from './class-upgrade.ts'
-import { hasPart, isTyped, type Trial, tryParts, unlessConverted } from './conversions.ts'
+import { hasPart, isTyped, isUntouched, type Trial, tryParts, unlessConverted } from './conversions.ts'
 import { invokeMerge } from './merge.ts'
 
 /** The next trial, or the parts that would get lost. `end` is the index after the last trial's outcome. */
 type Reading = { readonly next: Step } | { readonly unread: readonly string[]; readonly end: number }
 
+interface Write {
+  readonly version: Sibling
+  /** After the upgrade. */
+  readonly state: EncodedValue
+  readonly successor?: Sibling
+}
+
 /** @param at the index of the first trial's outcome */
 export function tryOldShape(
   facts: EventFacts,
-  upgraded: Sibling,
-  successor: Sibling | undefined,
+  { version, state, successor }: Write,
   parts: readonly string[],
   at: number
 ): Reading {
   const isComparable = successor !== undefined && facts.live.includes(successor) && !hasCrdtFields(successor)
   if (parts.length === 0 || !isComparable) return { unread: parts, end: at }
-  if (!handles(successor, 'onMerge')) return tryGet(facts, { ...successor, state: upgraded.state }, parts, at)
+  const touched = parts.filter((part) => !isUntouched(version, successor, part))
+  if (!handles(successor, 'onMerge')) return tryGet(facts, { ...successor, state }, touched, at)
 
+  const upgraded = { ...version, state }
   const tryOn = (state: EncodedValue, index: number): Trial => {
-    const start = () => invokeMerge(facts, [{ ...upgraded, state }, successor], { isTrial: true })
+    const start = () => invokeMerge(facts, [{ ...version, state }, successor], { isTrial: true })
     return trialAt(facts, index, start, (outcome) => outcome.state)
   }
   const real = tryOn(upgraded.state, at)
@@ -34,12 +45,21 @@ export function tryOldShape(
   const merged = { ...successor, state: real.result }
   // Values of the old type beside those of the new one are no conversion, whatever a get makes of them.
   const mixed = parts.filter((part) => isTyped(part) && hasPart(merged, part))
-  const others = parts.filter((part) => !mixed.includes(part))
+  const endangered = resetsNewProperty({ version, upgraded, successor, merged }) ? parts : touched
+  const others = endangered.filter((part) => !mixed.includes(part))
   const trials = tryParts({ given: upgraded, isUnaffected: unlessConverted(merged), tryOn }, others, at + 1)
   if ('next' in trials) return trials
   const unconverted = others.filter((part) => !trials.used.includes(part))
   const shown = tryGet(facts, merged, unconverted, trials.end)
   return 'next' in shown ? shown : { ...shown, unread: [...mixed, ...shown.unread] }
+}
+
+/** Whether the merge has replaced a deployed value by the default that the upgrade has given to a property which the write lacks. */
+function resetsNewProperty(all: Record<'version' | 'upgraded' | 'successor' | 'merged', Sibling>): boolean {
+  const [written, upgraded, merged] = [all.version, all.upgraded, all.merged].map(propertiesOf)
+  return changedPaths(all.successor, all.merged).some(
+    (path) => valueAt(written, path) === undefined && areEqual(valueAt(merged, path), valueAt(upgraded, path))
+  )
 }
 
 function tryGet(facts: EventFacts, version: Sibling, parts: readonly string[], at: number): Reading {

@@ -6,6 +6,7 @@
 //
 //   a part of the state   shows whether the upgrade converts that part, or only drops or copies it (conversions.ts). A deploy remembers what it converts,
 //                         and the upgrade of a write that has missed that deploy must convert it too, unless other handlers read it (old-shapes.ts).
+//   the clock             shows whether the upgrade computes with the time. It must then not see one before the write that it upgrades.
 //   the randomness        gives the items of a concurrent write ids of their own.
 import {
   type Caller,
@@ -14,6 +15,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  type Millis,
   plainStateOf,
   type Sibling,
   setOwn,
@@ -30,6 +32,7 @@ import { changedPaths, valueAt } from './changed-paths.ts'
 import { classUpgrade, isClass, isTransient, type Upgraded } from './class-upgrade.ts'
 import { showPart, suspectsOf, type Trial, tryParts, unlessConverted } from './conversions.ts'
 import { tryOldShape } from './old-shapes.ts'
+import { differOnlyInStamps } from './time-stamps.ts'
 
 export interface Upgrade {
   readonly code: Code
@@ -73,6 +76,27 @@ export function upgradeForDeploy(
 }
 
 /**
+ * The next trial, or the time for the upgrade of a concurrent write. That of the deploy makes it store the same stamps again. But an upgrade that prunes by
+ * age, or refills a budget, would take a later write's times for the future, so it gets the present.
+ */
+export function clockFor(
+  facts: EventFacts,
+  asked: Upgrade,
+  at: number
+): { readonly next: Step } | { readonly time: Millis; readonly runs: number } {
+  const { version, inputs } = asked
+  const now = Math.floor(facts.now)
+  if (version.writtenAt <= inputs.time || now <= inputs.time) return { time: inputs.time, runs: 0 }
+  const then = runTrial(facts, asked, at)
+  if ('next' in then) return then
+  const later = runTrial(facts, { ...asked, inputs: { ...inputs, time: now } }, at + then.runs)
+  if ('next' in later) return later
+  const computes =
+    hasSucceeded(later) && !(hasSucceeded(then) && differOnlyInStamps(then.outcome, later.outcome))
+  return { time: computes ? now : inputs.time, runs: then.runs + later.runs }
+}
+
+/**
  * The upgrade of a concurrent write that will be merged with the deployed state. It repeats the deploy's randomness, but not within lists, where equal ids
  * would stand for different items.
  */
@@ -93,8 +117,7 @@ export function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeR
   const trials = tryUpgrade(facts, asked, result, asked.missed, at)
   if ('next' in trials) return trials
   const ignored = asked.missed.filter((part) => !trials.used.includes(part))
-  const upgraded = { ...asked.version, state: result.outcome.state }
-  const reading = tryOldShape(facts, upgraded, asked.successor, ignored, trials.end)
+  const reading = tryOldShape(facts, { ...asked, state: result.outcome.state }, ignored, trials.end)
   if ('next' in reading) return reading
   const { unread, end } = reading
   return { ...result, runs: end - at, ...(unread.length > 0 && { unconverted: notConverted(unread) }) }
