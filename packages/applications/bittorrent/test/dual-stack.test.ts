@@ -121,6 +121,13 @@ test('a gateway', async (t) => {
     assert.deepEqual((await announce(hash, v6(2), 2, as(1))).offered, [`${v4(1)}:1`, `[${v6(1)}]:1`])
   })
 
+  await t.test('keeps no place for that address', async () => {
+    const hash = await swarmOf(0, 10)
+    await announce(hash, v6(77), 1, as(77, '&left=0'))
+    await announce(hash, v4(99), 1, as(99))
+    assert.deepEqual(split(await announce(hash, v6(99), 1, as(99, '&left=1&numwant=4'))), [0, 4])
+  })
+
   await t.test('answers by UDP with one IP version, in a packet of at most 1,280 bytes', six, async () => {
     await using both = await proxiedGateway(node, { tracker: ['127.0.0.1:0', '[::1]:0'] })
     const hash = await swarmOf(210, 80)

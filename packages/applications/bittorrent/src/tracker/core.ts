@@ -6,7 +6,15 @@
 
 import { Shares } from '@halley/membership'
 import { LruMap } from '@halley/model'
-import { type Endpoint, familyOf, holderOf, isLocal, isUnicast, otherFamily } from '../addresses.ts'
+import {
+  COMPACT_BYTES,
+  type Endpoint,
+  familyOf,
+  holderOf,
+  isLocal,
+  isUnicast,
+  otherFamily
+} from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isOutage, isRefusal, refused, tolerateOutage } from '../errors.ts'
 import { OVERLOADED } from '../load/backlog.ts'
@@ -53,6 +61,8 @@ export interface AnnounceRequest
   readonly isLibtorrent?: Report['isLibtorrent']
   /** Number of peers that the client wants; if absent or negative, PEERS_DEFAULT. */
   readonly max?: number | undefined
+  /** Chooses the peers of the other IP version that the client can use. */
+  readonly usableOf?: (peers: Buffer) => Buffer
 }
 
 export interface CoreOptions {
@@ -201,14 +211,20 @@ export class TrackerCore {
     const { infoHash, protocol } = asked
     const want = queryOf(peer, asked)
     const places = protocol === 'http' ? (swarms.placesForOther?.(infoHash, peer, want) ?? 0) : 0
-    const offer = (ofOther: number): Offer | Promise<Offer> => {
-      if (ofOther === 0) return swarms.offer(infoHash, peer, want)
-      return Promise.all([
-        swarms.offer(infoHash, peer, { ...want, max: want.max - ofOther }),
-        swarms.offer(infoHash, peer, { ...want, max: ofOther, family: otherFamily(want.family) })
-      ]).then(([own, other]) => ({ ...own, otherPeers: other.peers }))
-    }
+    const offer = (ofOther: number): Offer | Promise<Offer> =>
+      ofOther === 0 ? swarms.offer(infoHash, peer, want) : this.#offerBoth(peer, asked, ofOther)
     return typeof places === 'number' ? offer(places) : places.then(offer)
+  }
+
+  /** The client's own IP version gets the places for which the other one has no usable peer. */
+  async #offerBoth(peer: Endpoint, asked: AnnounceRequest, ofOther: number): Promise<Offer> {
+    const { swarms } = this
+    const want = queryOf(peer, asked)
+    const family = otherFamily(want.family)
+    const { peers } = await swarms.offer(asked.infoHash, peer, { ...want, max: ofOther, family })
+    const otherPeers = asked.usableOf?.(peers) ?? peers
+    const max = want.max - otherPeers.length / COMPACT_BYTES[family]
+    return { ...(await swarms.offer(asked.infoHash, peer, { ...want, max })), otherPeers }
   }
 
   /** Seconds until the client's next announcement. The interval of a tracker object is passed on as it is. */

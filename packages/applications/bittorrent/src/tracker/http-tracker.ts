@@ -95,13 +95,15 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
 
 async function announce(core: TrackerCore, ip: string, { query, passkey }: TrackerUrl): Promise<Encodable> {
   const announcement = parseAnnounce(query)
+  const family = familyOf(ip)
+  const usable = (peers: Buffer): Buffer => usableOf(core, peers, otherFamily(family), announcement)
   const offer = await core.announce(
     { ip, port: announcement.port },
-    { ...announcement, passkey, protocol: 'http' }
+    { ...announcement, passkey, protocol: 'http', usableOf: usable }
   )
   const { counts, otherPeers = NONE } = offer
-  const family = familyOf(ip)
-  const others = usableOf(core, otherPeers, otherFamily(family), announcement)
+  // A tracker object may have chosen these.
+  const others = usable(otherPeers)
   const lists = family === 4 ? { 4: offer.peers, 6: others } : { 4: others, 6: offer.peers }
   const compact = { peers: lists[4], ...((family === 6 || lists[6].length > 0) && { peers6: lists[6] }) }
   return {
