@@ -5,27 +5,23 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
+import { assemblyForProject, noteEntry } from '../src/start/project-libp2p.ts'
 
 const PLAIN = { keywords: ['libp2p'], dependencies: { 'halley-dht': '*' } }
 const INSTALLED_AT = 'node_modules/.pnpm/halley-dht/node_modules/halley-dht/dist'
 let imports = 0
 
 /** Returns a function that tells whether a node with given options runs on the installed libp2p. The choice lasts, so each project imports the module anew. */
-async function project(
-  t: TestContext,
-  manifest: object | undefined,
-  dist = INSTALLED_AT,
-  hasAssembly = true
-) {
+async function project(t: TestContext, manifest: object | undefined, dist = INSTALLED_AT) {
   const folder = mkdtempSync(join(tmpdir(), 'halley-project-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const assembly = join(folder, dist, 'chunks/on-installed-libp2p.js')
   mkdirSync(join(folder, dist, 'chunks'), { recursive: true })
-  if (hasAssembly) writeFileSync(assembly, '')
+  writeFileSync(assembly, '')
   if (manifest !== undefined) writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest))
-  const { assemblyForProject, noteEntry } = await import(`../src/start/project-libp2p.ts?${imports++}`)
-  noteEntry(pathToFileURL(join(folder, dist, 'index.js')).href)
-  return (options: object) => assemblyForProject(options) === pathToFileURL(assembly).href
+  const fresh = await import(`../src/start/project-libp2p.ts?${imports++}`)
+  fresh.noteEntry(pathToFileURL(join(folder, dist, 'index.js')).href)
+  return (options: object) => fresh.assemblyForProject(options) === pathToFileURL(assembly).href
 }
 
 it('a visitor runs on the copy of libp2p, until another node has needed the installed one', async (t) => {
@@ -53,6 +49,8 @@ it('a visitor runs on the installed libp2p if the project may use it', async (t)
   assert.equal((await project(t, PLAIN, 'linked/dist'))({ visitor: true }), true)
 })
 
-it('a bundle runs on the copy of libp2p', async (t) => {
-  assert.equal((await project(t, PLAIN, 'out', false))({ services: {} }), false)
+it('a bundle runs on the copy of libp2p', (t) => {
+  t.after(() => noteEntry(undefined))
+  noteEntry(pathToFileURL(join(import.meta.dirname, 'out/app.mjs')).href)
+  assert.equal(assemblyForProject({ services: {} }), undefined)
 })
