@@ -1,4 +1,4 @@
-// examples/file-drop between two machines behind routers, with loss. The receiver's clock is an hour slow.
+// Both programs of examples/file-drop between two machines behind routers, with loss. The receiver's clock is an hour slow.
 //
 //   npm run nat -- file-drop [100ms] [20MB]
 //
@@ -14,7 +14,7 @@ import { buffer } from 'node:stream/consumers'
 import { type Internet, ip4, type Machine } from '../support/internet.ts'
 import { TestNode } from './test-node.ts'
 
-const DROP = new URL('../../examples/file-drop/swarm-drop.ts', import.meta.url).pathname
+const EXAMPLE = new URL('../../examples/file-drop', import.meta.url).pathname
 
 export async function runFileDrop(internet: Internet, words: readonly string[]): Promise<void> {
   const numberOf = (unit: string) => Number.parseInt(words.find((word) => word.endsWith(unit)) ?? '0', 10)
@@ -35,21 +35,29 @@ export async function runFileDrop(internet: Internet, words: readonly string[]):
     "nft 'table inet relayed { chain in { type filter hook input priority 0; iifname eth0 counter; }; }'"
   )
 
-  const drop = (machine: Machine, aheadMs: number, ...args: string[]) => {
-    const clock = `data:text/javascript,const { now } = Date; Date.now = () => now() + ${aheadMs}`
-    return internet.start(machine, ['--import', clock, DROP, `/ip4/${ip4(10)}/tcp/4001`, ...args])
+  for (const program of ['drop.ts', 'swarm-drop.ts']) {
+    const drop = (machine: Machine, aheadMs: number, ...args: string[]) => {
+      const clock = `data:text/javascript,const { now } = Date; Date.now = () => now() + ${aheadMs}`
+      return internet.start(machine, [
+        '--import',
+        clock,
+        join(EXAMPLE, program),
+        `/ip4/${ip4(10)}/tcp/4001`,
+        ...args
+      ])
+    }
+    const { value: code } = await createInterface({ input: drop(ann, 0, 'send', file).stdout! })
+      [Symbol.asyncIterator]()
+      .next()
+    assert.ok(code, 'the sender has failed')
+    const begun = performance.now()
+    const receiver = drop(ben, -3_600_000, 'receive', code)
+    const [bytes, [status]] = await Promise.all([buffer(receiver.stdout!), once(receiver, 'exit')])
+    assert.deepEqual([status, bytes.equals(content)], [0, true])
+    const relayed = Number(/bytes (\d+)/.exec(internet.run(server, 'nft list table inet relayed'))![1])
+    console.log(
+      `${program}: ${bytes.length} bytes in ${Math.round(performance.now() - begun)} ms; the server has got ${relayed}`
+    )
+    assert.ok(relayed < content.length / 2, 'the file went through the relay')
   }
-  const { value: code } = await createInterface({ input: drop(ann, 0, 'send', file).stdout! })
-    [Symbol.asyncIterator]()
-    .next()
-  assert.ok(code, 'the sender has failed')
-  const begun = performance.now()
-  const receiver = drop(ben, -3_600_000, 'receive', code)
-  const [bytes, [status]] = await Promise.all([buffer(receiver.stdout!), once(receiver, 'exit')])
-  assert.deepEqual([status, bytes.equals(content)], [0, true])
-  const relayed = Number(/bytes (\d+)/.exec(internet.run(server, 'nft list table inet relayed'))![1])
-  console.log(
-    `${bytes.length} bytes in ${Math.round(performance.now() - begun)} ms; the server got ${relayed}`
-  )
-  assert.ok(relayed < content.length / 2, 'the file went through the relay')
 }
