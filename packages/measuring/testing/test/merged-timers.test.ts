@@ -275,6 +275,36 @@ describe('a timer that has run only on the other side', () => {
       assert.deepEqual(await k.answers(), [{ items: ['a', 'b'], result }])
     })
 
+  const twoJobs = (onTimer: string) => `export default {
+    done: {},
+    first: null,
+    onPut() { comet.setTimer('work', { after: '1m' }) },
+    onUpdate({ add }) { this.done[add] = 0 },
+    onTimer() { const waiting = Object.keys(this.done).filter((job) => !this.done[job]).sort(); ${onTimer} },
+    onMerge(all) { ${UNION}; this.first = all.map(({ state }) => state.first).find(Boolean) ?? null },
+    onGet() { return Object.keys(this.done).filter((job) => !this.done[job]) }
+  }`
+  const ALL_JOBS = 'for (const job of waiting) this.done[job] = 1'
+
+  for (const [what, onTimer, waiting] of [
+    [
+      'overturn a result that onMerge keeps',
+      `${ALL_JOBS}; this.first = Object.keys(this.done).sort().at(-1)`,
+      ['b']
+    ],
+    ['note the time, which onMerge ignores', `${ALL_JOBS}; if (waiting[0]) this.first = Date.now()`, []],
+    [
+      'do only one job at a time',
+      `if (waiting[0]) this.done[waiting[0]] = 1; if (waiting[1]) comet.setTimer('work', { after: '1s' })`,
+      []
+    ]
+  ] as const)
+    test(`${waiting.length > 0 ? 'leaves' : 'does'} the other side's job if it would ${what}`, async () => {
+      await using k = await missed(twoJobs(onTimer))
+      await k.returnAfter('5m')
+      assert.deepEqual(await k.answers(), [waiting])
+    })
+
   test('does not run again if its ticks go on, or if onMerge decides about it, and its trials leave no trace', async () => {
     const inTimer = `comet.log(name); if (this.done.b === 0 && name !== 'count') this.done.seen = 1`
     const set = { beat: { every: '4m' }, once: { after: '1m' }, count: { after: '1m' } }

@@ -4,7 +4,7 @@
 //   [tick] on the state that has had one    must be idle: a tick that always charges a fee or draws an id would do so twice
 //   [tick] on the merged state              must have work to do
 //   [tick] on the state that has missed it, and [merge] in both orders
-//                                           must do some of that work too: it is what would have happened had both sides been up
+//                                           must change the same properties: it is what would have happened had both sides been up
 //
 // A queue then does the other side's job, while an auction whose onMerge keeps the first winner does not get another.
 import {
@@ -78,37 +78,50 @@ function* hasWork(
   // A trial that would call other nodes fails.
   if (!onMerged.ok) return true
   if (without(timersSetBy(onMerged), timersSetBy(again)).length > 0) return true
-  let changes = without(changesOf(merged, onMerged), changesOf(ahead, again))
+  const changes = without(changesOf(merged, onMerged), changesOf(ahead, again))
   if (changes.length === 0 && !onMerged.deleteSelf) return false
   // The stored form of a crdt field cannot be taken from a trial.
   if (hasCrdtFields(merged)) return true
 
   const onBehind = yield tickOn(behind)
-  if (!onBehind.ok || onBehind.deleteSelf) return true
+  // A tick that does one job at a time would have come back for the next.
+  const continues = (trial: Succeeded) => timersSetBy(trial, timer.name).length > 0
+  if (!onBehind.ok || onBehind.deleteSelf || (continues(onBehind) && !continues(again))) return true
   if (onMerged.deleteSelf) return false
   const ticked = { ...behind, state: onBehind.state }
   const others = members.filter((member) => member !== behind)
+  const results = without(changes, stampsOf(merged, onMerged, facts.now))
+  // Stamps count only if there is nothing else, as when a job's entry is the time at which it was done.
+  const needed = results.length > 0 ? results : changes
   for (const order of [
     [ticked, ...others],
     [...others, ticked]
   ]) {
     const both = yield () => tryOn(order)
-    if (both.ok) changes = without(changes, without(changes, changesOf(merged, both)))
+    if (both.ok && without(needed, changesOf(merged, both)).length > 0) return false
   }
-  return changes.length > 0
+  return true
 }
 
 /** Whether a tick does no more than note the time, and set its own timer again. */
 function isIdle(version: Sibling, trial: Outcome, name: string, now: Millis): trial is Succeeded {
   if (!trial.ok || trial.deleteSelf) return false
-  if (trial.timers?.some((action) => action.type === 'set' && action.name !== name)) return false
-  const state = propertiesOf(trial)
-  const values = changedPaths(version, trial).map((path) => valueAt(state, path))
-  return values.every((value) => (timeOfDate(value) ?? value) === Math.floor(now))
+  if (timersSetBy(trial).length > timersSetBy(trial, name).length) return false
+  return stampsOf(version, trial, now).length === changesOf(version, trial).length
 }
 
-function timersSetBy({ timers = [] }: Succeeded): string[] {
-  return timers.filter(({ type }) => type === 'set').map((action) => JSON.stringify(action))
+/** The properties in which a handler stores the time. */
+function stampsOf(version: Sibling, trial: Succeeded, now: Millis): string[] {
+  const state = propertiesOf(trial)
+  const isNow = (value: unknown): boolean => (timeOfDate(value) ?? value) === Math.floor(now)
+  const paths = changedPaths(version, trial).filter((path) => isNow(valueAt(state, path)))
+  return paths.map((path) => JSON.stringify(path))
+}
+
+/** @param only the name of a timer. Default: all */
+function timersSetBy({ timers = [] }: Succeeded, only?: string): string[] {
+  const actions = timers.filter(({ type, name }) => type === 'set' && name === (only ?? name))
+  return actions.map((action) => JSON.stringify(action))
 }
 
 /** The properties that a handler changes, without the values that it stores. */
