@@ -320,6 +320,18 @@ describe('the upgrade of a write that was made after the deploy', () => {
       assert.deepEqual((await upgraded(onUpgrade)).answers, [answer])
     })
 
+  test('does not turn back a stamp that the write has advanced', async () => {
+    await using k = await twoSides('export default { at: 0, onUpdate() { this.at = Date.now() } }')
+    await k.split()
+    await k.left.deploy('k', { code: 'export default { onUpgrade() { this.at = Date.now() } }' })
+    await k.network.advance('20m')
+    const before = k.network.time
+    await send(k.right, {})
+    await k.heal()
+    const [{ at }] = (await k.answers()) as [{ at: number }]
+    assert.ok(at >= before, `${before - at} ms before the write`)
+  })
+
   test('stores the same stamps as the deploy, in any form', async () => {
     const forms =
       'now, Math.floor(now / 1_000), new Date(), new Date().toISOString(), new Map([[1, now]]), new Set([now])'
@@ -389,6 +401,46 @@ describe('what a deploy has stored', () => {
     await k.heal()
     const [{ items }] = (await k.answers()) as [Stamped]
     assert.deepEqual([...new Set(items.map(({ add }) => add))].sort(), ['cake', 'milk', 'tea'])
+  })
+
+  for (const [kind, members] of [
+    ['an object', 'Object.fromEntries(entries)'],
+    ['a Map', 'new Map(entries)'],
+    ['a list', 'entries']
+  ])
+    test(`is not given to another entry of ${kind}`, async () => {
+      await using k = await twoSides(
+        'export default { names: [], onUpdate({ names }) { this.names = names } }'
+      )
+      await send(k.left, { names: ['bob', 'cat'] })
+      await k.split()
+      const code = `export default {
+        onUpgrade({ names }) { const entries = names.map((name) => [name, Math.random()]); this.members = ${members} },
+        onGet() { return Symbol.iterator in this.members ? Object.fromEntries(this.members) : this.members }
+      }`
+      await k.left.deploy('k', { code })
+      const before = (await k.left.get<Record<string, number>>('k')).value!
+      await send(k.right, { names: ['bob', 'dan', 'eve'] })
+      await k.heal()
+      const [after] = (await k.answers()) as [Record<string, number>]
+      assert.equal(after.bob, before.bob)
+      assert.equal(new Set([before.cat, ...Object.values(after)]).size, 4)
+    })
+
+  test('stays in an item that the write has edited, and as the key of an entry', async () => {
+    await using k = await twoSides(
+      'export default { items: [{ add: "tea" }], onUpdate() { this.items[0].done = true } }'
+    )
+    await k.split()
+    const code = `export default { onUpgrade({ items }) {
+      this.items = items.map((item) => ({ ...item, id: Math.random() }))
+      this.byId = { [Math.random()]: 'tea' }
+    } }`
+    await k.left.deploy('k', { code })
+    const { items, byId } = (await k.left.get<{ items: object[]; byId: object }>('k')).value!
+    await send(k.right, {})
+    await k.heal()
+    assert.deepEqual(await k.answers(), [{ items: [{ ...items[0], done: true }], byId }])
   })
 
   test('does not fail the deploy if its claims are too large to keep', async () => {

@@ -2,7 +2,7 @@
 //
 //   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
 //
-// - The upgrade is the one that the deploy would have made, with the deploy's caller and usually its clock. So it stores the same again.
+// - The upgrade is the one that the deploy would have made, with the deploy's caller and clock. So it stores the same again.
 // - A version whose upgrade fails is kept with the reason. No event sees it, until a later deploy upgrades it, or a deletion takes it along.
 // - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or goes.
 import {
@@ -33,7 +33,7 @@ import { missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { mayUpgrade } from './instance.ts'
 import { timersFull, upgradedTimers } from './timers.ts'
-import { clockFor, freshInputs, type Upgrade, type UpgradeResult, upgrade, upgradeBeside } from './upgrade.ts'
+import { freshInputs, type UpgradeResult, upgradeAgain } from './upgrade.ts'
 
 /** The versions that have yet to try their object's new code. */
 export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
@@ -79,24 +79,12 @@ function upgradeAsDeployer(facts: EventFacts, { version, successor }: Replaced, 
   const takesItsPlace = at === 0 && isUpgradeOfAncestor(successor, version)
   const missed = missedBy(version, successor, code)
   const request = { op: 'merge', key: facts.key } as const
-  const run = takesItsPlace ? upgrade : upgradeBeside
-  const result = withClock(
-    run,
-    { ...facts, request, caller },
-    { code, version, inputs, missed, successor },
-    at
-  )
+  const asked = { code, version, inputs, missed, successor }
+  const result = upgradeAgain({ ...facts, request, caller }, asked, takesItsPlace, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
   // As for a tick, the owner gets the message of a failure from an inspection.
   if (!hasOwner(successor) || !handles(successor, 'onGet')) return result
   return { next: { do: 'invoke', invocation: { ...result.next.invocation, isConfidential: true } } }
-}
-
-function withClock(run: typeof upgrade, facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
-  const clock = clockFor(facts, asked, at)
-  if ('next' in clock) return clock
-  const result = run(facts, { ...asked, inputs: { ...asked.inputs, time: clock.time } }, at + clock.runs)
-  return 'next' in result ? result : { ...result, runs: clock.runs + result.runs }
 }
 
 function upgradedVersion(

@@ -6,19 +6,16 @@
 //
 //   a part of the state   shows whether the upgrade converts that part, or only drops or copies it (conversions.ts). A deploy remembers what it converts,
 //                         and the upgrade of a write that has missed that deploy must convert it too, unless other handlers read it (old-shapes.ts).
-//   the clock             shows whether the upgrade computes with the time. It must then not see one before the write that it upgrades.
-//   the randomness        gives the items of a concurrent write ids of their own.
+//   clock and randomness  give the entries of a concurrent write ids and time stamps of their own.
 import {
+  areSameBytes,
   type Caller,
   type Code,
   defined,
   type EncodedValue,
-  encodeValue,
   type Failure,
-  type Millis,
   plainStateOf,
   type Sibling,
-  setOwn,
   sha256,
   UPGRADE_CLAIMS_BYTES,
   UPGRADE_SEED_DIGITS,
@@ -28,13 +25,12 @@ import { hasDeployedLimits } from '../budgets/trust.ts'
 import type { Invocation, Succeeded } from '../invocation.ts'
 import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
-import { changedPaths, valueAt } from './changed-paths.ts'
 import { classUpgrade, isClass, isTransient, type Upgraded } from './class-upgrade.ts'
 import { showPart, suspectsOf, type Trial, tryParts, unlessConverted } from './conversions.ts'
+import { withDeployedValues } from './deployed-values.ts'
 import { tryOldShape } from './old-shapes.ts'
-import { differOnlyInStamps } from './time-stamps.ts'
 
-export interface Upgrade {
+interface Upgrade {
   readonly code: Code
   readonly version: Sibling
   /** The clock and the randomness of the runs. */
@@ -76,42 +72,33 @@ export function upgradeForDeploy(
 }
 
 /**
- * The next trial, or the time for the upgrade of a concurrent write. That of the deploy makes it store the same stamps again. But an upgrade that prunes by
- * age, or refills a budget, would take a later write's times for the future, so it gets the present.
+ * The upgrade of a write that was concurrent with the deploy. It stores what the deploy has stored, and draws anew for the rest (deployed-values.ts).
+ * @param isSole only the write has changed the state
  */
-export function clockFor(
+export function upgradeAgain(
   facts: EventFacts,
-  asked: Upgrade,
+  asked: Required<Upgrade>,
+  isSole: boolean,
   at: number
-): { readonly next: Step } | { readonly time: Millis; readonly runs: number } {
-  const { version, inputs } = asked
-  const now = Math.floor(facts.now)
-  if (version.writtenAt <= inputs.time || now <= inputs.time) return { time: inputs.time, runs: 0 }
-  const then = runTrial(facts, asked, at)
-  if ('next' in then) return then
-  const later = runTrial(facts, { ...asked, inputs: { ...inputs, time: now } }, at + then.runs)
-  if ('next' in later) return later
-  const computes =
-    hasSucceeded(later) && !(hasSucceeded(then) && differOnlyInStamps(then.outcome, later.outcome))
-  return { time: computes ? now : inputs.time, runs: then.runs + later.runs }
-}
-
-/**
- * The upgrade of a concurrent write that will be merged with the deployed state. It repeats the deploy's randomness, but not within lists, where equal ids
- * would stand for different items.
- */
-export function upgradeBeside(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
+): UpgradeResult {
   const result = upgrade(facts, asked, at)
-  if (!hasSucceeded(result) || asked.code.upgradeInputs === undefined) return result
-  const inputs = { ...asked.inputs, seed: freshInputs(facts, at).seed }
-  const trial = runTrial(facts, { ...asked, inputs }, at + result.runs)
-  if ('next' in trial) return trial
+  if ('next' in result || result.unconverted || asked.code.upgradeInputs === undefined) return result
   const { outcome } = result
-  const state = hasSucceeded(trial) ? withListsOf(trial.outcome, outcome) : outcome.state
-  return { outcome: { ...outcome, state }, runs: result.runs + trial.runs }
+  if (!outcome.ok && isTransient(outcome.failure)) return result
+  const trial = runTrial(facts, { ...asked, inputs: freshInputs(facts, at) }, at + result.runs)
+  if ('next' in trial) return trial
+  const runs = result.runs + trial.runs
+  if (!hasSucceeded(trial)) return { outcome, runs }
+  // The upgrade has refused times that are later than its clock. The parts that the write has missed are then untested.
+  if (!hasSucceeded(result)) return { outcome: asked.missed.length === 0 ? trial.outcome : outcome, runs }
+  const [repeated, fresh] = [result.outcome.state, trial.outcome.state]
+  if (areSameBytes(repeated, fresh)) return { outcome, runs }
+  const [deployed, written] = [plainStateOf(asked.successor), plainStateOf(asked.version)]
+  const state = withDeployedValues({ repeated, fresh, deployed, written }, isSole)
+  return { outcome: { ...result.outcome, state }, runs }
 }
 
-export function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
+function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
   const result = runUpgrade(facts, asked, at)
   if (!hasSucceeded(result)) return result
   const trials = tryUpgrade(facts, asked, result, asked.missed, at)
@@ -147,25 +134,6 @@ function tryUpgrade(
     return { result: hasSucceeded(trial) ? trial.outcome.state : undefined, runs: trial.runs }
   }
   return tryParts({ given: asked.version, isUnaffected: unlessConverted(outcome), tryOn }, parts, at + runs)
-}
-
-/** The state of `fresh`, with the values of `repeated` in the properties that both have, and that hold no list. */
-function withListsOf(fresh: Succeeded, repeated: Succeeded): EncodedValue {
-  const paths = changedPaths(fresh, repeated)
-  if (paths.length === 0) return repeated.state
-  const state = propertiesOf(fresh)
-  const source = propertiesOf(repeated)
-  for (const path of paths) {
-    const value = valueAt(source, path)
-    if (!isSingle(value) || !isSingle(valueAt(state, path))) continue
-    const parent = valueAt(state, path.slice(0, -1)) as Record<string, unknown>
-    setOwn(parent, path.at(-1) as string, value)
-  }
-  return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
-}
-
-function isSingle(value: unknown): boolean {
-  return value instanceof Uint8Array || (value !== undefined && typeof value !== 'object')
 }
 
 function notConverted(parts: readonly string[]): Failure {
