@@ -239,6 +239,18 @@ describe('a timer that has run only on the other side', () => {
 
   for (const [what, onTimer, merged, result] of [
     ['name another winner', 'this.result = this.items.at(-1)', FIRST_RESULT, 'a'],
+    [
+      'name another winner, whom the other order keeps',
+      'this.result = this.items.at(-1)',
+      FIRST_RESULT.replace('find', 'findLast'),
+      'a'
+    ],
+    [
+      'only move its time stamp',
+      'if (this.items.at(-1) !== "a") this.result = Date.now(); else this.result = 1',
+      FIRST_RESULT,
+      1
+    ],
     ['write another invoice', 'this.result = this.items.length', FIRST_RESULT, 1],
     [
       'charge a fee that it could not before',

@@ -222,14 +222,11 @@ describe('a write that has missed a conversion', () => {
   })
 
   test('leaves nothing of its trials in `local`', async () => {
-    const counting =
-      'onUpgrade({ list, items }) { this.items = list ?? items; local.runs = (local.runs ?? 0) + 1 }'
-    await using k = await behind(cart('list'), cart('items', RENAME), cart('items', union('items'), counting))
+    const counting = 'onUpgrade(old) { Object.assign(this, old); local.runs = (local.runs ?? 0) + 1 }'
+    const merge = union('items').replace('state.items', 'state.list ?? state.items')
+    await using k = await behind(cart('list'), cart('items', RENAME), cart('items', merge, counting))
     const runs = k.network.replicas('k').map(({ local }) => (local as { runs?: number } | null)?.runs ?? 0)
-    assert.ok(
-      runs.every((count) => count <= 2),
-      `one deploy and one write have counted ${runs}`
-    )
+    assert.deepEqual(runs, [2, 0])
   })
 
   test('leaves nothing of its trials in the log', async () => {
@@ -309,6 +306,7 @@ describe('the upgrade of a write that was made after the deploy', () => {
 
   for (const [what, onUpgrade, answer] of [
     ['prunes by age', 'this.kept = times.filter((at) => at <= now).map(() => true)', { kept: [true] }],
+    ['prunes a map by age', 'this.kept = times[0] <= now ? { first: true } : {}', { kept: { first: true } }],
     [
       'refills a budget',
       'this.tokens = Math.min(1, Math.trunc((now - (times[0] ?? now)) / 1_000) + 1)',
