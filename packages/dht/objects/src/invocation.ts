@@ -190,8 +190,8 @@ export interface Succeeded extends Costs {
   readonly cacheStamp?: number
   /** The handler has waited for the network, and has read the clock before or after that. */
   readonly hasReadClock?: true
-  /** The run was a trial, so its `local` counts for nothing. */
-  readonly wasTrial?: true
+  /** The run has had no effects. Later runs do not take `local` from it, because the trial of a merge gets none. */
+  readonly isVoid?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */

@@ -233,7 +233,7 @@ export function handles(sibling: Sibling, handler: string): boolean {
 
 /** `local` after the invocations so far. */
 export function localAfter({ local, outcomes }: EventFacts): EncodedValue | null {
-  const last = outcomes.findLast((outcome) => outcome.ok && !outcome.wasTrial)
+  const last = outcomes.findLast((outcome) => outcome.ok && !outcome.isVoid)
   return last?.ok === true ? last.local : local
 }
 

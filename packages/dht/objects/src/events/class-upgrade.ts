@@ -115,7 +115,7 @@ export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcom
   const { timers, ...rest } = quiet
   // The trial of a tick is judged by what it would do to its object (missed-ticks.ts).
   const own = event === 'timer' ? quiet : { ...rest, deleteSelf: false }
-  return { ...own, local: local ?? NO_LOCAL_STATE, localChanged: false }
+  return { ...own, local: local ?? NO_LOCAL_STATE, localChanged: false, isVoid: true }
 }
 
 const NO_LOCAL_STATE = encodeValue({})

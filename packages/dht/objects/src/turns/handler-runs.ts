@@ -233,7 +233,6 @@ function isSuspended(result: Outcome | Waiting): result is Waiting {
 /** The outcome, or a failure if the handler did what its event does not allow. */
 function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Outcome {
   let checked = checkTimers(invocation, outcome, turn.options)
-  if (invocation.isTrial && checked.ok) checked = { ...checked, localChanged: false, wasTrial: true }
   checked = checkTick(invocation, checked)
   checked = checkMergedLifetime(invocation, checked)
   checked = checkSelection(invocation, checked)
