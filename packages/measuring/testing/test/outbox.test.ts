@@ -466,7 +466,11 @@ test('a destination that is down, and has filled the outbox of a group, stops no
   const isInFirstGroup = (id: number) => groupOf(orderedKey(`peer/${id}`), 16) === 0
   const [other = '', ...senders] = numbers(2_000).filter(isInFirstGroup).map(String)
   const fill = async () => {
-    for (const sender of senders) for (let at = 0; at < 10; at++) await world.call(sender, 'large', 'shop', 8)
+    for (const sender of senders) {
+      for (let at = 0; at < 10; at++) await world.call(sender, 'large', 'shop', 8)
+      // On an open network, handlers get only a share of the time that passes.
+      await world.network.advance('2s')
+    }
   }
   await assert.rejects(fill(), { code: 'OUTBOX_FULL', message: /the objects of this group/ })
   await world.call(other, 'large', 'bank', 2)
