@@ -35,6 +35,18 @@ export const DIFFERENCES: readonly Difference[] = [
     test: 'lists what was spent by a time',
     reason: 'It tests a filter of a private module, which the calendar of endings has replaced.'
   },
+  {
+    file: 'packages/tools/cli/test/launcher.test.ts',
+    test: 'on an old Node',
+    reason:
+      "It runs only in a checkout that an old Node has installed. Today's test makes such a checkout, and asserts the same."
+  },
+  {
+    file: 'packages/tools/cli/test/launcher.test.ts',
+    test: 'the bundle is small',
+    reason:
+      "It allows the command's private bundle fewer files than it has now, since each part that loads on demand adds some."
+  },
   { file: 'test/pages/versions.test.ts', reason: "It expects the package to have the release's version." },
   {
     file: 'test/comet/merge-answers.test.ts',

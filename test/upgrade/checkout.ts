@@ -94,8 +94,10 @@ function linkPackages(folder: string): boolean {
     const target = link ? join(folder, resolved) : join(ROOT, path)
     // Packages for other systems are not installed, and a nested package comes with the one that contains it.
     if (!existsSync(target) || existsSync(join(folder, path))) continue
-    mkdirSync(dirname(join(folder, path)), { recursive: true })
-    symlinkSync(target, join(folder, path), 'junction')
+    const parent = dirname(join(folder, path))
+    mkdirSync(parent, { recursive: true })
+    // As npm does, so that a copy of the checkout leads to its own packages.
+    symlinkSync(link ? relative(parent, target) : target, join(folder, path), 'junction')
   }
   return true
 }

@@ -94,7 +94,7 @@ test('the bundle is small, and is built again only when a source has changed', a
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
     // Each library that they share with the node splits a chunk, though, and so does each lazy import. Unbundled, there are thousands of files.
-    assert.ok(files.length < 250, `few files: ${files.length}`)
+    assert.ok(files.length < 300, `few files: ${files.length}`)
   }
 })
 
