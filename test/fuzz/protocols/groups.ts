@@ -26,7 +26,7 @@ export class GroupMessages {
   #groupSet = { id: NONCE, groups: 4 }
   /** What the node has last told of each group. */
   readonly #groups = new Map<number, { epoch: number; member: string; term: number }>()
-  /** The groups whose member has spoken without following the fuzzer. Odd messages seldom make it follow, so it gets a valid heartbeat. */
+  /** The groups whose member has spoken without following the fuzzer. Odd messages seldom make it follow, so it gets valid heartbeats. */
   readonly #unled = new Set<number>()
 
   /** Learns from a message of the node. */
@@ -42,15 +42,18 @@ export class GroupMessages {
       turn.reached(type === 'raft' ? message.rpc.type : type)
       if (type === 'joined') this.#groups.set(group, { epoch, member: message.member, term: 1 })
       if (type === 'raft') this.#groups.set(group, { epoch, member: message.from, term: message.rpc.term })
-      if (type === 'joined' || (type === 'raft' && message.rpc.type !== 'appended')) this.#unled.add(group)
+      if (type === 'raft' && message.rpc.type === 'appended') this.#unled.delete(group)
+      else if (type === 'joined' || type === 'raft') this.#unled.add(group)
     }
   }
 
   /** A message with one message from the host `self`, usually an odd one. */
   next({ random }: Turn, self: string, nodeId: string): Message {
-    const [group = random.below(this.#groupSet.groups)] = this.#unled
+    // An odd message may have closed the connection, so a heartbeat is repeated until it is answered.
+    const isHeartbeat = this.#unled.size > 0 && random.chance(0.25)
+    const group = isHeartbeat ? random.pick([...this.#unled]) : random.below(this.#groupSet.groups)
     const { epoch = 0, member = NONCE + nodeId, term = 1 } = this.#groups.get(group) ?? {}
-    if (this.#unled.delete(group)) {
+    if (isHeartbeat) {
       const rpc = { ...HEARTBEAT, term }
       const messages = [{ type: 'raft', from: NONCE + self, to: member, rpc, group, epoch } as const]
       return { type: 'ordered', id: 0, body: encodePackets({ groupSet: this.#groupSet, messages })[0]! }
