@@ -87,7 +87,9 @@ async function run(): Promise<void> {
   await rest(8.5)
 
   await network.stop('n5', 'kill')
-  await shift(9, () => exchanges(DOWN_EXCHANGES))
+  // Repair yields to clients, so on a busy machine a single exchange may outlast their shift.
+  await shift(9, () => exchanges(DOWN_EXCHANGES, 'transfers'))
+  await exchanges(DOWN_EXCHANGES)
   await grows('copiesShrunk', () => skipTo(9.5))
   await network.restart('n5', RELEASED)
   await shift(10, () => replace(['n3', 'n4', 'n5'], LAUNCHER))
@@ -167,10 +169,10 @@ async function isQuiet(): Promise<boolean> {
   return (await counted('transfers', 'transfersFailed')) === before
 }
 
-/** Waits until the nodes have begun so many further exchanges, on average. */
-async function exchanges(count: number): Promise<void> {
-  const wanted = (await counted('exchanges')) + count * network.up.length
-  await poll(async () => (await counted('exchanges')) >= wanted, 'further exchanges')
+/** Waits until the nodes have begun so many further exchanges, on average. @param alike counters that count as well */
+async function exchanges(count: number, ...alike: string[]): Promise<void> {
+  const wanted = (await counted('exchanges', ...alike)) + count * network.up.length
+  await poll(async () => (await counted('exchanges', ...alike)) >= wanted, 'further exchanges')
 }
 
 /** Acts, and waits until the counter is higher than before. */
