@@ -153,6 +153,35 @@ describe('leftovers', () => {
   })
 })
 
+describe('copies that wait for a home', () => {
+  const DELETED = '{a1 b1} b1=†'
+  const FULL = { code: 'STORAGE_EXCEEDED', message: 'the node is full' }
+
+  for (const [obstacle, hint] of [
+    ['full', 'with'],
+    ['down', 'with'],
+    ['down', 'without']
+  ])
+    it(`learn of a deletion in the second half of the grace time, ${hint} a hint for a home that is ${obstacle}`, () => {
+      const homes = new Homes('ABCD', OPTIONS)
+      homes.list = [...'BCDA']
+      homes.now = 1_000
+      homes.hold('A', 'k', record('{a1} a1=x'))
+      for (const home of 'BC') homes.hold(home, 'k', record(DELETED))
+      homes.start(placed('BCD'))
+      homes.bend = (from, message) =>
+        from === 'D' && message.type === 'stored'
+          ? { type: 'failed', id: message.id, failure: FULL }
+          : message
+      if (obstacle === 'down') homes.kill('D')
+      if (hint === 'with') homes.core('A').hinted('D', 'k', homes.now)
+      homes.pass(0.4 * GRACE)
+      assert.equal(show(homes.held('A', 'k')), '{a1} a1=x')
+      homes.pass(0.4 * GRACE)
+      assert.equal(show(homes.held('A', 'k')), DELETED)
+    })
+})
+
 describe('copies that are older than the grace time', () => {
   it('are dropped if homes that are older do not know them: their deletion is forgotten', () => {
     const homes = old(['{} ', '{} ', '{} '], -1)

@@ -35,7 +35,7 @@ import {
   ownQuorum
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
-import { isOld } from '../replica/grace.ts'
+import { isAgeing, isOld } from '../replica/grace.ts'
 import { type Delivery, Hints, type HomeHints } from './hints.ts'
 
 export interface HandoffInit extends BackgroundParts {
@@ -69,8 +69,8 @@ export interface HintsState {
 
 const MAX_SHOWN = 100
 
-/** How many keys are remembered whose copy a home has refused (see `wasRefused`). Each delivery attempt records them again. */
-const REFUSED_KEYS = 1_024
+/** How many keys are remembered for `needsCheck`. Each delivery attempt records them again. */
+const KEYS_TO_CHECK = 1_024
 
 /** The counter for the reason why a hint was dropped. */
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
@@ -87,7 +87,7 @@ export class Handoff {
   readonly #retryAt = new Map<NodeId, Millis>()
   /** Deliveries that wait for the throttle. Each takes a place there in `advance`, and must free it by one `throttle.ended()`, however it ends. */
   readonly #waiting: (() => void)[] = []
-  readonly #refused = new LruMap<Key, true>(REFUSED_KEYS)
+  readonly #toCheck = new LruMap<Key, true>(KEYS_TO_CHECK)
 
   constructor(init: HandoffInit) {
     this.#init = init
@@ -142,9 +142,12 @@ export class Handoff {
     }
   }
 
-  /** Whether a home has refused to take the kept copy from this node (../replica/senders.ts), since this was last asked. */
-  wasRefused(key: Key): boolean {
-    return this.#refused.take(key) === true
+  /**
+   * Whether the kept copy has to be compared with those of all homes: since this was last asked, a home has refused to take it from this node
+   * (../replica/senders.ts), or it was found to have waited for half the grace time.
+   */
+  needsCheck(key: Key): boolean {
+    return this.#toCheck.take(key) === true
   }
 
   /** Whether there is room to keep a copy of this key for `home`. If not, that is counted. */
@@ -230,7 +233,7 @@ export class Handoff {
   /** Whether the copy will probably outlive the grace time before it can reach a home. */
   #isStranded(homes: readonly NodeId[], record: ObjectRecord): boolean {
     const { options, wall, isDown, hearsOthers } = this.#init
-    return isOld(record, options.graceMs / 2, wall()) && hearsOthers() && homes.every(isDown)
+    return isAgeing(record, options.graceMs, wall()) && hearsOthers() && homes.every(isDown)
   }
 
   /** Reads the kept copy. One that is older than the grace time is given up, unless it is kept for every home. */
@@ -239,6 +242,7 @@ export class Handoff {
     const { key } = delivery
     replica.read(key, {
       onCopy: ({ record }) => {
+        if (isAgeing(record, options.graceMs, wall())) this.#toCheck.set(key, true)
         if (!isOld(record, options.graceMs, wall())) return handOver(record)
         preferences.find(key, now(), (list) => {
           const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n).filter((node) => node !== self)
@@ -273,7 +277,7 @@ export class Handoff {
         stored: () => answered(),
         failed: (failure) => {
           const isRefused = failure?.code === 'NOT_A_HOME'
-          if (isRefused) this.#refused.set(key, true)
+          if (isRefused) this.#toCheck.set(key, true)
           // If the copy goes to its current homes, one that is silent may not be needed for the next copy.
           const concernsAll = failure === undefined ? reason === 'hintsDelivered' : failure.code === 'BUSY'
           // The hinted home was the only recipient. `#rehome` takes the delivery over, with its place in the throttle.

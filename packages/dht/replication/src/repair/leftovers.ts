@@ -194,8 +194,8 @@ export class Leftovers {
   #check(candidate: Candidate): void {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n } = candidate
-    // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one that was refused.
-    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasRefused(key))
+    // A protected copy is still checked, though not dropped, if it may differ from the homes': a leased copy that is ahead, or a hinted one that is stuck.
+    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.needsCheck(key))
       return this.#done(candidate)
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)

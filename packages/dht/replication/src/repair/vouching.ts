@@ -15,6 +15,9 @@
 //
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
+// A record that is half as old as the grace time first merges what the homes know beyond it. If it has to stay, as when a home is full, it thus learns
+// of a deletion while the tombstone still exists.
+//
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
 // (survey.ts) before any of them is sent the copy. A witness is a home that should have the object, but knows none of the copy's versions.
 //
@@ -44,6 +47,7 @@ import {
   sha256,
   type VersionVector
 } from '@halley/model'
+import { isAgeing } from '../replica/grace.ts'
 import { isRefusedAsLate } from '../replica/senders.ts'
 import { askVersions } from './queries.ts'
 import { type HeldCopy, type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
@@ -136,7 +140,7 @@ export class Vouching {
 
   #ask(home: NodeId, copy: HeldCopy, sendTo: SendTo, done: (answer: Answer) => void): void {
     const { key, record } = copy
-    const { remote, isPurgeable } = this.#init
+    const { remote, isPurgeable, options, wall } = this.#init
     askVersions(this.#init, home, copy, (known) => {
       if (!known?.isHome) return done('no')
       const vouches = (): void => done(includes(record, known) ? 'yes' : 'ahead')
@@ -154,7 +158,8 @@ export class Vouching {
           }
         })
       }
-      if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
+      const mayLearn = isAgeing(record, options.graceMs, wall())
+      if (mayLearn && !includes(record, known)) this.#learnFrom(home, key, done, compare)
       else compare()
     })
   }

@@ -1,7 +1,7 @@
 // The grace time: the minimum time for which a tombstone is kept.
 //
 // A deleted object leaves a tombstone behind, because a copy that missed the deletion would otherwise bring the object back. The tombstone
-// may only be purged when no such copy is expected any more, which is after `graceMs`. This file has the two tests that follow from that:
+// may only be purged when no such copy is expected any more, which is after `graceMs`. This file has the tests that follow from that:
 // whether a record may be purged, and whether a record is so old that a tombstone for it may already have been purged.
 import { endOfLife, isOwnedRecord, type Millis, type ObjectRecord } from '@halley/model'
 
@@ -25,4 +25,9 @@ export function isOld(record: ObjectRecord, graceMs: number, now: Millis): boole
   if (isOwnedRecord(record)) return false
   const { siblings } = record
   return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
+}
+
+/** Whether all versions are older than half the grace time. That leaves the other half to find a home for the copy, or a deletion that it has missed. */
+export function isAgeing(record: ObjectRecord, graceMs: number, now: Millis): boolean {
+  return isOld(record, graceMs / 2, now)
 }
