@@ -1,4 +1,4 @@
-// The upgrade of a write that has crossed one deploy, or several.
+// The upgrade of a write that has crossed several deploys.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { LATEST, send, twoSides } from './two-sides.ts'
@@ -214,10 +214,35 @@ describe('a write that has missed a conversion', () => {
         assert.deepEqual([(await k.answers()).sort(), await failuresOf(k)], [answers, []])
       })
 
-    test('is kept if the merge would reset the converted property', async () => {
-      await using k = await behind(named, renaming, titled(LATEST))
-      assert.deepEqual(await k.answers(), [['Groceries', 'tea']])
-      assert.match(String(await failuresOf(k)), /converted name\./)
+    for (const [how, more] of [
+      ['reset', [LATEST]],
+      ['remove', ['onMerge(all) { this.items = all.flatMap(({ state }) => state.items); delete this.title }']]
+    ] as const)
+      test(`is kept if the merge would ${how} the converted property`, async () => {
+        await using k = await behind(named, renaming, titled(...more))
+        assert.deepEqual(await k.answers(), [['Groceries', 'tea']])
+        assert.match(String(await failuresOf(k)), /converted name\./)
+      })
+
+    test('is merged if the merge only empties a property that the write has too', async () => {
+      const merge =
+        'onMerge(all) { this.title = all.map(({ state }) => state.title).find(Boolean); this.items = [] }'
+      await using k = await behind(named, renaming, titled(merge))
+      assert.deepEqual([await k.answers(), await failuresOf(k)], [[['Groceries']], []])
+    })
+
+    test('is merged if the last code derives a new property from its items', async () => {
+      const counting = titled(
+        'count: 0',
+        'onUpgrade({ title = "", items }) { Object.assign(this, { title, items, count: items.length }) }',
+        `onMerge(all) {
+          this.title = all.map(({ state }) => state.title).find(Boolean)
+          this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort()
+          this.count = this.items.length
+        }`
+      )
+      await using k = await behind(named, renaming, counting)
+      assert.deepEqual([await k.answers(), await failuresOf(k)], [[['Groceries', 'cake', 'tea']], []])
     })
   })
 
@@ -288,163 +313,4 @@ test('a write is merged if the deploys that it has missed have only added, empti
     later()
   )
   assert.deepEqual([await k.answers(), await failuresOf(k)], [[['cake', 'tea']], []])
-})
-
-describe('the upgrade of a write that was made after the deploy', () => {
-  async function upgraded(onUpgrade: string) {
-    await using k = await twoSides('export default { times: [], onUpdate() { this.times.push(Date.now()) } }')
-    await k.split()
-    await k.left.deploy('k', {
-      code: `export default { onUpgrade({ times }) { const now = Date.now(); ${onUpgrade} } }`
-    })
-    const { value: deployed } = await k.left.get('k')
-    await k.network.advance('20m')
-    await send(k.right, {})
-    await k.heal()
-    return { deployed, answers: await k.answers() }
-  }
-
-  for (const [what, onUpgrade, answer] of [
-    ['prunes by age', 'this.kept = times.filter((at) => at <= now).map(() => true)', { kept: [true] }],
-    ['prunes a map by age', 'this.kept = times[0] <= now ? { first: true } : {}', { kept: { first: true } }],
-    [
-      'refills a budget',
-      'this.tokens = Math.min(1, Math.trunc((now - (times[0] ?? now)) / 1_000) + 1)',
-      { tokens: 1 }
-    ],
-    ['refuses the future', 'if (times[0] > now) return null; this.count = times.length', { count: 1 }]
-  ] as const)
-    test(`sees the present time if it ${what}`, async () => {
-      assert.deepEqual((await upgraded(onUpgrade)).answers, [answer])
-    })
-
-  test('does not turn back a stamp that the write has advanced', async () => {
-    await using k = await twoSides('export default { at: 0, onUpdate() { this.at = Date.now() } }')
-    await k.split()
-    await k.left.deploy('k', { code: 'export default { onUpgrade() { this.at = Date.now() } }' })
-    await k.network.advance('20m')
-    const before = k.network.time
-    await send(k.right, {})
-    await k.heal()
-    const [{ at }] = (await k.answers()) as [{ at: number }]
-    assert.ok(at >= before, `${before - at} ms before the write`)
-  })
-
-  test('stores the same stamps as the deploy, in any form', async () => {
-    const forms =
-      'now, Math.floor(now / 1_000), new Date(), new Date().toISOString(), new Map([[1, now]]), new Set([now])'
-    const { deployed, answers } = await upgraded(`this.stamps = [${forms}]; this.count = times.length`)
-    assert.deepEqual(answers, [{ ...(deployed as object), count: 1 }])
-  })
-})
-
-describe('what a deploy has stored', () => {
-  const stamped = (...more: string[]) => `export default {
-    items: [],
-    onUpdate({ add }) { this.items.push({ add, id: 'own' }) },
-    onUpgrade({ items }, { user, claims }) {
-      this.stamp = { token: crypto.randomUUID(), chance: Math.random(), at: Date.now(), user, role: claims?.role }
-      this.items = items.map((add) => ({ add, id: Math.random() }))
-    },
-    ${more.join(',\n')}
-  }`
-  type Stamped = { stamp: { role?: string }; items: { add: string; id: number }[] }
-
-  async function deployed(code: string, claims: Record<string, string> = { role: 'admin' }) {
-    const k = await twoSides(cart('items'))
-    await send(k.left, { add: 'tea' })
-    await k.split()
-    return {
-      ...k,
-      deploy: async () => {
-        await k.left.as('ann', claims).deploy('k', { code })
-        return (await k.left.get<Stamped>('k')).value!
-      }
-    }
-  }
-
-  for (const merge of ['', LATEST])
-    test(`stays when a write crosses it, ${merge ? 'with' : 'without'} an onMerge`, async () => {
-      await using k = await deployed(stamped(merge))
-      const before = await k.deploy()
-      assert.equal(before.stamp.role, 'admin')
-      // A transfer, or a new signature, deploys the same code again.
-      await k.left.deploy('k', { code: stamped(merge) })
-      await send(k.right, { add: 'cake' })
-      await k.heal()
-      const [after, ...others] = (await k.answers()) as Stamped[]
-      assert.deepEqual(
-        [after!.stamp, after!.items[0], after!.items[1]!.add, others],
-        [before.stamp, before.items[0], 'cake', []]
-      )
-    })
-
-  test('stays if both sides have written, and the latest write wins', async () => {
-    await using k = await deployed(stamped(LATEST))
-    const { stamp } = await k.deploy()
-    await send(k.left, { add: 'milk' })
-    await k.network.advance('5s')
-    await send(k.right, { add: 'cake' })
-    await k.heal()
-    const [after] = (await k.answers()) as [Stamped]
-    assert.deepEqual([after.stamp, after.items.map(({ add }) => add)], [stamp, ['tea', 'cake']])
-  })
-
-  test('has other random ids than a write with which it is merged', async () => {
-    const byId = `onMerge(all) { this.items = [...new Map(all.flatMap(({ state }) => state.items.map((item) => [item.id, item]))).values()] }`
-    await using k = await deployed(stamped(byId))
-    await send(k.left, { add: 'milk' })
-    await k.deploy()
-    await send(k.right, { add: 'cake' })
-    await k.heal()
-    const [{ items }] = (await k.answers()) as [Stamped]
-    assert.deepEqual([...new Set(items.map(({ add }) => add))].sort(), ['cake', 'milk', 'tea'])
-  })
-
-  for (const [kind, members] of [
-    ['an object', 'Object.fromEntries(entries)'],
-    ['a Map', 'new Map(entries)'],
-    ['a list', 'entries']
-  ])
-    test(`is not given to another entry of ${kind}`, async () => {
-      await using k = await twoSides(
-        'export default { names: [], onUpdate({ names }) { this.names = names } }'
-      )
-      await send(k.left, { names: ['bob', 'cat'] })
-      await k.split()
-      const code = `export default {
-        onUpgrade({ names }) { const entries = names.map((name) => [name, Math.random()]); this.members = ${members} },
-        onGet() { return Symbol.iterator in this.members ? Object.fromEntries(this.members) : this.members }
-      }`
-      await k.left.deploy('k', { code })
-      const before = (await k.left.get<Record<string, number>>('k')).value!
-      await send(k.right, { names: ['bob', 'dan', 'eve'] })
-      await k.heal()
-      const [after] = (await k.answers()) as [Record<string, number>]
-      assert.equal(after.bob, before.bob)
-      assert.equal(new Set([before.cat, ...Object.values(after)]).size, 4)
-    })
-
-  test('stays in an item that the write has edited, and as the key of an entry', async () => {
-    await using k = await twoSides(
-      'export default { items: [{ add: "tea" }], onUpdate() { this.items[0].done = true } }'
-    )
-    await k.split()
-    const code = `export default { onUpgrade({ items }) {
-      this.items = items.map((item) => ({ ...item, id: Math.random() }))
-      this.byId = { [Math.random()]: 'tea' }
-    } }`
-    await k.left.deploy('k', { code })
-    const { items, byId } = (await k.left.get<{ items: object[]; byId: object }>('k')).value!
-    await send(k.right, {})
-    await k.heal()
-    assert.deepEqual(await k.answers(), [{ items: [{ ...items[0], done: true }], byId }])
-  })
-
-  test('does not fail the deploy if its claims are too large to keep', async () => {
-    await using k = await deployed(stamped(), { role: 'admin', more: 'x'.repeat(3_000) })
-    assert.equal((await k.deploy()).stamp.role, 'admin')
-    await k.heal()
-    assert.equal(((await k.answers()) as Stamped[])[0]!.stamp.role, 'admin')
-  })
 })

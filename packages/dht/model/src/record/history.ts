@@ -156,12 +156,6 @@ export function wasDeployedTo(version: Version): boolean {
   return historyOf(version).hasDeploy === true
 }
 
-/** Whether the last change of the state of `deployed` was the upgrade of a state that `version` has or continues. */
-export function isUpgradeOfAncestor(deployed: Version, version: Version): boolean {
-  const { upgradedFrom } = historyOf(deployed)
-  return upgradedFrom !== undefined && hasDot(historyOf(version).ancestors, upgradedFrom)
-}
-
 /** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */
 export function withDeployOf(version: Version, donor: Version): History {
   const own: History = { ...historyOf(version), hasDeploy: true }

@@ -2,7 +2,7 @@
 //
 //   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
 //
-// - The upgrade is the one that the deploy would have made, with the deploy's caller and clock. So it stores the same again.
+// - The upgrade is the one that the deploy would have made, with the deploy's caller, and if possible its clock and randomness.
 // - A version whose upgrade fails is kept with the reason. No event sees it, until a later deploy upgrades it, or a deletion takes it along.
 // - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or goes.
 import {
@@ -15,7 +15,6 @@ import {
   type Failure,
   hasFailedUpgrade,
   includesDot,
-  isUpgradeOfAncestor,
   type Replaced,
   type Sibling,
   UPGRADE_FAILURE_CHARACTERS,
@@ -33,7 +32,7 @@ import { missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { mayUpgrade } from './instance.ts'
 import { timersFull, upgradedTimers } from './timers.ts'
-import { freshInputs, type UpgradeResult, upgradeAgain } from './upgrade.ts'
+import { type UpgradeResult, upgradeAgain } from './upgrade.ts'
 
 /** The versions that have yet to try their object's new code. */
 export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
@@ -75,12 +74,9 @@ function upgradeAsDeployer(facts: EventFacts, { version, successor }: Replaced, 
   const { deployer: user, upgradeInputs: first } = code
   const login = user && first?.claims && { user, claims: first.claims }
   const caller = { id: successor.owner ?? '', ...defined({ user }), ...(login && { login }) }
-  const inputs = first ?? freshInputs(facts, at)
-  const takesItsPlace = at === 0 && isUpgradeOfAncestor(successor, version)
   const missed = missedBy(version, successor, code)
   const request = { op: 'merge', key: facts.key } as const
-  const asked = { code, version, inputs, missed, successor }
-  const result = upgradeAgain({ ...facts, request, caller }, asked, takesItsPlace, at)
+  const result = upgradeAgain({ ...facts, request, caller }, { code, version, missed, successor }, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
   // As for a tick, the owner gets the message of a failure from an inspection.
   if (!hasOwner(successor) || !handles(successor, 'onGet')) return result

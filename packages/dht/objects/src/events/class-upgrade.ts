@@ -113,8 +113,9 @@ export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcom
   if (isTrial !== true && !isRefused) return outcome
   const { replies, attached, sends, broadcasts, ...quiet } = outcome
   const { timers, ...rest } = quiet
-  // The trial of a tick is judged by what it would do to its object (missed-ticks.ts).
-  const own = event === 'timer' ? quiet : { ...rest, deleteSelf: false }
+  // The trial of a tick is judged by what it would do to its object (missed-ticks.ts), and that of an upgrade by its timers too (upgrade.ts).
+  const own =
+    event === 'timer' ? quiet : { ...(event === 'upgrade' && isTrial ? quiet : rest), deleteSelf: false }
   return { ...own, local: local ?? NO_LOCAL_STATE, localChanged: false, isVoid: true }
 }
 

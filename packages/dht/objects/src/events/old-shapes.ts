@@ -7,7 +7,7 @@
 import { areSameBytes, type Code, type EncodedValue, hasCrdtFields, type Sibling } from '@halley/model'
 import type { Succeeded } from '../invocation.ts'
 import { type EventFacts, handles, invoke, propertiesOf, type Step } from '../step.ts'
-import { areEqual, changedPaths, valueAt } from './changed-paths.ts'
+import { areEqual, changedPaths, type Path, valueAt } from './changed-paths.ts'
 import { isTransient } from './class-upgrade.ts'
 import { hasPart, isTyped, isUntouched, type Trial, tryParts, unlessConverted } from './conversions.ts'
 import { invokeMerge } from './merge.ts'
@@ -45,20 +45,29 @@ export function tryOldShape(
   const merged = { ...successor, state: real.result }
   // Values of the old type beside those of the new one are no conversion, whatever a get makes of them.
   const mixed = parts.filter((part) => isTyped(part) && hasPart(merged, part))
-  const endangered = resetsNewProperty({ version, upgraded, successor, merged }) ? parts : touched
-  const others = endangered.filter((part) => !mixed.includes(part))
-  const trials = tryParts({ given: upgraded, isUnaffected: unlessConverted(merged), tryOn }, others, at + 1)
+  const load = () => invoke(facts, successor.code as Code, 'load', { isTrial: true })
+  const initial = trialAt(facts, at + 1, load, (outcome) => outcome.state)
+  if ('next' in initial) return initial
+  const isReset =
+    initial.result === undefined ||
+    resetsNewProperty({ version, successor, merged, declared: { state: initial.result } })
+  const others = (isReset ? parts : touched).filter((part) => !mixed.includes(part))
+  const trials = tryParts({ given: upgraded, isUnaffected: unlessConverted(merged), tryOn }, others, at + 2)
   if ('next' in trials) return trials
   const unconverted = others.filter((part) => !trials.used.includes(part))
   const shown = tryGet(facts, merged, unconverted, trials.end)
   return 'next' in shown ? shown : { ...shown, unread: [...mixed, ...shown.unread] }
 }
 
-/** Whether the merge has replaced a deployed value by the default that the upgrade has given to a property which the write lacks. */
-function resetsNewProperty(all: Record<'version' | 'upgraded' | 'successor' | 'merged', Sibling>): boolean {
-  const [written, upgraded, merged] = [all.version, all.upgraded, all.merged].map(propertiesOf)
+/** Whether the merge has removed a deployed property that the write lacks, or has given it its initial value. */
+function resetsNewProperty(
+  all: Record<'version' | 'successor' | 'merged' | 'declared', Pick<Sibling, 'state'>>
+): boolean {
+  const [written, merged, declared] = [all.version, all.merged, all.declared].map(propertiesOf)
+  const isReset = (path: Path): boolean =>
+    [undefined, valueAt(declared, path)].some((initial) => areEqual(valueAt(merged, path), initial))
   return changedPaths(all.successor, all.merged).some(
-    (path) => valueAt(written, path) === undefined && areEqual(valueAt(merged, path), valueAt(upgraded, path))
+    (path) => valueAt(written, path) === undefined && isReset(path)
   )
 }
 

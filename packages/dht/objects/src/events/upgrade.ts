@@ -1,14 +1,13 @@
 // Upgrades one version of a single object to new code, for a deploy (deploy.ts) or for a write that was concurrent with one (catch-up.ts).
 //
-//   [upgrade], or [load] with the old state ──► [trial] …
+//   [trial] … ──► [upgrade], or [load] with the old state ──► [trial] …
 //
 // A trial repeats the upgrade without effect, and with one thing changed:
 //
 //   a part of the state   shows whether the upgrade converts that part, or only drops or copies it (conversions.ts). A deploy remembers what it converts,
 //                         and the upgrade of a write that has missed that deploy must convert it too, unless other handlers read it (old-shapes.ts).
-//   clock and randomness  give the entries of a concurrent write ids and time stamps of their own.
+//   clock and randomness  show whether the upgrade of a concurrent write may repeat those of the deploy (repeated-inputs.ts).
 import {
-  areSameBytes,
   type Caller,
   type Code,
   defined,
@@ -27,8 +26,8 @@ import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { classUpgrade, isClass, isTransient, type Upgraded } from './class-upgrade.ts'
 import { showPart, suspectsOf, type Trial, tryParts, unlessConverted } from './conversions.ts'
-import { withDeployedValues } from './deployed-values.ts'
 import { tryOldShape } from './old-shapes.ts'
+import { mayRepeatClock, mayRepeatSeed } from './repeated-inputs.ts'
 
 interface Upgrade {
   readonly code: Code
@@ -71,31 +70,48 @@ export function upgradeForDeploy(
   return 'next' in trials ? trials : { ...result, runs: trials.end - at, converted: trials.used }
 }
 
-/**
- * The upgrade of a write that was concurrent with the deploy. It stores what the deploy has stored, and draws anew for the rest (deployed-values.ts).
- * @param isSole only the write has changed the state
- */
+/** The upgrade of a write that was concurrent with the deploy of `successor`. */
 export function upgradeAgain(
   facts: EventFacts,
-  asked: Required<Upgrade>,
-  isSole: boolean,
+  asked: Omit<Required<Upgrade>, 'inputs'>,
   at: number
 ): UpgradeResult {
-  const result = upgrade(facts, asked, at)
-  if ('next' in result || result.unconverted || asked.code.upgradeInputs === undefined) return result
-  const { outcome } = result
-  if (!outcome.ok && isTransient(outcome.failure)) return result
-  const trial = runTrial(facts, { ...asked, inputs: freshInputs(facts, at) }, at + result.runs)
-  if ('next' in trial) return trial
-  const runs = result.runs + trial.runs
-  if (!hasSucceeded(trial)) return { outcome, runs }
-  // The upgrade has refused times that are later than its clock. The parts that the write has missed are then untested.
-  if (!hasSucceeded(result)) return { outcome: asked.missed.length === 0 ? trial.outcome : outcome, runs }
-  const [repeated, fresh] = [result.outcome.state, trial.outcome.state]
-  if (areSameBytes(repeated, fresh)) return { outcome, runs }
-  const [deployed, written] = [plainStateOf(asked.successor), plainStateOf(asked.version)]
-  const state = withDeployedValues({ repeated, fresh, deployed, written }, isSole)
-  return { outcome: { ...result.outcome, state }, runs }
+  const chosen = chooseInputs(facts, { ...asked, inputs: freshInputs(facts, at) }, at)
+  if ('next' in chosen) return chosen
+  const result = upgrade(facts, { ...asked, inputs: chosen.inputs }, chosen.end)
+  return 'next' in result ? result : { ...result, runs: chosen.end - at + result.runs }
+}
+
+/** The next trial, or the deploy's inputs as far as they are safe to repeat, and else the fresh ones. `end` is the index after the last trial's outcome. */
+function chooseInputs(
+  facts: EventFacts,
+  asked: Required<Upgrade>,
+  at: number
+): { readonly next: Step } | { readonly inputs: Upgrade['inputs']; readonly end: number } {
+  const { inputs: fresh, version, successor } = asked
+  const first = asked.code.upgradeInputs
+  if (first === undefined) return { inputs: fresh, end: at }
+  const outcomes: (Succeeded | undefined)[] = []
+  let end = at
+  for (const inputs of [first, { time: fresh.time, seed: first.seed }, fresh]) {
+    const trial = runTrial(facts, { ...asked, inputs }, end)
+    if ('next' in trial) return trial
+    end += trial.runs
+    outcomes.push(hasSucceeded(trial) ? trial.outcome : undefined)
+  }
+  const [then, now, anew] = outcomes
+  const deployed = { state: plainStateOf(successor) }
+  const written = { state: plainStateOf(version) }
+  const repeatsSeed = now && anew && mayRepeatSeed({ repeated: now, fresh: anew, deployed }, at === 0)
+  const repeatsClock =
+    then &&
+    now &&
+    JSON.stringify(then.timers) === JSON.stringify(now.timers) &&
+    mayRepeatClock({ repeated: then, fresh: now, deployed }, written, fresh.time - first.time)
+  return {
+    inputs: { time: (repeatsClock ? first : fresh).time, seed: (repeatsSeed ? first : fresh).seed },
+    end
+  }
 }
 
 function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {

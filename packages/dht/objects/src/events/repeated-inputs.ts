@@ -1,0 +1,105 @@
+// Decides whether the upgrade of a concurrent write (upgrade.ts) may repeat the deploy's clock and randomness, so that the deploy's time stamps and
+// ids stay. It compares trials. Their values are never mixed, because one may depend on another, as a hash does on its salt.
+import { type Content, encodeValue, isPlainObject, timeOfDate } from '@halley/model'
+import { propertiesOf } from '../step.ts'
+import { areEqual } from './changed-paths.ts'
+
+type State = Pick<Content, 'state'>
+
+interface Sides<T> {
+  /** The result with the deploy's input. */
+  readonly repeated: T
+  /** The result with a new one. */
+  readonly fresh: T
+  readonly deployed: T
+}
+
+/**
+ * Whether the clock changes some time stamps and nothing else, and only such as the deploy has stored and the write has not advanced. Otherwise the old
+ * clock could take the write's times for the future.
+ * @param written the state before the upgrade
+ * @param elapsed the difference between the two clocks
+ */
+export function mayRepeatClock(states: Sides<State>, written: State, elapsed: number): boolean {
+  const visit = (repeated: unknown, fresh: unknown, deployed: unknown, before: unknown): boolean => {
+    const [entries, others] = [entriesOf(repeated), entriesOf(fresh)]
+    if (entries === undefined || others === undefined) {
+      if (areEqual(repeated, fresh)) return true
+      const isStamp = hasMoved(timeOf(repeated), timeOf(fresh), elapsed)
+      return isStamp && areEqual(repeated, deployed) && !(timeOf(before) > timeOf(repeated))
+    }
+    const [stored, former] = [entriesOf(deployed), entriesOf(before)]
+    const agrees = ([key, value]: [unknown, unknown]): boolean =>
+      others.has(key) && visit(value, others.get(key), stored?.get(key), former?.get(key))
+    return entries.size === others.size && [...entries].every(agrees)
+  }
+  const { repeated, fresh, deployed } = decoded(states)
+  return !areEqual(repeated, fresh) && visit(repeated, fresh, deployed, propertiesOf(written))
+}
+
+/**
+ * Whether each random value that the deploy has stored goes to the same entry again. Otherwise one member could get another's token.
+ * @param mayDrawMore false if a sibling may have drawn the values that follow the deploy's
+ */
+export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boolean {
+  const { repeated, fresh, deployed } = decoded(states)
+  const drawn = leavesOf(repeated).difference(leavesOf(fresh))
+  const isInPlace = (stored: unknown, again: unknown): boolean => {
+    const entries = entriesOf(stored)
+    if (entries === undefined) return !drawn.has(leafOf(stored)) || areEqual(stored, again)
+    const others = entriesOf(again)
+    const isList = Array.isArray(stored) || stored instanceof Set
+    return [...entries].every(([key, value]) => {
+      const other = others?.get(key)
+      if (!isList && !drawn.has(key)) return isInPlace(value, other)
+      // An entry without a name of its own is known by its content.
+      const content = leavesOf(value)
+      return (isList && content.isDisjointFrom(drawn)) || content.isSubsetOf(leavesOf(other))
+    })
+  }
+  return isInPlace(deployed, repeated) && (mayDrawMore || drawn.isSubsetOf(leavesOf(deployed)))
+}
+
+function decoded({ repeated, fresh, deployed }: Sides<State>): Sides<unknown> {
+  return { repeated: propertiesOf(repeated), fresh: propertiesOf(fresh), deployed: propertiesOf(deployed) }
+}
+
+/** A count of seconds since 1970 is larger. A smaller number could follow the clock by chance. */
+const LEAST_SECONDS = 1e9
+
+/** Whether a value has moved with the clock, in milliseconds or in whole seconds. */
+function hasMoved(from: number, to: number, elapsed: number): boolean {
+  return to - from === elapsed || (from > LEAST_SECONDS && Math.abs(to - from - elapsed / 1_000) < 1)
+}
+
+/** NaN for what is no time. */
+function timeOf(value: unknown): number {
+  if (typeof value === 'string') return Date.parse(value)
+  return typeof value === 'number' ? value : (timeOfDate(value) ?? Number.NaN)
+}
+
+function entriesOf(value: unknown): ReadonlyMap<unknown, unknown> | undefined {
+  if (value instanceof Map) return value
+  if (Array.isArray(value) || value instanceof Set) return new Map([...value].entries())
+  return isPlainObject(value) ? new Map(Object.entries(value)) : undefined
+}
+
+/** The names and values at all depths. Booleans and null identify nothing, so they are left out. */
+function leavesOf(value: unknown, leaves = new Set<unknown>()): Set<unknown> {
+  const entries = entriesOf(value)
+  if (entries === undefined)
+    return typeof value === 'boolean' || value == null ? leaves : leaves.add(leafOf(value))
+  const hasNames = value instanceof Map || isPlainObject(value)
+  for (const [key, child] of entries) {
+    if (hasNames) leavesOf(key, leaves)
+    leavesOf(child, leaves)
+  }
+  return leaves
+}
+
+/** A form that a Set compares by value. */
+function leafOf(value: unknown): unknown {
+  return typeof value === 'object'
+    ? Buffer.from(encodeValue(value, 'the state', Number.POSITIVE_INFINITY)).toString('latin1')
+    : value
+}
