@@ -142,6 +142,18 @@ describe('a renewal brings back what the other side of a partition has written',
     assert.deepEqual(new Set(held(k.network)), new Set(['whole']))
   })
 
+  test('but a younger home proposes once it has been there for the grace time', async () => {
+    await using network = await started({ nodes: 1, n: 1 })
+    await network.node.put('k', { code: CART })
+    await send(network.node, { item: 'tea', lifetime: '8d' })
+    await network.advance('1m')
+    await network.join()
+    await network.advance('3m')
+    await network.node.stop({ leave: true })
+    await network.advance('193h')
+    assert.deepEqual(held(network), ['†'])
+  })
+
   test('but a younger home does not keep the older ones waiting', async () => {
     await using network = await started({ nodes: 2 })
     await fillCart(network.node)

@@ -234,6 +234,19 @@ describe('a timer that has run only on the other side', () => {
       assert.deepEqual(await k.answers(), [isRepeated ? { b: 1 } : { b: 0, fee: 1 }])
     })
 
+  test('does the work that the other side has added to a crdt field', async () => {
+    await using k = await missed(`export default {
+      jobs: crdt.set(),
+      done: crdt.set(),
+      onPut() { comet.setTimer('work', { after: '1m' }) },
+      onUpdate({ add }) { this.jobs.add(add) },
+      onTimer() { for (const job of this.jobs) this.done.add(job) },
+      onGet() { return [...this.done].sort() }
+    }`)
+    await k.returnAfter('5m')
+    assert.deepEqual(await k.answers(), [['a', 'b']])
+  })
+
   const FIRST_RESULT = 'all.map(({ state }) => state.result).find(Boolean) ?? 0'
   const HIGHEST_RESULT = 'Math.max(...all.map(({ state }) => state.result))'
 

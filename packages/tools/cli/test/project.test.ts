@@ -62,6 +62,18 @@ test('a class that only gains a warning from a later bundler keeps its version',
     saves
   )
   assert.deepEqual([status, existsSync(saves)], [0, false], err)
+
+  // Without the stored code, the command cannot tell that nothing changes, and says why it has no save.
+  const proxy = await startProxy(t, gateway.url)
+  const refusal = JSON.stringify({ error: { code: 'EXPORT_INCOMPLETE', message: 'a node refuses' } })
+  proxy.handle = (path, response, pass) =>
+    path.startsWith('/v1/export')
+      ? response.writeHead(403, { 'content-type': 'application/json' }).end(refusal)
+      : pass()
+  const refused = await captured('deploy', join(folder, 'queue.ts'), '--node', proxy.url, '--saves', saves)
+  assert.equal(refused.code, 0, refused.err)
+  assert.match(refused.err, /cannot be undone/)
+
   await node.classes.deploy('queue', { code: `${code}\n` })
   assert.equal(await versions(), 'queue 2', 'any other difference makes a version')
 })
