@@ -239,7 +239,9 @@ describe('a timer that has run only on the other side', () => {
       jobs: crdt.set(),
       done: crdt.set(),
       onPut() { comet.setTimer('work', { after: '1m' }) },
-      onUpdate({ add }) { this.jobs.add(add) },
+      last: '',
+      onUpdate({ add }) { this.jobs.add(add); this.last = add },
+      onMerge(all) { this.last = all.map(({ state }) => state.last).sort().at(-1) },
       onTimer() { for (const job of this.jobs) this.done.add(job) },
       onGet() { return [...this.done].sort() }
     }`)
