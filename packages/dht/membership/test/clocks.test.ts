@@ -25,6 +25,26 @@ describe('the clocks of peers', () => {
     assert.equal(ahead(HOUR, 2 * HOUR, 3 * HOUR, 4 * HOUR), 0, 'each says something else')
   })
 
+  it('have leapt only if a time that most nodes have confirmed moves forwards', () => {
+    /** In each round, this node's clock and then its two peers' are so far ahead. */
+    const leapt = (...rounds: readonly (readonly number[])[]): number => {
+      const clocks = new PeerClocks(() => {})
+      for (const [own = 0, ...peers] of rounds) {
+        clocks.check(NOW, WALL + own)
+        for (const [at, by] of peers.entries()) clocks.heard(`peer ${at}`, showing(WALL + by))
+      }
+      return clocks.leaptMs
+    }
+    const [right, wrong] = [
+      [0, 0, 0],
+      [HOUR, HOUR, HOUR]
+    ]
+    assert.equal(leapt(right, wrong), HOUR)
+    assert.equal(leapt(right, wrong, right), HOUR)
+    assert.equal(leapt([-HOUR, 0, 0], right), 0, 'only its own clock was corrected')
+    assert.equal(leapt([0, -HOUR, 0], right), 0, 'the first peer was wrong')
+  })
+
   it('decide for a visiting node by their median, even without a majority', () => {
     const aheadOfVisitor = (...peers: readonly number[]): number => {
       const clocks = new PeerClocks(() => {})

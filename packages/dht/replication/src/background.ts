@@ -108,6 +108,7 @@ export interface BackgroundInit extends Parts {
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
   readonly confirmedTime: () => Millis | undefined
+  readonly leaptMs: () => Millis
   readonly endsCopiesTogether: (node: NodeId) => boolean
 }
 

@@ -152,7 +152,7 @@ export interface UptimeRecord {
   readonly arrivals?: Arrivals | undefined
   /** When the node was out of touch with each of the nodes near it. */
   readonly contacts?: StoredContacts | undefined
-  /** The leaps of its clock that no peer has confirmed. */
+  /** The leaps of its clock that may be mistakes. */
   readonly clock?: StoredClock | undefined
 }
 

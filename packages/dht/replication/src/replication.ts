@@ -79,6 +79,8 @@ export interface ReplicationInit {
   readonly clockAhead?: () => Millis
   /** A time that has passed by the clocks of its peers too. Undefined if it knows none. Default: the wall clock. */
   readonly confirmedTime?: () => Millis | undefined
+  /** By how much that time has jumped forwards since the start. Default: 0. */
+  readonly leaptMs?: () => Millis
   /** Whether this node is cut off from all its peers. Default: yes, so that no quorum shrinks. */
   readonly isAlone?: () => boolean
   readonly isStalled?: Parts['isStalled']
@@ -128,7 +130,7 @@ export class Replication {
   constructor(init: ReplicationInit) {
     const { self, uptime, isVolatile, boot, options, wall, emit } = init
     const { clockAhead = () => 0, standings = TRUSTED_MEMBERS, isSigned = () => false } = init
-    const { confirmedTime = wall, endsCopiesTogether = () => true } = init
+    const { confirmedTime = wall, leaptMs = () => 0, endsCopiesTogether = () => true } = init
     this.#options = options
     this.#emit = emit
     const { counts } = this
@@ -231,6 +233,7 @@ export class Replication {
       isVolatile,
       inFlight,
       confirmedTime,
+      leaptMs,
       endsCopiesTogether
     })
     this.#extraCopies = new ExtraCopies(parts)

@@ -229,7 +229,7 @@ export function createSimulation(
   const isSigned: Verifier['isSigned'] = (...signed) =>
     VERIFIER.isSigned(...signed) || given.isSigned?.(...signed) === true
   const verifier = { ...VERIFIER, isSigned }
-  const build: Build = (init) => buildNode({ ...init, verifier, ...classesOf?.(init.self) })
+  const build: Build = (init) => buildNode({ ...init, verifier, skipsTime: true, ...classesOf?.(init.self) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
   if (!story) world.trace.listen(() => {})

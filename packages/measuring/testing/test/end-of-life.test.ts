@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'
+import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 import { send, twoSides } from './two-sides.ts'
 
@@ -354,6 +355,17 @@ describe('a clock that is ahead destroys no live value', () => {
     await network.advance('90m')
     assert.deepEqual(held(network), ['†'])
   })
+})
+
+test('values shrink on time in a test network that skips idle time for its workflows', async () => {
+  await using network = await started()
+  const code = await classCode('export default async function flow() {}')
+  await network.node.classes.deploy('flow', { code })
+  await network.node.put('k', { value: 'brief', ttl: '1d' })
+  await network.advance('24h')
+  // A minute is too short to be skipped, so the sweeps come.
+  for (let minute = 0; minute < 20; minute++) await network.advance('1m')
+  assert.deepEqual(held(network), times(3, '†'))
 })
 
 test('an inspection tells an expired object from a deleted one after it has shrunk', async () => {

@@ -49,6 +49,7 @@ export class PeerClocks {
   #bounds: { readonly least: Millis; readonly most: Millis } | undefined
   /** This node's wall clock minus its monotonic clock, when they were last read. */
   #ownOffset = Number.POSITIVE_INFINITY
+  #leaptMs = 0
 
   constructor(ping: (peer: NodeId, id: number) => void) {
     this.#ping = ping
@@ -169,7 +170,13 @@ export class PeerClocks {
     return wall + Math.min(0, skew(this.#agreedOffset ?? Math.min(...this.#peerOffsets.values()), wall - now))
   }
 
+  /** By how much the time of most nodes has jumped forwards since the start. They may share a wrong source, or this machine may have slept. */
+  get leaptMs(): Millis {
+    return this.#leaptMs
+  }
+
   #trust(offset: Millis): void {
+    if (this.#holdover?.forMs === DOUBT_MS) this.#leaptMs += Math.max(0, skew(offset, this.#holdover.offset))
     this.#holdover = { offset, forMs: DOUBT_MS }
     this.#doubtedSince = undefined
   }

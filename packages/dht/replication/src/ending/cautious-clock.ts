@@ -1,7 +1,8 @@
 // The time by which expired data is destroyed. A clock that is ahead by mistake must not destroy values that are alive.
 //
 // If the node has peers, it goes by the time that they confirm. Without peers, it cannot tell a wrong clock from a restart or a sleep. So such a leap
-// of its clock does not count, until a peer confirms it or the grace time has passed.
+// of its clock does not count, until a peer confirms it or the grace time has passed. A leap that it sees the peers make too may come from a common
+// source, such as their host. That one does not count for the grace time either.
 import { CLOCK_SKEW_MS, type Millis } from '@halley/model'
 
 /** The wall clock has moved by `ms` more than this node can account for, and has arrived at `to`. */
@@ -15,6 +16,8 @@ export interface StoredClock {
   readonly checkedAt: Millis
   /** The oldest first. */
   readonly leaps: readonly Leap[]
+  /** Those that the peers have made too. */
+  readonly shared?: readonly Leap[]
 }
 
 export interface CautiousClockInit {
@@ -22,6 +25,8 @@ export interface CautiousClockInit {
   /** What the last run has stored. */
   readonly uptime: { readonly seenAt: Millis; readonly clock?: StoredClock | undefined } | undefined
   readonly confirmedTime: () => Millis | undefined
+  /** By how much that time has leapt since the start. */
+  readonly leaptMs: () => Millis
   readonly now: () => Millis
   readonly wall: () => Millis
 }
@@ -34,6 +39,9 @@ const NO_LEAPS: readonly Leap[] = []
 export class CautiousClock {
   readonly #init: CautiousClockInit
   #leaps: readonly Leap[]
+  #shared: readonly Leap[]
+  #leaptMs = 0
+  #isSharedStored = true
   /** The wall clock minus the monotonic one, at the last check. */
   #offset: Millis | undefined
   #storedAt = Number.NEGATIVE_INFINITY
@@ -41,6 +49,7 @@ export class CautiousClock {
   constructor(init: CautiousClockInit) {
     this.#init = init
     this.#leaps = init.uptime?.clock?.leaps ?? NO_LEAPS
+    this.#shared = init.uptime?.clock?.shared ?? NO_LEAPS
   }
 
   /** The time that peers confirm, or else this node's own. */
@@ -48,30 +57,34 @@ export class CautiousClock {
     return this.#init.confirmedTime() ?? this.#init.wall()
   }
 
-  /** The time that has certainly been reached, if the clock was right at `since`. */
+  /** The time that has certainly been reached, if this node's clock was right at `since`, and the peers' clocks are. */
   certainTime(since: Millis): Millis {
     const { confirmedTime, wall } = this.#init
     this.check()
-    return (
-      confirmedTime() ?? this.#leaps.reduce((time, { to, ms }) => (since < to ? time - ms : time), wall())
-    )
+    return confirmedTime() ?? wall() - sumSince(this.#leaps, since)
   }
 
-  /** Whether `toStore` should be called, because the next start would take the time since the last call for a leap. */
+  /** By how much all clocks may be ahead, if they were right at `since`. */
+  sharedLeapSince(since: Millis): Millis {
+    return sumSince(this.#shared, since)
+  }
+
+  /** Whether `toStore` should be called, because the next start would forget a leap, or take the time since the last call for one. */
   get isStoreDue(): boolean {
     const { confirmedTime, now } = this.#init
-    return now() >= this.#storedAt + CLOCK_SKEW_MS && confirmedTime() === undefined
+    return !this.#isSharedStored || (now() >= this.#storedAt + CLOCK_SKEW_MS && confirmedTime() === undefined)
   }
 
   toStore(): StoredClock {
     this.check()
     this.#storedAt = this.#init.now()
-    return { checkedAt: this.#init.wall(), leaps: this.#leaps }
+    this.#isSharedStored = true
+    return { checkedAt: this.#init.wall(), leaps: this.#leaps, shared: this.#shared }
   }
 
   /** Notices leaps. To be called often, because a leap is dated by the call that notices it. */
   check(): void {
-    const { graceMs, uptime, confirmedTime, now } = this.#init
+    const { uptime, confirmedTime, leaptMs, now } = this.#init
     const wall = this.#init.wall()
     const expected =
       this.#offset === undefined ? (uptime?.clock?.checkedAt ?? uptime?.seenAt) : now() + this.#offset
@@ -79,17 +92,27 @@ export class CautiousClock {
     const confirmed = confirmedTime()
     // What the peers have said of this clock replaces all guesses, and still holds when they are gone.
     if (confirmed !== undefined) this.#leaps = NO_LEAPS
-    const ms = wall - (confirmed ?? expected ?? wall)
-    if (ms >= CLOCK_SKEW_MS) this.#add({ to: wall, ms })
-    // A leap into the future has been undone.
-    const counts = ({ to }: Leap): boolean => wall - graceMs < to && to <= wall + CLOCK_SKEW_MS
-    if (!this.#leaps.every(counts)) this.#leaps = this.#leaps.filter(counts)
+    this.#leaps = this.#updated(this.#leaps, { to: wall, ms: wall - (confirmed ?? expected ?? wall) })
+
+    const ms = leaptMs() - this.#leaptMs
+    this.#leaptMs += ms
+    this.#shared = this.#updated(this.#shared, { to: wall, ms })
+    if (ms > 0) this.#isSharedStored = false
   }
 
-  #add({ to, ms }: Leap): void {
-    const periodOf = (time: Millis): number => Math.floor((time * PERIODS) / this.#init.graceMs)
-    const last = this.#leaps.at(-1)
-    if (last === undefined || periodOf(last.to) !== periodOf(to)) this.#leaps = [...this.#leaps, { to, ms }]
-    else this.#leaps = this.#leaps.with(-1, { to, ms: last.ms + ms })
+  /** Adds the latest move of the clock if it is a leap, and drops the leaps that are old or have been undone. */
+  #updated(leaps: readonly Leap[], { to: wall, ms }: Leap): readonly Leap[] {
+    const { graceMs } = this.#init
+    const counts = ({ to }: Leap): boolean => wall - graceMs < to && to <= wall + CLOCK_SKEW_MS
+    const kept = leaps.every(counts) ? leaps : leaps.filter(counts)
+    if (ms < CLOCK_SKEW_MS) return kept
+    const periodOf = (time: Millis): number => Math.floor((time * PERIODS) / graceMs)
+    const last = kept.at(-1)
+    if (last === undefined || periodOf(last.to) !== periodOf(wall)) return [...kept, { to: wall, ms }]
+    return kept.with(-1, { to: wall, ms: last.ms + ms })
   }
+}
+
+function sumSince(leaps: readonly Leap[], since: Millis): Millis {
+  return leaps.reduce((sum, { to, ms }) => (since < to ? sum + ms : sum), 0)
 }

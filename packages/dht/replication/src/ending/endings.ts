@@ -130,6 +130,7 @@ export class Endings {
   /** A node that is all by itself measures a lifetime from its write. One that has lost its peers may have written a time that their clocks have set. */
   #certainTime({ siblings }: ObjectRecord): Millis {
     const { clock, contacts } = this.#init
-    return clock.certainTime(contacts.hasAny ? 0 : Math.min(...siblings.map(({ writtenAt }) => writtenAt)))
+    const writtenAt = Math.min(...siblings.map(({ writtenAt }) => writtenAt))
+    return clock.certainTime(contacts.hasAny ? 0 : writtenAt) - clock.sharedLeapSince(writtenAt)
   }
 }
