@@ -87,6 +87,12 @@ describe('the upgrade of a write that was made after the deploy', () => {
     assert.ok(at >= before, `${before - at} ms before the write`)
   })
 
+  test('stores the same stamp as the deploy beside a Map and a Set of many numbers', async () => {
+    const { deployed, answers } = await upgraded(`const numbers = Array.from({ length: 200 }, (_, at) => at)
+      Object.assign(this, { now, set: new Set(numbers), map: new Map(numbers.entries()), count: times.length })`)
+    assert.deepEqual(answers, [{ ...(deployed as object), count: 1 }])
+  })
+
   test('stores the same stamps as the deploy, in any form', async () => {
     const forms =
       'now, Math.floor(now / 1_000), new Date(), new Date().toISOString(), new Map([[1, now]]), new Set([now])'

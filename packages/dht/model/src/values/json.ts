@@ -117,6 +117,11 @@ function withoutRepeats(build: CollectionBuilder): JsonReader['collection'] {
 /** A day, or a time with its zone. Without a zone it would depend on the machine that reads it. */
 const ISO_DATE = /^((?:\d{4}|[+-]\d{6})-\d\d-(\d\d))(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/i
 
+/** The milliseconds since 1970, or NaN if the text is no date in ISO 8601. */
+export function timeOfText(text: string): number {
+  return ISO_DATE.test(text) ? Date.parse(text) : Number.NaN
+}
+
 function dateOf(text: unknown): Date {
   const [, day, number] = (typeof text === 'string' && ISO_DATE.exec(text)) || []
   const date = new Date(day === undefined ? Number.NaN : (text as string))

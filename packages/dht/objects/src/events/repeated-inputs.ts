@@ -1,6 +1,6 @@
 // Decides whether the upgrade of a concurrent write (upgrade.ts) may repeat the deploy's clock and randomness, so that the deploy's time stamps and
 // ids stay. It compares trials. Their values are never mixed, because one may depend on another, as a hash does on its salt.
-import { type Content, encodeValue, isPlainObject, timeOfDate } from '@halley/model'
+import { type Content, contentOf, encodeValue, isPlainObject, timeOfDate, timeOfText } from '@halley/model'
 import { propertiesOf } from '../step.ts'
 import { areEqual } from './changed-paths.ts'
 
@@ -29,7 +29,7 @@ export function mayRepeatClock(states: Sides<State>, written: State, elapsed: nu
       return isStamp && areEqual(repeated, deployed) && !(timeOf(before) > timeOf(repeated))
     }
     const [stored, former] = [entriesOf(deployed), entriesOf(before)]
-    const agrees = ([key, value]: [unknown, unknown]): boolean =>
+    const agrees = ([key, value]: [string, unknown]): boolean =>
       others.has(key) && visit(value, others.get(key), stored?.get(key), former?.get(key))
     return entries.size === others.size && [...entries].every(agrees)
   }
@@ -74,32 +74,33 @@ function hasMoved(from: number, to: number, elapsed: number): boolean {
 
 /** NaN for what is no time. */
 function timeOf(value: unknown): number {
-  if (typeof value === 'string') return Date.parse(value)
+  if (typeof value === 'string') return timeOfText(value)
   return typeof value === 'number' ? value : (timeOfDate(value) ?? Number.NaN)
 }
 
-function entriesOf(value: unknown): ReadonlyMap<unknown, unknown> | undefined {
-  if (value instanceof Map) return value
-  if (Array.isArray(value) || value instanceof Set) return new Map([...value].entries())
+function entriesOf(value: unknown): ReadonlyMap<string, unknown> | undefined {
+  if (value instanceof Map)
+    return new Map((contentOf(value) as [unknown, unknown][]).map(([key, item]) => [leafOf(key), item]))
+  if (Array.isArray(value) || value instanceof Set)
+    return new Map(Object.entries(value instanceof Set ? contentOf(value) : value))
   return isPlainObject(value) ? new Map(Object.entries(value)) : undefined
 }
 
 /** The names and values at all depths. Booleans and null identify nothing, so they are left out. */
-function leavesOf(value: unknown, leaves = new Set<unknown>()): Set<unknown> {
+function leavesOf(value: unknown, leaves = new Set<string>()): Set<string> {
   const entries = entriesOf(value)
   if (entries === undefined)
     return typeof value === 'boolean' || value == null ? leaves : leaves.add(leafOf(value))
   const hasNames = value instanceof Map || isPlainObject(value)
   for (const [key, child] of entries) {
-    if (hasNames) leavesOf(key, leaves)
+    if (hasNames) leaves.add(key)
     leavesOf(child, leaves)
   }
   return leaves
 }
 
-/** A form that a Set compares by value. */
-function leafOf(value: unknown): unknown {
-  return typeof value === 'object'
-    ? Buffer.from(encodeValue(value, 'the state', Number.POSITIVE_INFINITY)).toString('latin1')
-    : value
+/** A Set compares texts by value, and nobody can choose texts that collide in it (model/src/values/collections.ts). */
+function leafOf(value: unknown): string {
+  if (typeof value === 'string') return value
+  return Buffer.from(encodeValue(value, 'the state', Number.POSITIVE_INFINITY)).toString('latin1')
 }
