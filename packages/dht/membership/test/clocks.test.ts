@@ -41,6 +41,8 @@ describe('the clocks of peers', () => {
     ]
     assert.equal(leapt(right, wrong), HOUR)
     assert.equal(leapt(right, wrong, right), HOUR)
+    assert.equal(leapt(right, [0, HOUR, HOUR]), 0, 'its own clock has yet to follow')
+    assert.equal(leapt(right, [0, HOUR, HOUR], wrong), HOUR)
     assert.equal(leapt([-HOUR, 0, 0], right), 0, 'only its own clock was corrected')
     assert.equal(leapt([0, -HOUR, 0], right), 0, 'the first peer was wrong')
   })

@@ -169,10 +169,11 @@ describe('copies that wait for a home', () => {
       homes.hold('A', 'k', record('{a1} a1=x'))
       for (const home of 'BC') homes.hold(home, 'k', record(DELETED))
       homes.start(placed('BCD'))
-      homes.bend = (from, message) =>
-        from === 'D' && message.type === 'stored'
-          ? { type: 'failed', id: message.id, failure: FULL }
-          : message
+      homes.bend = (from, message) => {
+        if (from === 'D' && message.type === 'stored')
+          return { type: 'failed', id: message.id, failure: FULL }
+        return from === 'D' && message.type === 'known' ? { ...message, context: {}, dots: [] } : message
+      }
       if (obstacle === 'down') homes.kill('D')
       if (hint === 'with') homes.core('A').hinted('D', 'k', homes.now)
       homes.pass(0.4 * GRACE)
@@ -180,6 +181,22 @@ describe('copies that wait for a home', () => {
       homes.pass(0.4 * GRACE)
       assert.equal(show(homes.held('A', 'k')), DELETED)
     })
+
+  it('read nothing if they can be dropped', () => {
+    const homes = new Homes('ABCD', OPTIONS)
+    homes.list = [...'BCDA']
+    homes.now = 0.6 * GRACE
+    homes.hold('A', 'k', record('{a1} a1=x'))
+    for (const home of 'BCD') homes.hold(home, 'k', record('{a1 b1} b1=y'))
+    const asked: string[] = []
+    homes.bend = (from, message) => {
+      if (from === 'A') asked.push(message.type)
+      return message
+    }
+    homes.start(placed('BCD'))
+    homes.pass(0.2 * GRACE)
+    assert.deepEqual([homes.keys('A'), asked.includes('read')], [[], false])
+  })
 })
 
 describe('copies that are older than the grace time', () => {

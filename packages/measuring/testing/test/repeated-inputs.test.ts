@@ -75,6 +75,13 @@ describe('the upgrade of a write that was made after the deploy', () => {
     assert.ok((answers as [{ seen: [number] }])[0].seen[0] >= writtenAfter)
   })
 
+  test('gets a new deadline if that of the deploy has passed', async () => {
+    const passed = await upgraded('this.until = now + 150_000')
+    assert.ok((passed.answers as [{ until: number }])[0].until > passed.writtenAfter)
+    const ahead = await upgraded('this.until = now + 86_400_000')
+    assert.deepEqual(ahead.answers, [ahead.deployed])
+  })
+
   test('does not turn back a stamp that the write has advanced', async () => {
     await using k = await twoSides('export default { at: 0, onUpdate() { this.at = Date.now() } }')
     await k.split()
@@ -143,7 +150,7 @@ describe('what a deploy has stored', () => {
     })
 
   test('stays if both sides have written, and the latest write wins', async () => {
-    await using k = await deployed(stamped(LATEST))
+    await using k = await deployed(stamped(LATEST).replace('id: Math.random()', 'id: add'))
     const { stamp } = await k.deploy()
     await send(k.left, { add: 'milk' })
     await k.network.advance('5s')
@@ -269,20 +276,57 @@ describe('values of an upgrade that depend on each other', () => {
   })
 })
 
-test('items that get random ids as their keys survive if both sides have added one', async () => {
+test('a random key is not given to another item', async () => {
   const code = `export default {
     byId: {},
     onUpgrade({ items }) { for (const text of items) this.byId[crypto.randomUUID()] = text },
-    onMerge(all) { this.byId = Object.assign({}, ...all.map(({ state }) => state.byId)) },
-    onGet() { return [...new Set(Object.values(this.byId))].sort() }
+    onGet() { return this.byId }
   }`
-  await using k = await twoSides(CART)
-  await k.split()
+  await using k = await twoSides(CART.replace('this.items.push(add)', 'this.items = [add]'))
   await send(k.left, { add: 'milk' })
+  await k.split()
   await k.left.deploy('k', { code })
+  const { value: before } = await k.left.get<object>('k')
   await send(k.right, { add: 'cake' })
   await k.heal()
-  assert.deepEqual(await k.answers(), [['cake', 'milk']])
+  const [after] = (await k.answers()) as [object]
+  assert.deepEqual([Object.values(after), Object.keys(after)[0]! in before!], [['cake'], false])
+})
+
+describe('a deploy that has upgraded a write of its own side', () => {
+  for (const id of ['Math.random()', 'Date.now() + at'])
+    test(`does not share the id ${id} with an equal item of the other side`, async () => {
+      await using k = await twoSides(CART)
+      await k.split()
+      await send(k.left, { add: 'coffee' })
+      const code = `export default {
+        onUpgrade({ items }) { this.items = items.map((text, at) => ({ text, id: ${id} })) },
+        onMerge(all) { this.items = [...new Map(all.flatMap(({ state }) => state.items).map((item) => [item.id, item])).values()] },
+        onGet() { return this.items.map(({ text }) => text) }
+      }`
+      await k.left.deploy('k', { code })
+      await send(k.right, { add: 'coffee' })
+      await k.heal()
+      assert.deepEqual(await k.answers(), [['coffee', 'coffee']])
+    })
+})
+
+test('a token that was revoked after the deploy goes to no other member', async () => {
+  await using k = await twoSides('export default { name: "ann", onUpdate({ name }) { this.name = name } }')
+  await k.split()
+  const code = `export default {
+    onUpgrade({ name }) { this.tokens = { [name]: crypto.randomUUID() } },
+    onUpdate() { this.tokens = {} },
+    onMerge(all) { this.tokens = Object.assign({}, ...all.map(({ state }) => state.tokens)) },
+    onGet() { return Object.values(this.tokens) }
+  }`
+  await k.left.deploy('k', { code })
+  const [revoked] = (await k.left.get<string[]>('k')).value!
+  await send(k.left, {})
+  await send(k.right, { name: 'bob' })
+  await k.heal()
+  const [[token]] = (await k.answers()) as [[string]]
+  assert.deepEqual([typeof token, token === revoked], ['string', false])
 })
 
 describe('two writes that are upgraded together', () => {

@@ -170,9 +170,12 @@ export class PeerClocks {
     return wall + Math.min(0, skew(this.#agreedOffset ?? Math.min(...this.#peerOffsets.values()), wall - now))
   }
 
-  /** By how much the time of most nodes has jumped forwards since the start. They may share a wrong source, or this machine may have slept. */
+  /**
+   * By how much the time of most nodes has jumped forwards since the start. They may share a wrong source, or this machine may have slept. A jump counts
+   * once this node's clock has made it too, because until then that clock holds the confirmed time back.
+   */
   get leaptMs(): Millis {
-    return this.#leaptMs
+    return Math.max(0, this.#leaptMs - Math.max(0, skew(this.#agreedOffset, this.#ownOffset)))
   }
 
   #trust(offset: Millis): void {

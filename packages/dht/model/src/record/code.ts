@@ -1,4 +1,5 @@
 // The code of an object, as its versions store it (record.ts).
+
 import { HANDLER_CHARACTERS, HANDLERS, PLAIN_VALUE_BYTES, REMOVED_FIELDS, USER_BYTES } from '../limits.ts'
 import type { Millis } from '../time.ts'
 import {
@@ -15,6 +16,8 @@ import {
   whole
 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
+import { DOT } from './dot-set.ts'
+import type { Dot } from './version.ts'
 
 /** The handlers of an object, as its author wrote them. */
 export interface Code extends Extensible {
@@ -44,6 +47,8 @@ export interface UpgradeInputs {
   readonly seed: string
   /** The claims of the deployer's login, unless they take more than UPGRADE_CLAIMS_BYTES. */
   readonly claims?: Uint8Array | undefined
+  /** The last change of the state that it has upgraded. Absent if that state was merged for the deploy. */
+  readonly from?: Dot | undefined
 }
 
 /** A part of the state that an onUpgrade has moved, or given another type (dht/objects/src/events/conversions.ts). */
@@ -69,7 +74,8 @@ export const CONVERSION_LIMITS = {
 const UPGRADE_INPUTS = flagged({
   time: whole(),
   seed: hex(UPGRADE_SEED_DIGITS),
-  claims: optional(bytes(UPGRADE_CLAIMS_BYTES))
+  claims: optional(bytes(UPGRADE_CLAIMS_BYTES)),
+  from: optional(DOT)
 })
 
 const CONVERSION = struct({

@@ -156,6 +156,22 @@ export function wasDeployedTo(version: Version): boolean {
   return historyOf(version).hasDeploy === true
 }
 
+/** The last change of the version's state. Undefined if that state has been combined in memory. */
+export function lastStateChange(version: Version): Dot | undefined {
+  const { state } = historyOf(version)
+  return state === UNSTORED ? undefined : state
+}
+
+/** Whether the version has or continues the state that this change has made. */
+export function continuesState(version: Version, change: Dot | undefined): boolean {
+  return change !== undefined && hasDot(historyOf(version).ancestors, change)
+}
+
+/** Whether the last change of the version's state was the upgrade to its code. */
+export function isJustUpgraded(version: Version): boolean {
+  return historyOf(version).upgradedFrom !== undefined
+}
+
 /** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */
 export function withDeployOf(version: Version, donor: Version): History {
   const own: History = { ...historyOf(version), hasDeploy: true }

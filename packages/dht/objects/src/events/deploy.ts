@@ -23,6 +23,7 @@ import {
   type Edit,
   type Failure,
   isOrdered,
+  lastStateChange,
   latestOwnership,
   type PutRequest,
   type Sibling,
@@ -91,7 +92,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   let unconverted: Failure | undefined
   let at = 1 + deciders.length
   for (const version of former) {
-    const inputs = freshInputs(facts, at)
+    const inputs = { ...freshInputs(facts, at), ...defined({ from: lastStateChange(version) }) }
     const missed = missedBy(version, successorOf(facts, version), newCode)
     const declared = isOrdered(request.key) ? undefined : loaded
     const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)

@@ -1,6 +1,14 @@
 // Decides whether the upgrade of a concurrent write (upgrade.ts) may repeat the deploy's clock and randomness, so that the deploy's time stamps and
 // ids stay. It compares trials. Their values are never mixed, because one may depend on another, as a hash does on its salt.
-import { type Content, contentOf, encodeValue, isPlainObject, timeOfDate, timeOfText } from '@halley/model'
+import {
+  type Content,
+  contentOf,
+  encodeValue,
+  isPlainObject,
+  type Millis,
+  timeOfDate,
+  timeOfText
+} from '@halley/model'
 import { propertiesOf } from '../step.ts'
 import { areEqual } from './changed-paths.ts'
 
@@ -15,18 +23,23 @@ interface Sides<T> {
 }
 
 /**
- * Whether the clock changes some time stamps and nothing else, and only such as the deploy has stored and the write has not advanced. Otherwise the old
- * clock could take the write's times for the future.
+ * Whether the clock changes some time stamps and nothing else, and only such as the deploy has stored. Otherwise the old clock could take the
+ * write's times for the future. A stamp that the write has advanced is not repeated, nor is a deadline that has passed.
  * @param written the state before the upgrade
- * @param elapsed the difference between the two clocks
  */
-export function mayRepeatClock(states: Sides<State>, written: State, elapsed: number): boolean {
+export function mayRepeatClock(
+  states: Sides<State>,
+  written: State,
+  [then, now]: readonly [Millis, Millis]
+): boolean {
   const visit = (repeated: unknown, fresh: unknown, deployed: unknown, before: unknown): boolean => {
     const [entries, others] = [entriesOf(repeated), entriesOf(fresh)]
     if (entries === undefined || others === undefined) {
       if (areEqual(repeated, fresh)) return true
-      const isStamp = hasMoved(timeOf(repeated), timeOf(fresh), elapsed)
-      return isStamp && areEqual(repeated, deployed) && !(timeOf(before) > timeOf(repeated))
+      const time = timeOf(repeated)
+      const isPastDeadline = then < time && time <= now
+      const isOutdated = isPastDeadline || timeOf(before) > time
+      return hasMoved(time, timeOf(fresh), now - then) && areEqual(repeated, deployed) && !isOutdated
     }
     const [stored, former] = [entriesOf(deployed), entriesOf(before)]
     const agrees = ([key, value]: [string, unknown]): boolean =>
@@ -39,7 +52,7 @@ export function mayRepeatClock(states: Sides<State>, written: State, elapsed: nu
 
 /**
  * Whether each random value that the deploy has stored goes to the same entry again. Otherwise one member could get another's token.
- * @param mayDrawMore false if a sibling may have drawn the values that follow the deploy's
+ * @param mayDrawMore false if a value that `deployed` lacks may be taken all the same: by a sibling, or by an entry that was removed after the deploy
  */
 export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boolean {
   const { repeated, fresh, deployed } = decoded(states)

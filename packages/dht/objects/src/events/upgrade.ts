@@ -10,9 +10,11 @@
 import {
   type Caller,
   type Code,
+  continuesState,
   defined,
   type EncodedValue,
   type Failure,
+  isJustUpgraded,
   plainStateOf,
   type Sibling,
   sha256,
@@ -90,7 +92,8 @@ function chooseInputs(
 ): { readonly next: Step } | { readonly inputs: Upgrade['inputs']; readonly end: number } {
   const { inputs: fresh, version, successor } = asked
   const first = asked.code.upgradeInputs
-  if (first === undefined) return { inputs: fresh, end: at }
+  // Otherwise equal ids and time stamps would stand for different writes.
+  if (first === undefined || !continuesState(version, first.from)) return { inputs: fresh, end: at }
   const outcomes: (Succeeded | undefined)[] = []
   let end = at
   for (const inputs of [first, { time: fresh.time, seed: first.seed }, fresh]) {
@@ -102,12 +105,13 @@ function chooseInputs(
   const [then, now, anew] = outcomes
   const deployed = { state: plainStateOf(successor) }
   const written = { state: plainStateOf(version) }
-  const repeatsSeed = now && anew && mayRepeatSeed({ repeated: now, fresh: anew, deployed }, at === 0)
+  const mayDrawMore = at === 0 && isJustUpgraded(successor)
+  const repeatsSeed = now && anew && mayRepeatSeed({ repeated: now, fresh: anew, deployed }, mayDrawMore)
   const repeatsClock =
     then &&
     now &&
     JSON.stringify(then.timers) === JSON.stringify(now.timers) &&
-    mayRepeatClock({ repeated: then, fresh: now, deployed }, written, fresh.time - first.time)
+    mayRepeatClock({ repeated: then, fresh: now, deployed }, written, [first.time, fresh.time])
   return {
     inputs: { time: (repeatsClock ? first : fresh).time, seed: (repeatsSeed ? first : fresh).seed },
     end

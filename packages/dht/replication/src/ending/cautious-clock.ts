@@ -94,7 +94,7 @@ export class CautiousClock {
     if (confirmed !== undefined) this.#leaps = NO_LEAPS
     this.#leaps = this.#updated(this.#leaps, { to: wall, ms: wall - (confirmed ?? expected ?? wall) })
 
-    const ms = leaptMs() - this.#leaptMs
+    const ms = Math.max(0, leaptMs() - this.#leaptMs)
     this.#leaptMs += ms
     this.#shared = this.#updated(this.#shared, { to: wall, ms })
     if (ms > 0) this.#isSharedStored = false

@@ -15,8 +15,8 @@
 //
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
-// A record that is half as old as the grace time first merges what the homes know beyond it. If it has to stay, as when a home is full, it thus learns
-// of a deletion while the tombstone still exists.
+// If a record has to stay, as when a home is full, and is half as old as the grace time, it merges the copy of a home that is ahead. It thus learns of a
+// deletion while the tombstone still exists.
 //
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
 // (survey.ts) before any of them is sent the copy. A witness is a home that should have the object, but knows none of the copy's versions.
@@ -87,15 +87,20 @@ export class Vouching {
    */
   askAll(homes: readonly NodeId[], down: number, copy: HeldCopy, done: (all: Verdict) => void): void {
     const { key, record } = copy
-    const { isOld, isPurgeable, options } = this.#init
+    const { isOld, isPurgeable, options, wall } = this.#init
     const askEach = (sendTo: SendTo): void => {
       const answers: Answer[] = []
+      let ahead: NodeId | undefined
       if (homes.length === 0) return done('yes')
       for (const [rank, home] of homes.entries())
         this.#ask(home, copy, sendTo, (answer) => {
           const mustVouch = rank < this.#init.n
           answers.push(answer === 'refused' && mustVouch ? 'no' : answer)
+          if (answer === 'ahead') ahead = home
           if (answers.length < homes.length) return
+          const hasToStay = down > 0 || answers.includes('no')
+          if (hasToStay && ahead !== undefined && isAgeing(record, options.graceMs, wall()))
+            return this.#learnFrom(ahead, key, done, () => done('no'))
           const late = answers.filter((one) => typeof one === 'object')
           if (late.length === homes.length + down) this.#makeRival(key, record, late, done)
           else if (late.length > 0 || answers.includes('no')) done('no')
@@ -140,7 +145,7 @@ export class Vouching {
 
   #ask(home: NodeId, copy: HeldCopy, sendTo: SendTo, done: (answer: Answer) => void): void {
     const { key, record } = copy
-    const { remote, isPurgeable, options, wall } = this.#init
+    const { remote, isPurgeable } = this.#init
     askVersions(this.#init, home, copy, (known) => {
       if (!known?.isHome) return done('no')
       const vouches = (): void => done(includes(record, known) ? 'yes' : 'ahead')
@@ -158,8 +163,7 @@ export class Vouching {
           }
         })
       }
-      const mayLearn = isAgeing(record, options.graceMs, wall())
-      if (mayLearn && !includes(record, known)) this.#learnFrom(home, key, done, compare)
+      if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
       else compare()
     })
   }
