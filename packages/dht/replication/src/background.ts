@@ -232,7 +232,13 @@ export class Background {
     this.senders = senders
     this.#clock = new CautiousClock({ ...init, graceMs })
     this.calendar = new Calendar(graceMs)
-    const endings = new Endings({ ...parts, handoff, clock: this.#clock, contacts: this.#contacts })
+    const endings = new Endings({
+      ...parts,
+      handoff,
+      clock: this.#clock,
+      contacts: this.#contacts,
+      quarantine: this.#quarantine
+    })
     const agreement = new Agreement({
       ...parts,
       roles,

@@ -369,6 +369,21 @@ describe('a node that was away for longer than the grace time', () => {
     assert.deepEqual([said, homes.keys('A')], [['{}'], []])
   })
 
+  it('lets no tombstone be purged while the deleted version may be on its way to a home', () => {
+    const homes = new Homes('BCD', { ...OPTIONS, reclaimEveryMs: 500, exchangeEveryMs: 500 })
+    homes.hold('D', 'k', record('{a1} a1=x'))
+    for (const home of 'BC') homes.hold(home, 'k', record('{a1 b1} b1=†'))
+    homes.now = 10 * GRACE
+    homes.disk('D').uptime = { since: 1, seenAt: GRACE }
+    for (const home of 'BC') homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
+    for (const home of 'BCD') homes.restart(home)
+    homes.forge('B', 'D', { type: 'read', id: 1, key: 'k' })
+    homes.pass(4_000)
+    for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{a1 b1} b1=†', home)
+    homes.pass(MINUTE)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
+  })
+
   it('drops the object if the others know a new object under the key, and none of its versions', () => {
     const homes = returned('{a1} a1=x', { since: 1, seenAt: GRACE }, '{b7} b7=y')
     homes.pass(30 * MINUTE)

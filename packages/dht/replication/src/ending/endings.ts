@@ -21,6 +21,7 @@ import {
 import type { Handoff } from '../hints/handoff.ts'
 import type { BackgroundParts } from '../parts.ts'
 import type { Contacts } from '../repair/contacts.ts'
+import type { Quarantine } from '../repair/long-absence.ts'
 import { compareSums } from '../repair/queries.ts'
 import type { CautiousClock } from './cautious-clock.ts'
 
@@ -28,6 +29,7 @@ export interface EndingsInit extends BackgroundParts {
   readonly handoff: Handoff
   readonly clock: CautiousClock
   readonly contacts: Contacts
+  readonly quarantine: Pick<Quarantine, 'mayHaveSentSuperseded'>
 }
 
 export type Step = 'shrink' | 'purge'
@@ -121,9 +123,10 @@ export class Endings {
   }
 
   #mayPurge(key: Key, record: ObjectRecord, skewMs: Millis): boolean {
-    const { options, handoff, leases } = this.#init
+    const { options, handoff, leases, quarantine } = this.#init
     const endedAt = endOfLife(record)
     if (endedAt === undefined || handoff.hints.keeps(key) || leases.holds(key)) return false
+    if (quarantine.mayHaveSentSuperseded) return false
     return endedAt + options.graceMs <= this.time + skewMs && endedAt <= this.#certainTime(record) + skewMs
   }
 

@@ -275,6 +275,7 @@ export class Quarantine {
   readonly #init: QuarantineInit
   #trusted = new LruMap<Key, true>(MAX_TRUSTED_KEYS)
   readonly #doubted = new Map<Key, ObjectRecord>()
+  #usedSupersededAt = Number.NEGATIVE_INFINITY
 
   constructor(init: QuarantineInit) {
     this.#init = init
@@ -305,6 +306,11 @@ export class Quarantine {
     return this.#doubted.get(key)
   }
 
+  /** Whether a superseded copy may still be on its way from this node. A home that has purged the tombstone meanwhile would take it in. */
+  get mayHaveSentSuperseded(): boolean {
+    return this.#init.now() < this.#usedSupersededAt + BACKLOG_MS
+  }
+
   /** The disk has read a copy. The replica gets it at once, unless the other homes have to be asked first. */
   loaded(key: Key, copy: Copy): void {
     const { self, replica, preferences, now, n, absence, isDown } = this.#init
@@ -325,6 +331,7 @@ export class Quarantine {
     const subject = { homes, n, key, record: copy.record, awaySince: () => absence.doubt?.since ?? 0 }
     surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
       this.#doubted.delete(key)
+      if (isSuperseded) this.#usedSupersededAt = now()
       if (isKnown) this.#trust(key, copy, !isSuperseded)
       else if (witnesses >= WITNESSES) {
         counts.add('disowned')
