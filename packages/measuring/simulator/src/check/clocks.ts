@@ -6,6 +6,9 @@ import type { TraceEvent } from '../world/trace.ts'
 /** A node does not notice that its clock is wrong by less than a minute (docs/build/timers.md). The extra 5 s allow for delays in measuring. */
 const UNNOTICED_MS = 65_000
 
+/** Those delays may also make it notice a little less. */
+const NOTICED_MS = 55_000
+
 /** A period in which no clock is set. It lasts until the next period begins. */
 interface Period {
   readonly from: Millis
@@ -37,10 +40,10 @@ export class Clocks {
     return Math.max(...trusted)
   }
 
-  /** Whether the node's clock differs so much from most others at `at` that it runs no handlers (docs/build/timers.md, "Wrong clocks"). */
-  isWrong(node: NodeId, at: Millis): boolean {
+  /** Whether the node's clock differs so much from most others at `at` that it may run no handlers (docs/build/timers.md, "Wrong clocks"). */
+  mayBeWrong(node: NodeId, at: Millis): boolean {
     const median = medianOf(this.#readingsUntil(at).at(-1) ?? [])
-    return Math.abs(this.earliest(node, at, at) - median) > UNNOTICED_MS
+    return Math.abs(this.earliest(node, at, at) - median) > NOTICED_MS
   }
 
   /** The earliest time that the node's clock showed between the two moments. */

@@ -88,7 +88,7 @@ export const merged: Checker = (story, plan) => {
     if (story.live.some((node) => story.damages.has(`${node} ${key}`))) return []
     const homes = homesOf(story, plan, key)
     // Only homes merge without a read, and one with a wrong clock runs no handler.
-    if (homes.every((node) => story.clocks.isWrong(node, story.healedAt))) return []
+    if (homes.every((node) => story.clocks.mayBeWrong(node, story.healedAt))) return []
     return homes.flatMap((node) => {
       const siblings = disks.of(key).get(node)?.siblings ?? []
       const states = countValues(siblings.filter(({ code }) => code !== undefined))

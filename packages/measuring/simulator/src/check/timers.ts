@@ -78,7 +78,7 @@ function* overdue(story: Story, plan: Plan): Iterable<Violation> {
       const { n, r, w } = ownQuorum(copy) ?? quorumOf(plan, key)
       if (story.damages.has(`${node} ${key}`) || story.live.length < Math.max(r, w)) continue
       // Only homes run timers, and one with a wrong clock runs none.
-      if (n === 1 && hasClockJump(plan)) continue
+      if (n === 1 && (hasClockJump(plan) || story.clocks.mayBeWrong(node, story.endedAt))) continue
       // An outranked rival runs no timers.
       const timers = withoutOutranked(copy).siblings.at(-1)?.timers ?? []
       for (const { name, due, on } of timers) {
