@@ -329,6 +329,34 @@ test('a token that was revoked after the deploy goes to no other member', async 
   assert.deepEqual([typeof token, token === revoked], ['string', false])
 })
 
+test('a write that survives the deletion of the deployed object is upgraded', async () => {
+  await using k = await twoSides(CART)
+  await k.split()
+  const code =
+    'export default { onUpgrade({ items }) { this.items = items; this.at = Date.now(); this.id = Math.random() }, onGet() { return this.items } }'
+  await k.left.deploy('k', { code })
+  await k.left.delete('k')
+  await send(k.right, { add: 'cake' })
+  await k.heal()
+  assert.deepEqual(await k.answers(), [['cake']])
+})
+
+for (const [where, use] of [
+  ['`local`', 'local.secret ??= Math.random()'],
+  ['the name of a timer', 'comet.setTimer("t" + Math.random(), { after: "1d" })']
+])
+  test(`random values are not repeated if one goes to ${where}`, async () => {
+    await using k = await twoSides(CART)
+    await k.split()
+    const code = `export default { onUpgrade() { this.id = Math.random(); ${use} }, onTimer() {}, onGet() { return this.id } }`
+    await k.left.deploy('k', { code })
+    const { value: deployed } = await k.left.get('k')
+    await send(k.right, { add: 'cake' })
+    await k.heal()
+    const [id] = await k.answers()
+    assert.deepEqual([typeof id, id === deployed], ['number', false])
+  })
+
 describe('two writes that are upgraded together', () => {
   async function crossed(onUpgrade: string) {
     await using k = await twoSides(CART, { nodes: 3, n: 3 })

@@ -47,7 +47,7 @@ export interface UpgradeInputs {
   readonly seed: string
   /** The claims of the deployer's login, unless they take more than UPGRADE_CLAIMS_BYTES. */
   readonly claims?: Uint8Array | undefined
-  /** The last change of the state that it has upgraded. Absent if that state was merged for the deploy. */
+  /** The last change of the state that it has upgraded. Absent if its time and seed must not be repeated. */
   readonly from?: Dot | undefined
 }
 

@@ -19,6 +19,7 @@
 import {
   type Code,
   type Content,
+  type Dot,
   defined,
   type Edit,
   type Failure,
@@ -92,7 +93,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   let unconverted: Failure | undefined
   let at = 1 + deciders.length
   for (const version of former) {
-    const inputs = { ...freshInputs(facts, at), ...defined({ from: lastStateChange(version) }) }
+    const inputs = freshInputs(facts, at)
     const missed = missedBy(version, successorOf(facts, version), newCode)
     const declared = isOrdered(request.key) ? undefined : loaded
     const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)
@@ -109,7 +110,11 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
       basis: { version, siblings: facts.record.siblings, sets: ['code'] },
       content: asClaimed(
         request,
-        contentOf(facts, version, outcome, { inputs, converted: upgraded.converted ?? [] }),
+        contentOf(facts, version, outcome, {
+          inputs,
+          converted: upgraded.converted ?? [],
+          from: lastStateChange(version)
+        }),
         latestOwnership(holders, version)
       )
     })
@@ -160,6 +165,7 @@ function isReplaced(
 interface Observed {
   readonly inputs: UpgradeInputs
   readonly converted: readonly string[]
+  readonly from: Dot | undefined
 }
 
 function contentOf(
@@ -196,15 +202,17 @@ function forConcurrentWrites(
   { request, caller }: EventFacts<PutRequest>,
   version: Content,
   outcome: Succeeded,
-  { inputs, converted }: Observed
+  { inputs, converted, from }: Observed
 ): Partial<Code> {
   if (version.code?.source === request.code) {
     const { deployer, upgradeInputs, conversions } = version.code as Code
     return defined({ deployer, upgradeInputs, conversions })
   }
+  // A random value in `local` may be a secret, which a repeated run could put into the state.
+  const upgradeInputs = { ...inputs, ...(!outcome.localChanged && defined({ from })) }
   const hasUpgrade = outcome.handlers.includes('onUpgrade')
   return defined({
-    ...(hasUpgrade && { deployer: caller.user, upgradeInputs: inputs }),
+    ...(hasUpgrade && { deployer: caller.user, upgradeInputs }),
     conversions: conversionsAfter(version, outcome, { hash: codeOf(request).hash, converted })
   })
 }

@@ -73,8 +73,12 @@ export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boole
   return isInPlace(deployed, repeated) && (mayDrawMore || drawn.isSubsetOf(leavesOf(deployed)))
 }
 
-function decoded({ repeated, fresh, deployed }: Sides<State>): Sides<unknown> {
-  return { repeated: propertiesOf(repeated), fresh: propertiesOf(fresh), deployed: propertiesOf(deployed) }
+/** The deployed version has no properties if it is a tombstone. */
+function decoded(states: Sides<State>): Sides<unknown> {
+  const [repeated, fresh, deployed] = [states.repeated, states.fresh, states.deployed].map(
+    (one) => propertiesOf(one) ?? {}
+  )
+  return { repeated, fresh, deployed }
 }
 
 /** A count of seconds since 1970 is larger. A smaller number could follow the clock by chance. */

@@ -106,16 +106,24 @@ function chooseInputs(
   const deployed = { state: plainStateOf(successor) }
   const written = { state: plainStateOf(version) }
   const mayDrawMore = at === 0 && isJustUpgraded(successor)
-  const repeatsSeed = now && anew && mayRepeatSeed({ repeated: now, fresh: anew, deployed }, mayDrawMore)
+  const repeatsSeed =
+    now &&
+    anew &&
+    haveSameTimers(now, anew) &&
+    mayRepeatSeed({ repeated: now, fresh: anew, deployed }, mayDrawMore)
   const repeatsClock =
     then &&
     now &&
-    JSON.stringify(then.timers) === JSON.stringify(now.timers) &&
+    haveSameTimers(then, now) &&
     mayRepeatClock({ repeated: then, fresh: now, deployed }, written, [first.time, fresh.time])
   return {
     inputs: { time: (repeatsClock ? first : fresh).time, seed: (repeatsSeed ? first : fresh).seed },
     end
   }
+}
+
+function haveSameTimers(a: Succeeded, b: Succeeded): boolean {
+  return JSON.stringify(a.timers) === JSON.stringify(b.timers)
 }
 
 function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
