@@ -171,7 +171,12 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
       ...tags.dotsOf(key, tagOf(request) as string),
       ...(success?.op === 'put' ? success.dots : [])
     ]
-    return dots.some((made) => isSafe(by, made))
+    if (dots.length > 0) return dots.some((made) => isSafe(by, made))
+    // If that commit then missed its quorum, nothing names the version. The next put of the commit has dropped it if it had expired.
+    const wasStored = by.answers.some(
+      ({ response }) => !response.ok && response.failure.code === 'WRITE_QUORUM_UNMET'
+    )
+    return wasStored && hasLivedOut(by, tagOf(request) as string)
   }
 
   // Whether the delete `by`, which has no context, may have run after the write. A failed delete may still take effect at any time. A successful one takes
