@@ -224,7 +224,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'passes a refusal on although an earlier coordinator may write',
-    caughtBy: 'refused-after-a-crash.txt',
+    caughtBy: 'failed-sync-and-a-refusal.txt',
     file: 'dht/request-path/src/request/failover.ts',
     find: 'if (!isInDoubt(route)) return failure',
     replace: 'return failure'
@@ -346,7 +346,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'begins with the same message ids at each start',
-    caughtBy: 'leased-deleted-and-put-again.txt',
+    caughtBy: 'queued-behind-failing-calls.txt',
     file: 'dht/replication/src/rpc.ts',
     find: 'this.#next = init.boot + 1',
     replace: 'this.#next = 1'
@@ -438,7 +438,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'accepts a context that no replica knows',
-    caughtBy: 'full-after-a-long-stall.txt',
+    caughtBy: 'forwarded-after-a-long-pause.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return context !== undefined && !descends(record.context, context)',
     replace: 'return context !== undefined && descends({}, context) && !descends(record.context, context)'
@@ -535,7 +535,7 @@ const MODEL: readonly Mutation[] = [
 const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'never notices that a node is back',
-    caughtBy: 'a-delete-that-arrived-twice.txt',
+    caughtBy: 'checked-while-a-home-was-ahead.txt',
     file: 'dht/membership/src/peers/liveness.ts',
     find: "this.#emit({ type: 'up', peer })",
     replace: ''
@@ -1011,7 +1011,7 @@ export const RAFT: readonly Mutation[] = [
   },
   {
     what: 'votes twice in a term',
-    caughtBy: 9,
+    caughtBy: 42,
     file: 'ordered/order/src/raft/raft.ts',
     find: ' && (this.#votedFor ?? from) === from',
     replace: ''
