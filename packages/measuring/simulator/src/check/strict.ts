@@ -3,10 +3,10 @@
 // partitioned.
 //
 // This holds once all members know each other, until they change or a copy of the key is lost, and if quorums overlap.
-import type { Dot, Key, Millis } from '@halley/model'
+import type { Dot, Key, Millis, ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { type Checker, endOf, successOf, type Violation } from './story.ts'
-import { isPurgeable, knows, nameOf, remembered } from './versions.ts'
+import { EVER_MS, forgetsWithin, isPurgeable, knows, nameOf, remembered } from './versions.ts'
 
 /** Steps of a plan that change which nodes are homes. A dead node stays a home until it is removed. */
 const CHANGES_OF_MEMBERS: ReadonlySet<string> = new Set(['join', 'leave', 'remove'])
@@ -23,8 +23,11 @@ export const strict: Checker = (story, plan) => {
   // A deleted object leaves nothing after the grace time.
   const mayBePurged = (key: Key, dot: Dot, at: Millis): boolean => {
     const now = story.clocks.latest(at)
+    // The tombstone's vector may have dropped the write's entry.
+    const mayCover = ({ context }: ObjectRecord): boolean =>
+      knows(context, dot) || (context[dot.actor] === undefined && forgetsWithin(EVER_MS, plan))
     return story.stores.some(
-      (one) => one.key === key && knows(one.record.context, dot) && isPurgeable(one.record, plan, now)
+      (one) => one.key === key && mayCover(one.record) && isPurgeable(one.record, plan, now)
     )
   }
   const writes = story.operations.flatMap((operation) => {
