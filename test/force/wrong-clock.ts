@@ -1,11 +1,16 @@
 // Preloaded into a node, so that a test can set its wall clock without privileges. On SIGUSR2 the node reads from a file how many
-// milliseconds its clock is ahead.
+// milliseconds its clock is ahead, and perhaps from which true time on.
 import { readFileSync } from 'node:fs'
 
 const trueNow = Date.now
-let aheadMs = 0
+let [formerMs, aheadMs, from] = [0, 0, 0]
 
-Date.now = () => trueNow() + aheadMs
+Date.now = () => trueNow() + (trueNow() < from ? formerMs : aheadMs)
 process.on('SIGUSR2', () => {
-  aheadMs = Number(readFileSync(process.env.CLOCK_FILE as string, 'utf8'))
+  const [ms = 0, at = 0] = readFileSync(process.env.CLOCK_FILE as string, 'utf8')
+    .split(' ')
+    .map(Number)
+  formerMs = aheadMs
+  aheadMs = ms
+  from = at
 })

@@ -4,9 +4,11 @@
 // the end of their grace time. A shift half a day later has none of that, and the cluster has to come to rest.
 import { randomInt } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
+import { setTimeout } from 'node:timers/promises'
 
 export const DAY_MS = 86_400_000
 const BUSY_MS = 120_000
+const NOTICE_MS = 1_000
 
 export class Calendar {
   /** Where the nodes read how far their clocks are ahead (force/wrong-clock.ts). */
@@ -17,7 +19,7 @@ export class Calendar {
 
   constructor(file: string) {
     this.file = file
-    this.skipTo(0)
+    writeFileSync(file, '0')
   }
 
   get now(): number {
@@ -33,9 +35,17 @@ export class Calendar {
     return this.startOf(day) + randomInt(BUSY_MS)
   }
 
-  skipTo(day: number): void {
+  /**
+   * All clocks jump at the same moment. A node that jumped first would take its peers' old time for the right one, and end lifetimes a day early.
+   * @param notify makes the nodes read the file
+   */
+  async skipTo(day: number, notify: () => void): Promise<void> {
+    const at = Date.now() + NOTICE_MS
+    const aheadMs = this.startOf(day) - at
+    writeFileSync(this.file, `${aheadMs} ${at}`)
+    notify()
+    while (Date.now() < at) await setTimeout(at - Date.now())
     this.day = day
-    this.#aheadMs = this.startOf(day) - Date.now()
-    writeFileSync(this.file, String(this.#aheadMs))
+    this.#aheadMs = aheadMs
   }
 }

@@ -215,8 +215,7 @@ async function exported(): Promise<Map<string, State[]>> {
 
 /** Sets all clocks forward, and waits until each node's peers have confirmed its time. */
 async function skipTo(day: number): Promise<void> {
-  calendar.skipTo(day)
-  network.signal('SIGUSR2')
+  await calendar.skipTo(day, () => network.signal('SIGUSR2'))
   const isAgreed = async () => (await readAll<Status>('status')).every(({ clockAheadMs }) => !clockAheadMs)
   await until(isAgreed, 'the clocks to agree')
 }
