@@ -18,8 +18,11 @@ test('a backup has no expired value or code, of either kind of object', async (t
     await space.put('object', { code, ttl: '1m' })
   }
   await until(() => nodes.all.map(backupOf).every((backup) => backup.includes('secret code')))
+  // Running nodes would distrust a jump of their clocks, so the time passes while they are off.
+  await nodes.stop()
   const realNow = Date.now
   t.mock.method(Date, 'now', () => realNow() + 10 * 60_000)
+  await nodes.start('abc')
   await until(() => nodes.all.every((one) => one.status().counters.copiesShrunk === 2))
   await eventually(async () => {
     for (const backup of nodes.all.map(backupOf)) {
