@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { counterCode } from '../../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { freePort } from '../../../../test/support/program.ts'
@@ -13,6 +14,14 @@ async function start(t: TestContext, options: CreateNodeOptions): Promise<Halley
   const node = await createNode({ listen: ['/dns4/localhost/tcp/0'], workers: 1, ...options })
   t.after(() => node.stop())
   return node
+}
+
+/** A lone home whose network is old enough to put newcomers on probation. Its cores read the time only when they get an input. */
+async function startEstablished(t: TestContext, options: CreateNodeOptions): Promise<HalleyNode> {
+  const home = await start(t, { ...options, tuning: { probationMs: 1 } })
+  await setTimeout(2)
+  await home.get('any key')
+  return home
 }
 
 test('newcomers with another quorum stay visitors, however short their probation, and through each other', async (t) => {
@@ -74,7 +83,7 @@ const isPrivate = (node: HalleyNode): boolean => node.status().deployedLimits !=
 
 test('a node that joins an open network by loopback is on probation like any other', async (t) => {
   const port = await freePort()
-  await start(t, { n: 1, listen: [`/dns4/localhost/tcp/${port}`], tuning: { probationMs: 1 } })
+  await startEstablished(t, { n: 1, listen: [`/dns4/localhost/tcp/${port}`] })
   const second = await start(t, { ...LOOPBACK, bootstrap: [`/ip4/127.0.0.1/tcp/${port}`] })
   await until(() => second.status().role === 'probation', 'its probation')
   assert.equal(isPrivate(second), false)
@@ -105,7 +114,7 @@ test('objects that a node has made alone do not spare it the probation, and reac
   const alone = await start(t, joining)
   await alone.put('made alone', { value: 1 })
   await alone.stop()
-  const home = await start(t, { ...quorum, listen: address, tuning: { probationMs: 1 } })
+  const home = await startEstablished(t, { ...quorum, listen: address })
 
   for (const life of ['first', 'second']) {
     const node = await start(t, joining)
