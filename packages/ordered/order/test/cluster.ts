@@ -107,6 +107,8 @@ export class Cluster {
   isOpen = false
   /** The nodes that take themselves for trusted, as a modified one would. */
   modified: readonly NodeId[] = []
+  /** The nodes that every `--allow-export` names. */
+  named: readonly NodeId[] = []
   listOf: (group: number) => NodeId[] = () => this.list
   /** Whether a message is lost. */
   isCut: (from: NodeId, to: NodeId, messages: readonly GroupMessage[]) => boolean = () => false
@@ -167,7 +169,8 @@ export class Cluster {
       broken: assert.fail,
       indexes: () => this.indexes,
       prove: (_, caller) => caller,
-      mayExport: (node) => !this.isOpen || (node === self && this.modified.includes(self)),
+      mayExport: (node) =>
+        !this.isOpen || this.named.includes(node) || (node === self && this.modified.includes(self)),
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {

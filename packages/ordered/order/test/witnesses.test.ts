@@ -155,6 +155,56 @@ test('while all members are down, it takes a modified node near the group to beg
   assert.deepEqual(outcomeOf('abcdex', ['x']), ['not found', 'not found'])
 })
 
+const FOUR = { quorum: { n: 4, r: 3, w: 3 } }
+
+/** The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y has nothing. Only x is named. */
+function withOnlyLearners(cluster: Cluster, begin: (cluster: Cluster) => void): GroupView | undefined {
+  cluster.listOf = () => [...'abcyx']
+  cluster.isCut = (_, to, messages) => to === 'y' && messages.some(({ type }) => type === 'raft')
+  begin(cluster)
+  cluster.pass(10_000, () => [...'bcy'].every((node) => membersAt(cluster, node) === 1))
+  cluster.pass(300)
+  cluster.stop('a')
+  cluster.isOpen = true
+  cluster.named = ['x']
+  cluster.isCut = () => false
+  cluster.pass(30_000)
+  for (const node of 'bcy') assert.equal(membersAt(cluster, node), 1)
+  const [group] = cluster.answer<readonly GroupView[]>('x', (core, done) => core.recover(done))
+  assert.equal(group?.state, 'lost')
+  return group
+}
+
+test('a named node begins a group again whose creator was lost before it had formed', () => {
+  const cluster = new Cluster(FOUR, [...'abcyx'])
+  const group = withOnlyLearners(cluster, () =>
+    cluster.at('a', (core) => core.request(PUT, { id: 'a' }, () => {}))
+  )
+  assert.deepEqual([group?.survivor, group?.revision], [undefined, 0])
+  cluster.pass(30_000)
+  assert.ok(cluster.request('b', PUT).ok)
+  for (const node of 'bcyx') assert.equal(answerIn(cluster.request(node, GET)), 'v')
+})
+
+test('but not one whose learners hold the objects of an earlier epoch', () => {
+  const cluster = new Cluster(FOUR, [...'adefbcyx'])
+  assert.ok(cluster.request('a', PUT).ok)
+  cluster.pass(5_000)
+  for (const node of 'def') cluster.stop(node)
+  cluster.pass(10_000)
+  const group = withOnlyLearners(cluster, () => cluster.at('a', (core) => core.recover(() => {})))
+  assert.match(group?.survivor ?? 'none', /^[bc]$/)
+})
+
+test('nor one that has served with a single voter', () => {
+  const cluster = new Cluster({ quorum: { n: 1, r: 1, w: 1 } }, [...'abcyx'])
+  assert.ok(cluster.request('a', PUT).ok)
+  const group = withOnlyLearners(cluster, () => {
+    for (const node of 'abcyx') cluster.start(node, FOUR)
+  })
+  assert.match(group?.survivor ?? 'none', /^[bc]$/)
+})
+
 test('a node far from a group can create it', () => {
   const cluster = new Cluster({}, [...'abcdx'])
   cluster.isOpen = true

@@ -35,7 +35,7 @@ export interface GroupView {
   readonly members: readonly GroupMember[]
   /** While the members change: those before. The group needs a majority of both. */
   readonly outgoing?: readonly GroupMember[]
-  /** The revision of the last entry in the longest log that was found; 0 if no node has one. */
+  /** The revision of the last entry in the longest log that was found; 0 if no node has one to continue from. */
   readonly revision: number
   /** The node with that log. A recovery continues from there. */
   readonly survivor?: NodeId
@@ -203,6 +203,17 @@ function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
   return voters.length === 0 || voters.some((voter) => nodeOf(voter) === node)
 }
 
+/** A group accepts no write before it has formed. After a recovery it forms again, with its objects. */
+function isBlank({ epoch, status }: Report): boolean {
+  return epoch === 0 && (status.members.isForming === true || status.last.index === 0)
+}
+
+/** The log that a recovery continues from. Blank logs that nobody would follow count as none, so that a named node can begin the group again. */
+function survivorOf(reports: readonly Report[], isTrusted: (node: NodeId) => boolean): Report | undefined {
+  const followed = reports.find(({ node }) => isTrusted(node) || isFollowed(node, reports))
+  return followed ?? (reports.every(isBlank) ? undefined : reports[0])
+}
+
 function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): GroupView {
   const all = reportsOf(poll)
   const reports = all.filter(({ epoch }) => epoch === all[0]?.epoch)
@@ -212,9 +223,7 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   // Without a leader, the list of members comes from a node that is still in the group. A former member may have a longer log, but has no vote.
   const { members } = (leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best))
     .status
-  const survivor = leading
-    ? best
-    : (reports.find(({ node }) => isTrusted(node) || isFollowed(node, reports)) ?? best)
+  const survivor = leading ? best : survivorOf(reports, isTrusted)
   const stateOf = (member: string): MemberState => {
     const known = leading && (leading.states[allVoters(members).indexOf(member)] ?? 'silent')
     if (known !== undefined && known !== 'current') return known
@@ -236,8 +245,8 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
     ...(leader === undefined ? {} : { leader }),
     members: shown(members.voters),
     ...(members.outgoing === undefined ? {} : { outgoing: shown(members.outgoing) }),
-    revision: revisionAt(survivor.status.last.index, true),
-    survivor: survivor.node,
+    revision: survivor === undefined ? 0 : revisionAt(survivor.status.last.index, true),
+    ...(survivor === undefined ? {} : { survivor: survivor.node }),
     era: best.epoch,
     ...(leading?.backlog === undefined ? {} : { outbox: leading.backlog })
   }
