@@ -192,6 +192,8 @@ export interface Succeeded extends Costs {
   readonly hasReadClock?: true
   /** The run has had no effects. Later runs do not take `local` from it, because the trial of a merge gets none. */
   readonly isVoid?: true
+  /** What such a run would have left in `local`. */
+  readonly triedLocal?: EncodedValue
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */

@@ -1,6 +1,7 @@
 // The clock and the random values of an onUpgrade that runs again, for a write that has crossed its deploy.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import type { TestNode } from '../src/index.ts'
 import { LATEST, send, twoSides } from './two-sides.ts'
 
 const CART = 'export default { items: [], onUpdate({ add }) { this.items.push(add) } }'
@@ -135,11 +136,13 @@ describe('what a deploy has stored', () => {
 
   for (const merge of ['', LATEST])
     test(`stays when a write crosses it, ${merge ? 'with' : 'without'} an onMerge`, async () => {
-      await using k = await deployed(stamped(merge))
+      // With an onMerge, the write's item could not get a random id of its own (see the last tests).
+      const code = merge ? stamped(merge).replace('id: Math.random()', 'id: add') : stamped()
+      await using k = await deployed(code)
       const before = await k.deploy()
       assert.equal(before.stamp.role, 'admin')
       // A transfer, or a new signature, deploys the same code again.
-      await k.left.deploy('k', { code: stamped(merge) })
+      await k.left.deploy('k', { code })
       await send(k.right, { add: 'cake' })
       await k.heal()
       const [after, ...others] = (await k.answers()) as Stamped[]
@@ -317,7 +320,6 @@ test('a token that was revoked after the deploy goes to no other member', async 
   const code = `export default {
     onUpgrade({ name }) { this.tokens = { [name]: crypto.randomUUID() } },
     onUpdate() { this.tokens = {} },
-    onMerge(all) { this.tokens = Object.assign({}, ...all.map(({ state }) => state.tokens)) },
     onGet() { return Object.values(this.tokens) }
   }`
   await k.left.deploy('k', { code })
@@ -325,7 +327,7 @@ test('a token that was revoked after the deploy goes to no other member', async 
   await send(k.left, {})
   await send(k.right, { name: 'bob' })
   await k.heal()
-  const [[token]] = (await k.answers()) as [[string]]
+  const [token] = (await k.answers()).flat()
   assert.deepEqual([typeof token, token === revoked], ['string', false])
 })
 
@@ -356,6 +358,63 @@ for (const [where, use] of [
     const [id] = await k.answers()
     assert.deepEqual([typeof id, id === deployed], ['number', false])
   })
+
+test('a random value that the deploy has stored does not become a secret in `local`', async () => {
+  await using k = await twoSides('export default { n: 0, onUpdate() { this.n++ } }')
+  await k.split()
+  const code = `export default {
+    onUpgrade({ n }) { if (n > 0) local.secret = Math.random(); this.id = n > 0 ? 0 : Math.random() },
+    onGet() { return local.secret ?? this.id }
+  }`
+  await k.left.deploy('k', { code })
+  const { value: id } = await k.left.get('k')
+  await send(k.right, {})
+  await k.heal()
+  await k.split()
+  const secrets = [(await k.left.get('k')).value, (await k.right.get('k')).value].filter(Boolean)
+  assert.ok(secrets.length > 0 && !secrets.includes(id), String(secrets))
+})
+
+describe('two writes that each add an item get different ids for them', () => {
+  /** The deploy reaches a and d. Then the sides meet in the given steps, and at last all together. */
+  async function idsAfter(merge: string, ...steps: string[][]) {
+    await using k = await twoSides(CART, { nodes: 4, n: 4 })
+    const [a, b, c] = k.network.nodes as [TestNode, TestNode, TestNode]
+    const part = async (sides: string[]) => {
+      k.network.heal()
+      for (const side of sides)
+        k.network.partition([...side].map((name) => k.network.nodes['abcd'.indexOf(name)]!))
+      await k.network.advance('1m')
+    }
+    await send(a, { add: 'tea' })
+    await part([])
+    await part(['ad', 'b', 'c'])
+    const code = `export default {
+      onUpgrade({ items }) { this.items = items.map((text) => ({ text, id: crypto.randomUUID() })) },
+      onGet() { return this.items },
+      ${merge}
+    }`
+    await a.deploy('k', { code })
+    await send(b, { add: 'milk' })
+    await send(c, { add: 'cake' })
+    for (const sides of [['ad', 'b', 'c'], ...steps, []]) await part(sides)
+    const items = (await k.answers()).flat() as { text: string; id: string }[]
+    return new Set(items.filter(({ text }) => text !== 'tea').map(({ id }) => id)).size
+  }
+
+  test('if two nodes upgrade them at the same time, and an onMerge unites them', async () => {
+    const byId = `onMerge(all) { this.items = [...new Map(all.flatMap(({ state }) => state.items).map((item) => [item.id, item])).values()] }`
+    assert.equal(await idsAfter(byId, ['ab', 'cd']), 2)
+  })
+
+  test('if they are upgraded one after the other', async () => {
+    assert.equal(await idsAfter('', ['abd', 'c']), 2)
+  })
+
+  test('if they are upgraded together', async () => {
+    assert.equal(await idsAfter('', ['ad', 'bc']), 2)
+  })
+})
 
 describe('two writes that are upgraded together', () => {
   async function crossed(onUpgrade: string) {

@@ -163,13 +163,14 @@ export function lastStateChange(version: Version): Dot | undefined {
 }
 
 /** Whether the version has or continues the state that this change has made. */
-export function continuesState(version: Version, change: Dot | undefined): boolean {
-  return change !== undefined && hasDot(historyOf(version).ancestors, change)
+export function continuesState(version: Version, change: Dot): boolean {
+  return hasDot(historyOf(version).ancestors, change)
 }
 
-/** Whether the last change of the version's state was the upgrade to its code. */
-export function isJustUpgraded(version: Version): boolean {
-  return historyOf(version).upgradedFrom !== undefined
+/** Whether the last change of the version's state was the upgrade of the state that this change has made. */
+export function isUpgradeOf(version: Version, change: Dot): boolean {
+  const { upgradedFrom } = historyOf(version)
+  return upgradedFrom !== undefined && sameDot(upgradedFrom, change)
 }
 
 /** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */

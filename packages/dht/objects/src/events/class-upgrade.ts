@@ -116,7 +116,13 @@ export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcom
   // The trial of a tick is judged by what it would do to its object (missed-ticks.ts), and that of an upgrade by its timers too (upgrade.ts).
   const own =
     event === 'timer' ? quiet : { ...(event === 'upgrade' && isTrial ? quiet : rest), deleteSelf: false }
-  return { ...own, local: local ?? NO_LOCAL_STATE, localChanged: false, isVoid: true }
+  return {
+    ...own,
+    local: local ?? NO_LOCAL_STATE,
+    localChanged: false,
+    isVoid: true,
+    triedLocal: outcome.local
+  }
 }
 
 const NO_LOCAL_STATE = encodeValue({})

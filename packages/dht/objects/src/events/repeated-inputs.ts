@@ -52,7 +52,7 @@ export function mayRepeatClock(
 
 /**
  * Whether each random value that the deploy has stored goes to the same entry again. Otherwise one member could get another's token.
- * @param mayDrawMore false if a value that `deployed` lacks may be taken all the same: by a sibling, or by an entry that was removed after the deploy
+ * @param mayDrawMore false if a value that `deployed` lacks may be taken all the same: by another write, or by an entry that was removed after the deploy
  */
 export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boolean {
   const { repeated, fresh, deployed } = decoded(states)

@@ -8,13 +8,14 @@
 //                         and the upgrade of a write that has missed that deploy must convert it too, unless other handlers read it (old-shapes.ts).
 //   clock and randomness  show whether the upgrade of a concurrent write may repeat those of the deploy (repeated-inputs.ts).
 import {
+  areSameBytes,
   type Caller,
   type Code,
   continuesState,
   defined,
   type EncodedValue,
   type Failure,
-  isJustUpgraded,
+  isUpgradeOf,
   plainStateOf,
   type Sibling,
   sha256,
@@ -25,7 +26,7 @@ import {
 import { hasDeployedLimits } from '../budgets/trust.ts'
 import type { Invocation, Succeeded } from '../invocation.ts'
 import { tooLargeForHandlers } from '../size-limits.ts'
-import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, propertiesOf, type Step } from '../step.ts'
 import { classUpgrade, isClass, isTransient, type Upgraded } from './class-upgrade.ts'
 import { showPart, suspectsOf, type Trial, tryParts, unlessConverted } from './conversions.ts'
 import { tryOldShape } from './old-shapes.ts'
@@ -93,7 +94,7 @@ function chooseInputs(
   const { inputs: fresh, version, successor } = asked
   const first = asked.code.upgradeInputs
   // Otherwise equal ids and time stamps would stand for different writes.
-  if (first === undefined || !continuesState(version, first.from)) return { inputs: fresh, end: at }
+  if (first?.from === undefined || !continuesState(version, first.from)) return { inputs: fresh, end: at }
   const outcomes: (Succeeded | undefined)[] = []
   let end = at
   for (const inputs of [first, { time: fresh.time, seed: first.seed }, fresh]) {
@@ -105,16 +106,17 @@ function chooseInputs(
   const [then, now, anew] = outcomes
   const deployed = { state: plainStateOf(successor) }
   const written = { state: plainStateOf(version) }
-  const mayDrawMore = at === 0 && isJustUpgraded(successor)
+  // Another node may draw the same further values for another write, and a merge by id would then drop one of the two entries.
+  const mayDrawMore = at === 0 && isUpgradeOf(successor, first.from) && !handles(successor, 'onMerge')
   const repeatsSeed =
     now &&
     anew &&
-    haveSameTimers(now, anew) &&
+    haveSameEffects(now, anew) &&
     mayRepeatSeed({ repeated: now, fresh: anew, deployed }, mayDrawMore)
   const repeatsClock =
     then &&
     now &&
-    haveSameTimers(then, now) &&
+    haveSameEffects(then, now) &&
     mayRepeatClock({ repeated: then, fresh: now, deployed }, written, [first.time, fresh.time])
   return {
     inputs: { time: (repeatsClock ? first : fresh).time, seed: (repeatsSeed ? first : fresh).seed },
@@ -122,8 +124,10 @@ function chooseInputs(
   }
 }
 
-function haveSameTimers(a: Succeeded, b: Succeeded): boolean {
-  return JSON.stringify(a.timers) === JSON.stringify(b.timers)
+/** Compares two trials in all but the state. A repeated value in `local` could be a secret there, and public in the deploy's state. */
+function haveSameEffects(a: Succeeded, b: Succeeded): boolean {
+  const hasSameLocal = areSameBytes(a.triedLocal ?? a.local, b.triedLocal ?? b.local)
+  return hasSameLocal && JSON.stringify(a.timers) === JSON.stringify(b.timers)
 }
 
 function upgrade(facts: EventFacts, asked: Upgrade, at: number): UpgradeResult {
