@@ -157,16 +157,16 @@ test('while all members are down, it takes a modified node near the group to beg
 
 const FOUR = { quorum: { n: 4, r: 3, w: 3 } }
 
-/** The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y has nothing. Only x is named. */
-function withOnlyLearners(cluster: Cluster, begin: (cluster: Cluster) => void): GroupView | undefined {
+/** The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y has nothing. */
+function withOnlyLearners(cluster: Cluster, begin: () => void, named = ['x']): GroupView | undefined {
   cluster.listOf = () => [...'abcyx']
   cluster.isCut = (_, to, messages) => to === 'y' && messages.some(({ type }) => type === 'raft')
-  begin(cluster)
+  begin()
   cluster.pass(10_000, () => [...'bcy'].every((node) => membersAt(cluster, node) === 1))
   cluster.pass(300)
   cluster.stop('a')
   cluster.isOpen = true
-  cluster.named = ['x']
+  cluster.named = named
   cluster.isCut = () => false
   cluster.pass(30_000)
   for (const node of 'bcy') assert.equal(membersAt(cluster, node), 1)
@@ -196,13 +196,22 @@ test('but not one whose learners hold the objects of an earlier epoch', () => {
   assert.match(group?.survivor ?? 'none', /^[bc]$/)
 })
 
-test('nor one that has served with a single voter', () => {
+function afterSingleVoter(named: NodeId[]): GroupView | undefined {
   const cluster = new Cluster({ quorum: { n: 1, r: 1, w: 1 } }, [...'abcyx'])
   assert.ok(cluster.request('a', PUT).ok)
-  const group = withOnlyLearners(cluster, () => {
+  const restart = () => {
     for (const node of 'abcyx') cluster.start(node, FOUR)
-  })
-  assert.match(group?.survivor ?? 'none', /^[bc]$/)
+  }
+  return withOnlyLearners(cluster, restart, named)
+}
+
+test('nor one that has served with a single voter', () => {
+  assert.match(afterSingleVoter(['x'])?.survivor ?? 'none', /^[bc]$/)
+})
+
+test('a named learner without a log is no survivor, so the plan says that the group would begin empty', () => {
+  const group = afterSingleVoter(['x', 'y'])
+  assert.deepEqual([group?.survivor, group?.revision], [undefined, 0])
 })
 
 test('a node far from a group can create it', () => {

@@ -208,10 +208,14 @@ function isBlank({ epoch, status }: Report): boolean {
   return epoch === 0 && (status.members.isForming === true || status.last.index === 0)
 }
 
-/** The log that a recovery continues from. Blank logs that nobody would follow count as none, so that a named node can begin the group again. */
+/**
+ * The log that a recovery continues from. Without one, a named node begins the group empty, and the operator is warned. Blank logs that nobody would
+ * follow count as none.
+ */
 function survivorOf(reports: readonly Report[], isTrusted: (node: NodeId) => boolean): Report | undefined {
   const followed = reports.find(({ node }) => isTrusted(node) || isFollowed(node, reports))
-  return followed ?? (reports.every(isBlank) ? undefined : reports[0])
+  const chosen = followed ?? (reports.every(isBlank) ? undefined : reports[0])
+  return chosen?.status.last.index === 0 ? undefined : chosen
 }
 
 function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): GroupView {
