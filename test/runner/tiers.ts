@@ -49,7 +49,7 @@ const SLOW: readonly string[] = [
   'packages/measuring/testing/test/{odd-node,outbox,outbox-exports,problems,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
   'packages/measuring/testing/test/{answers,churn,code,copies,deploy-warnings,orderly-stops,other-quorums,owned-creation,replication,rivals,seniority}.test.ts',
   'packages/measuring/testing/test/{steps,stuck-timers,swarms,timers,topics,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,repetitions,replay,resume,rules}}.test.ts',
-  'packages/measuring/testing/test/{full-replica,limit-advice,repair}.test.ts',
+  'packages/measuring/testing/test/{bystanders,deleted-deploys,full-replica,limit-advice,object-owners,repair,repeated-inputs,workflow-cleanups}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,oversize,pool-lost,thread-choice,translation}.test.ts',
   'test/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
