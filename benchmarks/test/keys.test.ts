@@ -1,7 +1,7 @@
 // Random keys are within bounds, repeatable, and have the right distribution.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createPrng } from '../../packages/dht/model/src/prng.ts'
 import { keySampler, type Popularity } from '../src/network/load.ts'
 
@@ -15,8 +15,8 @@ function shares(shape: Popularity, count: number): number[] {
   return drawn.map((times) => times / DRAWS)
 }
 
-test('draws are integers from 0 and below the count', () => {
-  fc.assert(
+test('draws are integers from 0 and below the count', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom<Popularity>('uniform', 'zipfian'),
       fc.integer({ min: 1, max: 2_000 }),

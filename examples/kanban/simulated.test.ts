@@ -50,7 +50,7 @@ test('the pages of a column have each card once, and a call that fails adds none
   await plans.remove(ids.pop()!)
   await assert.rejects(plans.move('250', 'done'), { code: 'CARD_UNKNOWN' })
   const shown: string[] = []
-  for (let below = {}; ; ) {
+  for (let below = {}; ;) {
     const [todo] = await plans.view(below)
     shown.push(...todo!.cards.map(({ id }) => id))
     if (!todo?.next) break

@@ -1,7 +1,7 @@
 // Tests suspended handlers: their host calls, resumption, cost and cleanup.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   type CallResult,
   createSandbox,
@@ -494,7 +494,7 @@ function goOn(machine: Machine, chain: number, ...ids: number[]): MachineReply {
   return machine.run({ ...base, type: 'resume', chain, frame })
 }
 
-test('a chain counts the same whatever runs in between, and wherever', () => {
+test('a chain counts the same whatever runs in between, and wherever', async () => {
   const run = (machine: Machine, chain: number, n: number, between: () => void) => {
     const replies = [start(machine, chain, n)]
     for (let part = 0; part < n; part++) {
@@ -514,7 +514,7 @@ test('a chain counts the same whatever runs in between, and wherever', () => {
     'export default {'
   ].map((code) => request(code))
   for (const machine of [new Machine(module, 1e8), new Machine(module, 0, 0)]) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(others.length), { maxLength: 4 }), (picks) => {
         const between = () => {
           for (const pick of picks)

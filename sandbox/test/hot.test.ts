@@ -1,7 +1,7 @@
 // An object whose state comes from a cached image has the same outcome and usage as one whose state is decoded.
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Value } from '../src/index.ts'
 import { splitMessages } from '../src/machine/frame.ts'
 import { Machine } from '../src/machine/machine.ts'
@@ -141,9 +141,9 @@ const { state: anyState } = fc.letrec<{ value: Value; state: Value }>((tie) => (
     .map((state) => Object.defineProperties({}, Object.getOwnPropertyDescriptors(state)) as Value)
 }))
 
-test('hot and cold, first and again: one outcome, one usage', () => {
+test('hot and cold, first and again: one outcome, one usage', async () => {
   const type = fc.constantFrom('get', 'get', 'get', 'put', 'timer', 'delete' as const)
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyState,
       fc.array(fc.nat(9), { maxLength: 3 }),

@@ -1,7 +1,7 @@
 // Tests which values may enter and leave the sandbox.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createSandbox, type Value } from '../src/index.ts'
 import { hasSameFirstItem } from '../src/machine/results.ts'
 import { ValueReader } from '../src/values/decode.ts'
@@ -45,8 +45,8 @@ function roundTrip(value: Value): unknown {
   return new ValueReader(bytes).next('it', 1e6)
 }
 
-test('encoding and decoding are inverse', () => {
-  fc.assert(
+test('encoding and decoding are inverse', async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => assert.deepEqual(roundTrip(value), value)),
     { seed: 1 }
   )
@@ -54,7 +54,7 @@ test('encoding and decoding are inverse', () => {
 
 test('values cross the heap unchanged, in and out', async () => {
   await fc.assert(
-    fc.asyncProperty(anyValue, async (value) => {
+    fc.property(anyValue, async (value) => {
       const payload = { code: object('onGet ({ payload })', 'return payload') }
       const outcome = await get(sandbox, '', {
         ...payload,
@@ -70,7 +70,7 @@ test('values cross the heap unchanged, in and out', async () => {
 
 test('what the interpreter writes for an untouched state is what the encoder wrote', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.dictionary(text, anyValue, { maxKeys: 3 }), async (state) => {
+    fc.property(fc.dictionary(text, anyValue, { maxKeys: 3 }), async (state) => {
       const outcome = await get(sandbox, '', { state: { ...state } })
       assert.ok(outcome.ok)
       assert.equal(outcome.stateChanged, false)
@@ -101,8 +101,8 @@ test('an outline shows where items are, and which are equal', () => {
   assert.ok(!hasSameFirstItem(one, message({ a: 1 })))
 })
 
-test('an outline refuses what is no value, and what is cut off anywhere', () => {
-  fc.assert(
+test('an outline refuses what is no value, and what is cut off anywhere', async () => {
+  await fc.assert(
     fc.property(anyValue, fc.nat(), (value, cut) => {
       const bytes = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
       assert.ok(outline(bytes) !== undefined)

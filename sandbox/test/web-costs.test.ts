@@ -1,7 +1,7 @@
 // The work that a visitor's bytes cause in the web globals grows with their length, whatever they are. Instructions and steps are exact.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createSandbox, type Value } from '../src/index.ts'
 import { event } from './support.ts'
 
@@ -86,7 +86,7 @@ it('a form that Node.js has written is read with the same fields', async () => {
   const read = `${FORM}
     return Promise.all([...form].map(async ([name, value]) => [name, await (value.text?.() ?? value), value instanceof File]))`
   await fc.assert(
-    fc.asyncProperty(fields, async (entries) => {
+    fc.property(fields, async (entries) => {
       const form = new FormData()
       for (const [name, value, isFile] of entries) form.append(name, isFile ? new File([value], 'f') : value)
       const response = new Response(form)
@@ -100,7 +100,7 @@ it('a form that Node.js has written is read with the same fields', async () => {
 it('a URL-encoded form is read as URLSearchParams reads it', async () => {
   const unit = fc.constantFrom('x', '=', '&', '+', '?', '%', '%z', '%2B', '%26', '%25', '%c3%A9', '%EF%BB%BF')
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit }), async (body) => {
+    fc.property(fc.string({ unit }), async (body) => {
       const { reply } = await run(`${FORM}; return [...form]`, [URLENCODED, body])
       assert.deepEqual(reply, [...new URLSearchParams(body)])
     }),

@@ -61,5 +61,9 @@ export const DIFFERENCES: readonly Difference[] = [
   }
 ]
 
-/** Private names that the release's tests import, and that have moved since. The first text of each pair is replaced by the second. */
-export const MOVED_IMPORTS: readonly (readonly [string, string])[] = [['src/admission/', 'src/access/']]
+/** What the release's tests import, and what has moved since. The first text of each pair is replaced by the second. */
+export const MOVED_IMPORTS: readonly (readonly [string, string])[] = [
+  ['src/admission/', 'src/access/'],
+  // They do not await `fc.assert`, which is asynchronous from version 5.
+  ["from 'fast-check'", "from 'fast-check-4'"]
+]

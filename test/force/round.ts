@@ -139,7 +139,7 @@ async function look(cluster: Cluster, keys: readonly string[]): Promise<Call[]> 
   const deadline = performance.now() + AGREEMENT_MS
   const calls: Call[] = []
   let left: readonly string[] = keys
-  for (let id = -1; left.length > 0; ) {
+  for (let id = -1; left.length > 0;) {
     const open: string[] = []
     for (const key of left) {
       const journal = new Journal((name) => cluster.http(name))

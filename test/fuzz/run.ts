@@ -116,7 +116,7 @@ async function rounds(
   }
   do await play(() => true)
   while (steadyMs() - start < ms)
-  for (let extra = 0; missing().length > 0; ) {
+  for (let extra = 0; missing().length > 0;) {
     // Members name nodes that do not exist. While the node waits for those, it finds no key free, so its tracker only reports errors.
     if (steadyMs() - start > MEETING_MS) extra++
     const listed = missing().map(({ name, mark }) => `${name} (${mark})`)

@@ -23,7 +23,7 @@ function serve(socket: Socket, torrent: Torrent): void {
   let read = Buffer.alloc(0)
   let greeted = false
   socket.on('error', () => socket.destroy())
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     read = Buffer.concat([read, bytes])
     if (!greeted) {
       // A client that begins with encryption tries again without.

@@ -32,7 +32,7 @@ export async function plant(
   const { files, mutants } = await new Instrumenter(SILENT).instrument(
     [...lines].map(([name, own]) => ({ name, content: sources.get(name)!, mutate: rangesOf(own) })),
     // Most strings are messages, whose wording no test should assert. A pattern yields dozens of mutants, which would crowd out the others.
-    { plugins: null, ignorers: [], excludedMutations: ['StringLiteral', 'Regex'] }
+    { plugins: null, legacyDecorators: false, ignorers: [], excludedMutations: ['StringLiteral', 'Regex'] }
   )
   for (const { name, content } of files) if (!isText(name)) writeFileSync(name, content)
   return mutants

@@ -59,7 +59,7 @@ async function start(t: TestContext) {
 
 const idsOf = async (node: TestNode, limit: number, query: IndexQuery = {}) => {
   const ids: string[] = []
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const { items, next } = await node.classes.query('note', 'all', { ...query, limit, reverse: true, after })
     ids.push(...items.map(({ id }) => id))
     if (next === undefined) return ids.reverse()

@@ -135,7 +135,7 @@ for (const placement of PLACEMENTS)
 
     await t.test('has its rows', async () => {
       const rows: unknown[] = []
-      for (let after: string | undefined = ''; after !== undefined; ) {
+      for (let after: string | undefined = ''; after !== undefined;) {
         const page = await ask(`/v1/ordered/account%2Fbook/rows?limit=500${after && `&after=${after}`}`)
         rows.push(...page.rows!)
         after = page.next

@@ -121,7 +121,7 @@ export async function joinAll(
     refused = failed(faults)
     return latencies.length
   }
-  for (let joined = 0; joined < swarms.hashes.length * swarms.peers; )
+  for (let joined = 0; joined < swarms.hashes.length * swarms.peers;)
     joined += await until(announce, () => `${system} to take announcements; refused: ${refused}`)
   return { ...contender, kind }
 }

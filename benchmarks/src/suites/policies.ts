@@ -58,7 +58,7 @@ export async function bench(_input?: string, isShort = false): Promise<PoliciesR
   }
   trials.sort((a, b) => a.peers - b.peers)
   for (const { kind, inFlight } of trials.filter(({ peers }) => peers === SIZES[0] && !isShort))
-    for (let left = WARM_UP; left > 0; )
+    for (let left = WARM_UP; left > 0;)
       left -= (await client.flood(kind, inFlight, 0.5, true)).latencies.length + 1
   for (let round = 0; round < rounds; round++)
     for (const { name, pid, kind, inFlight, cpuUs } of trials) {

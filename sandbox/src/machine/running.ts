@@ -9,8 +9,7 @@ import type { InvocationMeter } from './meter.ts'
 import type { InvocationError } from './outcome.ts'
 
 export type Settled =
-  | { readonly state: 'returned' | 'thrown'; readonly value: Pointer }
-  | { readonly state: 'pending' }
+  { readonly state: 'returned' | 'thrown'; readonly value: Pointer } | { readonly state: 'pending' }
 
 /** Drains the job queue, unless `keepsJobs`. If `result` is a promise, returns how it settled. */
 export function settle(interpreter: Interpreter, result: Pointer, keepsJobs = false): Settled {

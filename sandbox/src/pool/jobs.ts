@@ -161,7 +161,7 @@ function withFollowing(first: Uint8Array, following: readonly FollowingEvent[]):
 function followingIn(bytes: Uint8Array): FollowingEvent[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const following: FollowingEvent[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + EVENT.frame + view.getUint32(at + EVENT.frameBytes)
     following.push({
       type: REQUEST_TYPES[view.getUint8(at + EVENT.type)]!,

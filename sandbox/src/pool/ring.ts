@@ -66,7 +66,7 @@ class Ring {
 
 export class RingWriter<Parcel> extends Ring {
   /** Sends a parcel that belongs to the current record. */
-  protected post(parcel: Parcel, transferred?: readonly ArrayBuffer[]): void {
+  protected post(parcel: Parcel, transferred: ArrayBuffer[] = []): void {
     this.port.postMessage(parcel, transferred)
   }
 

@@ -1,5 +1,5 @@
 // Fuzzes the byte parsers. Each must refuse damaged input with its own error, never hang, and never read past the end.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Value } from '../../src/index.ts'
 import { ValueReader } from '../../src/values/decode.ts'
 import { encodeParts } from '../../src/values/encode.ts'

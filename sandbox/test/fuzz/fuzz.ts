@@ -1,5 +1,5 @@
 // The fuzzer: draws cases, checks the invariants, shrinks what breaks them. Everything follows from the seed.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readInterpreter } from '../../src/wasm/engine.ts'
 import { stepsOf } from '../attacks/attack.ts'
 import { readAttacks } from '../attacks/catalogue.ts'
@@ -65,21 +65,27 @@ export class Fuzzer {
   async lap(seed: number): Promise<Failure[]> {
     const failures: Failure[] = []
     for (const { name, runs, cases } of this.#kinds) {
-      const property = fc.asyncProperty(cases, async (one) => {
+      const property = fc.property(cases, async (one) => {
         this.#cases++
         const problems = await one.check()
         if (problems.length > 0) throw new Error(problems.join('\n'))
       })
-      const { failed, counterexample } = await fc.check(property, {
-        seed,
-        numRuns: runs,
-        endOnFailure: false,
-        interruptAfterTimeLimit: 20_000
+      const report: fc.Plugin<[Case]> = () => ({
+        async onAllRunsComplete({ failed, counterexample }) {
+          if (!failed) return
+          const [shrunk] = counterexample!
+          const problems = await shrunk.check()
+          failures.push({
+            kind: name,
+            problems,
+            seed,
+            ...(shrunk.code !== undefined && { code: shrunk.code })
+          })
+        }
       })
-      if (!failed) continue
-      const [shrunk] = counterexample!
-      const problems = await shrunk.check()
-      failures.push({ kind: name, problems, seed, ...(shrunk.code !== undefined && { code: shrunk.code }) })
+      // The default plugins would throw at the first kind that fails.
+      const plugins = [fc.interruptAfterTimeLimit(20_000), report]
+      await fc.assert(property, { seed, numRuns: runs, noDefaultPlugins: true, plugins })
     }
     return failures
   }

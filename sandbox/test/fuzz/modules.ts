@@ -1,6 +1,6 @@
 // Draws whole modules: state, several handlers, helpers, closures, classes, generators, promises, proxies and built-ins
 // with odd arguments. What is drawn is nearly always valid syntax, often nonsense, and sometimes endless.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const NAMES = ['a', 'b', 'c', 'f', 'g', 'o', 'p', 'x', 'this', 'local', 'caller', 'arguments', 'globalThis']
 const PROPERTIES = [

@@ -1,5 +1,5 @@
 // Mutations of texts and bytes, as data that can be drawn, replayed and shrunk.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const TOKEN =
   /\s+|[\p{ID_Start}$_][\p{ID_Continue}$]*|\d[\w.]*|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|=>|\.\.\.|\?\.|[<>*&|?=!+-]+|./gsu

@@ -64,7 +64,7 @@ export const CODECS: Programs = {
       'abracadabra abracadabra, the quick abracadabra of the quick brown fox and the brown abacus. '.repeat(6)
     const pack = (s) => {
       const out = []
-      for (let i = 0; i < s.length; ) {
+      for (let i = 0; i < s.length;) {
         let best = 0,
           from = 0
         for (let j = Math.max(0, i - 80); j < i; j++) {

@@ -149,7 +149,7 @@ export const INTERPRETERS: Programs = {
       const prec = { '+': 1, '-': 1, '*': 2, '/': 2, '^': 4 }
       const expr = (min) => {
         let l = unary()
-        for (let op; (op = t[0]) && prec[op] > min; ) {
+        for (let op; (op = t[0]) && prec[op] > min;) {
           t.shift()
           l = [op, l, expr(op === '^' ? prec[op] - 1 : prec[op])]
         }

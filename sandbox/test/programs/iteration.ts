@@ -361,7 +361,7 @@ export const ITERATION: Programs = {
         m.delete(2)
         m.set(4, 'd')
       }
-      if (k === 4) m.delete(1), m.set(1, 'again')
+      if (k === 4) (m.delete(1), m.set(1, 'again'))
       if (seen.length > 20) break
     }
     const it = [1].values()

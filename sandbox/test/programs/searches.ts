@@ -74,7 +74,7 @@ export const SEARCHES: Programs = {
         last = heap.pop()
       if (heap.length) {
         heap[0] = last
-        for (let i = 0; ; ) {
+        for (let i = 0; ;) {
           let c = 2 * i + 1
           if (c >= heap.length) break
           if (c + 1 < heap.length && heap[c + 1][0] < heap[c][0]) c++
@@ -317,7 +317,7 @@ export const SEARCHES: Programs = {
   'a knight’s distances and islands of a map': () => {
     const dist = Array(64).fill(-1)
     dist[0] = 0
-    for (const q = [0]; q.length; ) {
+    for (const q = [0]; q.length;) {
       const at = q.shift()
       for (const [dx, dy] of [
         [1, 2],

@@ -190,7 +190,7 @@ b',
       })
     const decode = (b) => {
       let s = ''
-      for (let i = 0; i < b.length; ) {
+      for (let i = 0; i < b.length;) {
         const n = b[i] < 0x80 ? 1 : b[i] < 0xe0 ? 2 : b[i] < 0xf0 ? 3 : 4
         let c = n === 1 ? b[i] : b[i] & (0xff >> (n + 1))
         for (let j = 1; j < n; j++) c = (c << 6) | (b[i + j] & 63)

@@ -87,7 +87,7 @@ function matching(code: Code, body: FunctionCode) {
 // Functions that no way leaves without a probe. It starts from none and only adds, so no circle supports itself.
 function certainFunctions(graphs: readonly Graph[]): Set<number> {
   const certain = new Set<number>()
-  for (let before = -1; before < certain.size; ) {
+  for (let before = -1; before < certain.size;) {
     before = certain.size
     for (const graph of graphs) {
       if (certain.has(graph.body.index)) continue

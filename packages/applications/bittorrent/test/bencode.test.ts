@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { BENCODE_DEPTH, type Bencoded, decode, type Encodable, encode } from '../src/bencode.ts'
 import { BittorrentError } from '../src/errors.ts'
 
@@ -93,8 +93,8 @@ const value = fc.letrec<{ value: Encodable }>((tie) => ({
   )
 })).value
 
-test('encoding and decoding are inverse to each other', () => {
-  fc.assert(
+test('encoding and decoding are inverse to each other', async () => {
+  await fc.assert(
     fc.property(value, (original) => {
       const written = encode(original)
       assert.deepEqual(encode(decode(written)), written)
@@ -103,7 +103,7 @@ test('encoding and decoding are inverse to each other', () => {
   )
 })
 
-test('any bytes are decoded to a value or refused with a BittorrentError', () => {
+test('any bytes are decoded to a value or refused with a BittorrentError', async () => {
   const noise = fc.oneof(
     fc.uint8Array({ maxLength: 64 }),
     fc.string({ unit: fc.constantFrom(...'dlie:0123-'), maxLength: 64 }).map(bytes),
@@ -114,7 +114,7 @@ test('any bytes are decoded to a value or refused with a BittorrentError', () =>
     })
   )
   let refused = 0
-  fc.assert(
+  await fc.assert(
     fc.property(noise, (packet) => {
       try {
         assert.ok(encode(decode(packet)).length <= packet.length)

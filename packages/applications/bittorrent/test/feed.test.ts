@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { HalleyError } from 'halley'
 import type { FeedEntry } from '../src/feed/feed.ts'
 import type { Report } from '../src/swarms.ts'
@@ -72,9 +72,8 @@ test('a reader that resumes gets each credit once and in order, whatever crashes
   const planted = (error: Error) => assert.match(`${error.message} ${error.cause}`, /planted/)
   for (const user of totals.keys()) await send(0, user)
   const step = fc.record({ at: fc.nat(2), user: fc.nat(2), fault: fc.nat(7) })
-  for (const [index, { at, user, fault }] of fc
-    .sample(step, { seed: 57, numRuns: 60, unbiased: true })
-    .entries()) {
+  const steps = await fc.sample(fc.noBias(step), { seed: 57, numRuns: 60 })
+  for (const [index, { at, user, fault }] of steps.entries()) {
     totals[user]! += index + 1
     Object.assign(faults, { requests: fault === 0, answers: fault === 1 || fault === 2 })
     const isLogLost = fault === 3

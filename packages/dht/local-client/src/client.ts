@@ -406,7 +406,7 @@ export class Client {
     if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
     let signedAt = this.#node.now()
     let signed = this.#signed(request, caller, user)
-    for (let seen: WatchCursor | undefined; ; ) {
+    for (let seen: WatchCursor | undefined; ;) {
       const next = (await this.#node.next(request, signed, seen, signal)) as WatchCursor | undefined
       if (next === undefined) return
       const hasExpired = !next.response.ok && next.response.failure.code === 'PROOF_EXPIRED'

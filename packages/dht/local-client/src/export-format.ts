@@ -163,7 +163,7 @@ const LOOKUPS = 8
  */
 export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
   let known = network.peers().length
-  for (let [probe, fruitless] = [0, 0]; known >= NEAREST && fruitless < known; ) {
+  for (let [probe, fruitless] = [0, 0]; known >= NEAREST && fruitless < known;) {
     await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))
     const found = network.peers().length
     fruitless = found > known ? 0 : fruitless + LOOKUPS

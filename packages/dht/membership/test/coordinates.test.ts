@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { COORDINATE_MS, type Coordinate, createPrng, distance, type Prng } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Coordinates } from '../src/peers/coordinates.ts'
 
 interface Place {
@@ -183,14 +183,14 @@ describe('coordinates: trouble', () => {
   })
 })
 
-it('coordinates: whatever peers claim and however long they take, a node stays within the bounds', () => {
+it('coordinates: whatever peers claim and however long they take, a node stays within the bounds', async () => {
   const place = fc.double({ min: -COORDINATE_MS, max: COORDINATE_MS, noNaN: true })
   const claims = fc.record({
     vector: fc.tuple(place, place, place),
     height: fc.double({ min: 0, max: COORDINATE_MS, noNaN: true }),
     error: fc.double({ min: 0, max: 1, noNaN: true })
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(claims, fc.double()), { maxLength: 60 }), (samples) => {
       const node = new Coordinates(createPrng('any'))
       for (const [claim, rtt] of samples) node.sample(claim, rtt)

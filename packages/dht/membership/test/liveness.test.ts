@@ -1,7 +1,7 @@
 // Which peers count as up. Each test is the log of what one node reports of its peers.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MEMBERSHIP_DEFAULTS } from '../src/options.ts'
 import { Liveness, type LivenessOptions } from '../src/peers/liveness.ts'
 
@@ -158,7 +158,7 @@ describe('liveness: bounds', () => {
   })
 })
 
-it('liveness: reports of a peer alternate and agree with isDown, and only peers that are down are probed', () => {
+it('liveness: reports of a peer alternate and agree with isDown, and only peers that are down are probed', async () => {
   const peers = fc.constantFrom('B', 'C', 'D', 'E', 'F')
   const steps = fc.array(
     fc.record({ does: fc.constantFrom('heard', 'suspect', 'missed', 'tick'), peer: peers, ms: fc.nat(900) }),
@@ -166,7 +166,7 @@ it('liveness: reports of a peer alternate and agree with isDown, and only peers 
       maxLength: 80
     }
   )
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const down = new Set<string>()
       const liveness = new Liveness(OPTIONS, ({ type, peer }) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { compareMembers, MEMBERS, type Member } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Members } from '../src/ring/members.ts'
 import { member } from './words.ts'
 
@@ -27,7 +27,7 @@ function told(members: Members): Member[] {
 }
 
 describe('members: merging', () => {
-  it('the order in which records arrive, and how often, makes no difference', () => {
+  it('the order in which records arrive, and how often, makes no difference', async () => {
     const heard = fc
       .array(RECORD, { maxLength: 20 })
       .chain((records) =>
@@ -36,7 +36,7 @@ describe('members: merging', () => {
           fc.shuffledSubarray([...records, ...records], { minLength: 2 * records.length })
         )
       )
-    fc.assert(
+    await fc.assert(
       fc.property(heard, ([records, shuffled]) => {
         const [a, b] = [of(records), of(shuffled)]
         assert.deepEqual(told(a), told(b))
@@ -46,9 +46,9 @@ describe('members: merging', () => {
     )
   })
 
-  it('two nodes know the same after an exchange, whichever begins', () => {
+  it('two nodes know the same after an exchange, whichever begins', async () => {
     const lists = fc.array(RECORD, { maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(lists, lists, (first, second) => {
         const [a, b] = [of(first), of(second)]
         const [toB, toA] = [a.differing(b.digest()), b.differing(a.digest())]
@@ -61,8 +61,8 @@ describe('members: merging', () => {
     )
   })
 
-  it('records are totally ordered: by stamp, then by having left, then by their text', () => {
-    fc.assert(
+  it('records are totally ordered: by stamp, then by having left, then by their text', async () => {
+    await fc.assert(
       fc.property(RECORD, RECORD, RECORD, (a, b, c) => {
         assert.equal(Math.sign(compareMembers(a, b)) + Math.sign(compareMembers(b, a)), 0)
         if (compareMembers(a, b) <= 0 && compareMembers(b, c) <= 0) assert.ok(compareMembers(a, c) <= 0)

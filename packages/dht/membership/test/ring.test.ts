@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type NodeId, REPLICAS, sha256 } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Ring, type RingMember } from '../src/ring/ring.ts'
 
 const Q = 256
@@ -31,8 +31,8 @@ function each(times: number, act: (at: number) => void): void {
 }
 
 describe('ring: preference lists', () => {
-  it('have distinct members: all of them, or REPLICAS', () => {
-    fc.assert(
+  it('have distinct members: all of them, or REPLICAS', async () => {
+    await fc.assert(
       fc.property(MEMBERS, (members) => {
         const ring = ringOf(members)
         each(Q, (partition) => {
@@ -47,8 +47,8 @@ describe('ring: preference lists', () => {
     each(Q, (partition) => assert.equal(many.listOf(partition).length, REPLICAS))
   })
 
-  it('depend only on which members have joined', () => {
-    fc.assert(
+  it('depend only on which members have joined', async () => {
+    await fc.assert(
       fc.property(MEMBERS, (members) => {
         const [a, b] = [ringOf(members), ringOf([...members].reverse(), 'someone else')]
         each(Q, (partition) => assert.deepEqual(a.listOf(partition), b.listOf(partition)))
@@ -65,8 +65,8 @@ describe('ring: preference lists', () => {
     assert.deepEqual(new Ring('A', 16).list('k'), [])
   })
 
-  it('begin with n nodes of n zones, or of all zones, for every n', () => {
-    fc.assert(
+  it('begin with n nodes of n zones, or of all zones, for every n', async () => {
+    await fc.assert(
       fc.property(MEMBERS, (members) => {
         const ring = ringOf(members)
         const zoneOf = new Map(members.map(({ id, zone }) => [id, zone]))
@@ -83,9 +83,9 @@ describe('ring: preference lists', () => {
 })
 
 describe('ring: what moves', () => {
-  it('a member that joins or leaves changes at most one home of each partition', () => {
+  it('a member that joins or leaves changes at most one home of each partition', async () => {
     const cases = fc.tuple(MEMBERS, MEMBER, fc.integer({ min: 1, max: 5 }))
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([members, newcomer, n]) => {
         if (members.some(({ id }) => id === newcomer.id)) return
         const [before, after] = [ringOf(members), ringOf([...members, newcomer])]
@@ -113,8 +113,8 @@ describe('ring: what moves', () => {
 })
 
 describe('ring: ranges', () => {
-  it('are disjoint, in order, and agree with the lists for every position', () => {
-    fc.assert(
+  it('are disjoint, in order, and agree with the lists for every position', async () => {
+    await fc.assert(
       fc.property(MEMBERS, fc.integer({ min: 1, max: 4 }), (members, n) => {
         const self = members[0]?.id as NodeId
         const ring = ringOf(members, self, 64)

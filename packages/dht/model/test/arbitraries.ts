@@ -1,6 +1,6 @@
 // What the random tests draw from: values, contents of versions, and histories in which three replicas write and merge. Each history is
 // played twice: on records, and on plain sets of all events.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { sha256 } from '../src/key.ts'
 import { applyEdits, type Content, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
 import type { Dot } from '../src/record/version.ts'

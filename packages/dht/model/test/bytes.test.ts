@@ -1,13 +1,13 @@
 // The loops for short runs of bytes, compared with the native functions on both sides of the length at which those take over.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { areSameBytes, copyOf, includesBytes } from '../src/wire/bytes.ts'
 
 const bytes = (maxLength: number) => fc.uint8Array({ max: 1, maxLength, size: 'max' })
 
-it('copies, compares and searches as Buffer does', () => {
-  fc.assert(
+it('copies, compares and searches as Buffer does', async () => {
+  await fc.assert(
     fc.property(bytes(140), bytes(8), fc.nat(140), fc.nat(140), (whole, part, a, b) => {
       const [start, end] = [Math.min(a, b, whole.length), Math.min(Math.max(a, b), whole.length)]
       const copy = copyOf(whole, start, end)

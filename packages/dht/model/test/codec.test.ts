@@ -1,7 +1,7 @@
 // Records, messages and contexts as bytes: they are decoded as they were encoded.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { KEY_BYTES, VECTOR_ENTRIES } from '../src/limits.ts'
 import { EMPTY_RECORD } from '../src/record/record.ts'
 import {
@@ -17,8 +17,8 @@ import { MESSAGES } from './messages.ts'
 import { record, vector } from './words.ts'
 
 describe('records as bytes', () => {
-  it('a record is decoded as it was encoded', () => {
-    fc.assert(
+  it('a record is decoded as it was encoded', async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const last = snapshots(history).at(-1)?.record ?? EMPTY_RECORD
         assert.deepEqual(decodeRecord(encodeRecord(last)), last)
@@ -46,12 +46,12 @@ describe('messages as bytes', () => {
 })
 
 describe('contexts as text', () => {
-  it('are decoded as they were encoded, and can be used in a header and a shell', () => {
+  it('are decoded as they were encoded, and can be used in a header and a shell', async () => {
     const letter = fc.constantFrom(...'abcdef')
     const vectors = fc.dictionary(letter, fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), {
       noNullPrototype: true
     })
-    fc.assert(
+    await fc.assert(
       fc.property(vectors, (counters) => {
         const words = Object.entries(counters).map(([name, counter]) => `${name}${counter}`)
         const token = encodeContext('k', vector(words.join(' ')))

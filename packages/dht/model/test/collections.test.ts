@@ -1,7 +1,7 @@
 // A collection with boxed keys is written like any other, and its numbers enter no hash table.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   boxedFromJson,
   decodeBoxed,
@@ -22,7 +22,7 @@ function resultOf(work: () => unknown): unknown {
   }
 }
 
-test('a collection with boxed keys is written and refused like a real one', () => {
+test('a collection with boxed keys is written and refused like a real one', async () => {
   const key = fc.constantFrom<unknown>(
     0,
     -0,
@@ -40,7 +40,7 @@ test('a collection with boxed keys is written and refused like a real one', () =
     [],
     [[1]]
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key, { maxLength: 5 }), fc.boolean(), (some, isMap) => {
       const keys = [...some, ...NUMBERS]
       const items = isMap ? keys.map((one, at) => [one, keys.at(-at)]) : keys

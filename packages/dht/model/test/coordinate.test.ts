@@ -1,7 +1,7 @@
 // Network coordinates: the distance between two, and their encoded form.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Coordinate, distance, roundCoordinate } from '../src/coordinate.ts'
 import { COORDINATE_MS } from '../src/limits.ts'
 import { decodeMessage, encodeMessage } from '../src/wire/codec.ts'
@@ -33,8 +33,8 @@ describe('a coordinate that is sent', () => {
     assert.deepEqual(told, { vector: [21 / 64, -6_401 / 64, 0], height: 6 / 64, error: 341 / 1_024 })
   })
 
-  it('is within its bounds, takes few bytes, and arrives unchanged', () => {
-    fc.assert(
+  it('is within its bounds, takes few bytes, and arrives unchanged', async () => {
+    await fc.assert(
       fc.property(
         coordinates.filter((found) => ![...found.vector, found.height, found.error].some(Number.isNaN)),
         (wild) => {

@@ -1,7 +1,7 @@
 // The queue of deadlines, compared with a list that is sorted each time.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Cancel, Deadlines } from '../src/collections/deadlines.ts'
 import { earliest } from '../src/time.ts'
 
@@ -25,8 +25,8 @@ const commands = fc.array(
 )
 
 describe('deadlines', () => {
-  it('are due in order, whatever is set and cancelled', () => {
-    fc.assert(
+  it('are due in order, whatever is set and cancelled', async () => {
+    await fc.assert(
       fc.property(commands, (list) => {
         const deadlines = new Deadlines<number>()
         const cancels: Cancel[] = []

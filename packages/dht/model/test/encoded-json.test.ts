@@ -1,7 +1,7 @@
 // The JSON that is written straight from an encoded value means the same as that of the decoded value.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { VALUE_DEPTH } from '../src/limits.ts'
 import { encodedToJson } from '../src/values/encoded-json.ts'
 import { toJson, toPlainJson } from '../src/values/json.ts'
@@ -16,11 +16,11 @@ function assertSame(value: Value): void {
   assert.equal(JSON.stringify(plain), JSON.stringify(toPlainJson(value)))
 }
 
-it('gives the text of the decoded value', () => {
-  fc.assert(fc.property(values, assertSame), { seed: 51, numRuns: 2_000 })
+it('gives the text of the decoded value', async () => {
+  await fc.assert(fc.property(values, assertSame), { seed: 51, numRuns: 2_000 })
 })
 
-it('turns the same Maps into objects', () => {
+it('turns the same Maps into objects', async () => {
   const key = fc.constantFrom<Value>(
     1,
     '1',
@@ -39,7 +39,7 @@ it('turns the same Maps into objects', () => {
       .array(fc.tuple(key, fc.oneof({ maxDepth: 3 }, key, tie('map'))), { maxLength: 3 })
       .map((entries) => new Map(entries))
   }))
-  fc.assert(fc.property(map, assertSame), { seed: 52, numRuns: 1_000 })
+  await fc.assert(fc.property(map, assertSame), { seed: 52, numRuns: 1_000 })
 })
 
 it('writes the days at which the calendar turns', () => {
@@ -75,10 +75,10 @@ it('has room for values that grow the most, at any depth', () => {
   }
 })
 
-it('writes damaged bytes as the decoder reads them, or leaves them to it', () => {
+it('writes damaged bytes as the decoder reads them, or leaves them to it', async () => {
   let written = 0
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(values, damage, fc.boolean(), (value, places, hasTypes) => {
       const bytes = encodeValue(value)
       for (const [at, byte] of places) bytes[at % bytes.length] = byte

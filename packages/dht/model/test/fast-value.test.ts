@@ -1,7 +1,7 @@
 // The fast encoder and decoder give the same result as the general ones, or none.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { VALUE_DEPTH } from '../src/limits.ts'
 import { decodeFast, encodeFast } from '../src/values/fast-value.ts'
 import { decodeValue, encodeValue } from '../src/values/value.ts'
@@ -50,8 +50,8 @@ const { small } = fc.letrec<{ small: unknown }>((tie) => ({
 }))
 
 describe('the fast encoder and decoder', () => {
-  it('encode values like the general encoder', () => {
-    fc.assert(
+  it('encode values like the general encoder', async () => {
+    await fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
         const bytes = encodeFast(value)
         if (bytes === undefined) return assert.throws(() => general(value), { code: 'VALUE_INVALID' })
@@ -62,8 +62,8 @@ describe('the fast encoder and decoder', () => {
     )
   })
 
-  it('decode values like the general decoder', () => {
-    fc.assert(
+  it('decode values like the general decoder', async () => {
+    await fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
         const bytes = encodeFast(value)
         if (bytes !== undefined) assert.deepStrictEqual(decodeFast(bytes), decode(bytes))
@@ -72,12 +72,12 @@ describe('the fast encoder and decoder', () => {
     )
   })
 
-  it('decode damaged bytes like the general decoder, or not at all', () => {
+  it('decode damaged bytes like the general decoder, or not at all', async () => {
     let [count, refused] = [0, 0]
     const damage = fc.array(fc.tuple(fc.double({ min: 0, max: 0.999, noNaN: true }), fc.nat(255)), {
       maxLength: 3
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(small, values), damage, fc.nat(2), (value, places, cut) => {
         const whole = encodeFast(value)
         if (whole === undefined) return
@@ -95,9 +95,9 @@ describe('the fast encoder and decoder', () => {
     assert.ok(count > 500 && refused > 500, `${count} and ${refused}`)
   })
 
-  it('decode any bytes like the general decoder, or not at all', () => {
+  it('decode any bytes like the general decoder, or not at all', async () => {
     let count = 0
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const found = decodeFast(bytes)
         if (found === undefined) return

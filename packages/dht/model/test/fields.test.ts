@@ -1,7 +1,7 @@
 // Tagged fields between a release that declares them and an earlier one that does not.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { siblingBytes } from '../src/record/capacity.ts'
 import type { Sibling } from '../src/record/record.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
@@ -31,9 +31,9 @@ const LATER = new TaggedFields<Parcel>({
 
 const text = fc.string({ unit: 'binary', maxLength: 200 })
 
-test('a release passes on the optional fields that it does not know, also when it changes others', () => {
+test('a release passes on the optional fields that it does not know, also when it changes others', async () => {
   const parcels = fc.record({ label: text, isFragile: fc.constant(true as const) }, { requiredKeys: [] })
-  fc.assert(
+  await fc.assert(
     fc.property(parcels, text, (parcel, note) => {
       const read = EARLIER.fromHex(LATER.toHex({ ...parcel, note: '' }) ?? '')
       assert.equal(read.label ?? read.isFragile, undefined)
@@ -62,9 +62,9 @@ test('malformed fields are refused', () => {
     assert.throws(() => EARLIER.fromHex(hex), why)
 })
 
-test('any bytes are refused, or mean the same when they are written again', () => {
+test('any bytes are refused, or mean the same when they are written again', async () => {
   let accepted = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 9, maxLength: 8 }), (bytes) => {
       let read: Parcel
       try {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { nonEmpty } from '../../../../test/support/non-empty.ts'
 import { ModelError } from '../src/errors.ts'
 import { FRAME_BYTES, LARGE_RECORD_BYTES } from '../src/limits.ts'
@@ -95,8 +95,8 @@ for (const form of FORMS.filter(({ name }) => name !== 'value'))
 
 for (const form of FORMS) {
   describe(`hostile bytes as a ${form.name}`, () => {
-    it('are refused, or can be written again, if they are random', () => {
-      fc.assert(
+    it('are refused, or can be written again, if they are random', async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => survives(form, bytes)),
         {
           seed: 51,
@@ -131,10 +131,10 @@ for (const form of FORMS) {
       }
     })
 
-    it('are refused, or can be written again, with several bytes changed', () => {
+    it('are refused, or can be written again, with several bytes changed', async () => {
       const sample = fc.constantFrom(...form.samples)
       const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
-      fc.assert(
+      await fc.assert(
         fc.property(sample, changes, (original, changed) => {
           const bytes = original.slice()
           for (const [at, byte] of changed) bytes[at % bytes.length] = byte

@@ -1,14 +1,14 @@
 // JSON text is read like JSON.parse reads it, or refused if that would lose something.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseJsonText } from '../src/values/json-text.ts'
 
 const parse = (text: string): unknown => parseJsonText(text, 'it')
 
 describe('parseJsonText', () => {
-  it('reads everything that JSON.stringify writes, with any spaces', () => {
-    fc.assert(
+  it('reads everything that JSON.stringify writes, with any spaces', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.nat(3), (value, spaces) => {
         const text = JSON.stringify(value, null, spaces)
         if (text.includes('"__proto__"')) return
@@ -18,9 +18,9 @@ describe('parseJsonText', () => {
     )
   })
 
-  it('returns integers exactly, or refuses them and suggests a bigint', () => {
+  it('returns integers exactly, or refuses them and suggests a bigint', async () => {
     const digits = fc.tuple(fc.bigInt(-(10n ** 25n), 10n ** 25n), fc.nat(25))
-    fc.assert(
+    await fc.assert(
       fc.property(digits, ([number, zeros]) => {
         const text = String(number / 10n ** BigInt(zeros))
         try {
@@ -40,8 +40,8 @@ describe('parseJsonText', () => {
     )
   })
 
-  it('reads every number that a double can hold', () => {
-    fc.assert(
+  it('reads every number that a double can hold', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) => {
         for (const text of [JSON.stringify(number), number.toExponential(), number.toPrecision(17)])
           if (!/^-?\d{16,}$/.test(text) || text === String(number))
@@ -51,8 +51,8 @@ describe('parseJsonText', () => {
     )
   })
 
-  it('refuses a name that occurs twice in one object, at any depth', () => {
-    fc.assert(
+  it('refuses a name that occurs twice in one object, at any depth', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.jsonValue(), fc.jsonValue(), fc.nat(3), (name, first, last, depth) => {
         const [a, b, key] = [first, last, name].map((part) => JSON.stringify(part))
         const twice = `${'[{"x":'.repeat(depth)}{${key}:${a},"y${name.length}":1, ${key} :${b}}${'}]'.repeat(depth)}`

@@ -1,14 +1,14 @@
 // Values as JSON: those that JSON lacks have a form of their own, and nothing else can be mistaken for it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fromJson, parseJson, toJson, toPlainJson } from '../src/values/json.ts'
 import { encodeValue, type Value } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
 describe('toJson and parseJson', () => {
-  it('a value is the same after it was written and read', () => {
-    fc.assert(
+  it('a value is the same after it was written and read', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const text = JSON.stringify(toJson(value))
         assert.deepStrictEqual(parseJson(text, 'the value'), value)

@@ -1,7 +1,7 @@
 // The old forms: what release 0.3.0 writes and reads. The bytes in this file are from that release.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { digestOfRequest } from '../src/attempt.ts'
 import { sha256 } from '../src/key.ts'
 import { exportedHandlers, fromLegacyCode, idOfCode, toLegacyHandlers } from '../src/legacy/code.ts'
@@ -106,8 +106,8 @@ const retries = fc.array(fc.tuple(time, fc.integer({ min: 5_000, max: 1e8 })), {
   size: 'max'
 })
 
-test('a retry survives however many timers there are, at most five minutes early, and replicas see no difference', () => {
-  fc.assert(
+test('a retry survives however many timers there are, at most five minutes early, and replicas see no difference', async () => {
+  await fc.assert(
     fc.property(retries, (drawn) => {
       const timers = drawn.map(
         ([scheduled, ms], at): Timer => ({
@@ -147,8 +147,8 @@ const names = fc.uniqueArray(fc.string({ unit: 'binary', minLength: 1, maxLength
   size: 'max'
 })
 
-test('0.3.0 gets every removed field, by its name or in the filter, and computes the same id', () => {
-  fc.assert(
+test('0.3.0 gets every removed field, by its name or in the filter, and computes the same id', async () => {
+  await fc.assert(
     fc.property(names, (drawn) => {
       const fields = drawn.map((name, at) => ({ name, hadValue: at % 3 === 0 }))
       const code: Code = { ...CODE, isDeployed: true, removed: { fields } }

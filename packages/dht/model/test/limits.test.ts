@@ -1,7 +1,7 @@
 // A record that `recordOverflow` accepts can always be decoded. Otherwise a node could store a record that it cannot read again.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { sha256 } from '../src/key.ts'
 import {
   CODE_BYTES,
@@ -67,7 +67,7 @@ function atTheEdge(size: Omit<Size, 'stateBytes'>): ObjectRecord | undefined {
 }
 
 describe('a record that is accepted can be read again', () => {
-  it('if it is as large as allowed, whatever it consists of', () => {
+  it('if it is as large as allowed, whatever it consists of', async () => {
     const letters = fc.constantFrom('x', 'é', '€', '😀')
     const sizes = fc.record({
       siblings: fc.integer({ min: 1, max: RECORD_SIBLINGS }),
@@ -82,7 +82,7 @@ describe('a record that is accepted can be read again', () => {
           return Array(count).fill(`on${letter.repeat(letters)}`)
         })
     })
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (size) => {
         const record = atTheEdge(size)
         fc.pre(record !== undefined)

@@ -1,7 +1,7 @@
 // The map with a limited size, compared with a list in the order of use.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LruMap } from '../src/collections/lru-map.ts'
 
 const uses = fc.array(
@@ -12,8 +12,8 @@ const uses = fc.array(
   { maxLength: 100 }
 )
 
-it('keeps the entries that were used last, and never more than its size allows', () => {
-  fc.assert(
+it('keeps the entries that were used last, and never more than its size allows', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), uses, (max, list) => {
       const map = new LruMap<number, string>(max)
       // The one unused for longest comes first.

@@ -2,7 +2,7 @@
 // is known and no known event has superseded it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { EMPTY_RECORD, includes, merge, type ObjectRecord, sameRecord } from '../src/record/record.ts'
 import { histories, type Snapshot, snapshots, union } from './arbitraries.ts'
 import { record, show, showDot, showVector } from './words.ts'
@@ -10,9 +10,9 @@ import { record, show, showDot, showVector } from './words.ts'
 const RUNS = { seed: 11, numRuns: 400 }
 
 /** Holds for every three moments of every history. */
-function holds(what: (a: Snapshot, b: Snapshot, c: Snapshot) => void): void {
+async function holds(what: (a: Snapshot, b: Snapshot, c: Snapshot) => void): Promise<void> {
   const picks = fc.tuple(fc.nat(), fc.nat(), fc.nat())
-  fc.assert(
+  await fc.assert(
     fc.property(histories, picks, (history, [i, j, k]) => {
       const seen = snapshots(history)
       const at = (index: number): Snapshot => seen[index % seen.length] as Snapshot
@@ -51,13 +51,13 @@ describe('merge', () => {
       same(merge(EMPTY_RECORD, a), a)
     }))
 
-  it('gives the same result in any order, also if records are merged twice', () => {
+  it('gives the same result in any order, also if records are merged twice', async () => {
     const shuffled = histories.chain((history) => {
       const seen = snapshots(history).map(({ record }) => record)
       const twice = fc.shuffledSubarray([...seen, ...seen], { minLength: 2 * seen.length })
       return fc.tuple(fc.constant(seen), twice)
     })
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, ([inOrder, anyOrder]) => {
         same(anyOrder.reduce(merge), inOrder.reduce(merge))
       }),

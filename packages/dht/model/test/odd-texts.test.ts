@@ -1,7 +1,7 @@
 // Every legal key and text comes back unchanged from each form in which it is stored or sent.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { keyBytes, keyFromBytes, parseKey } from '../src/key.ts'
 import type { Message } from '../src/message.ts'
 import { indexKey, indexValue, readIndexEntry } from '../src/stored/index-entry.ts'
@@ -15,9 +15,9 @@ import { life } from './words.ts'
 
 const EVERY_KEY = { seed: 32, numRuns: 500, examples: ODD_KEYS.map((key): [string] => [key]) }
 
-test('a key survives the records, the index and the timers of the disk', () => {
+test('a key survives the records, the index and the timers of the disk', async () => {
   const mark = indexValue({ n: 3, digest: { high: 1, low: 2 }, epoch: 0, goneAt: 0, held: [] })
-  fc.assert(
+  await fc.assert(
     fc.property(oddKeys, (key) => {
       assert.equal(keyFromBytes(keyBytes(parseKey(key))), key)
       assert.equal(readIndexEntry(indexKey(3, key), mark)?.key, key)
@@ -27,8 +27,8 @@ test('a key survives the records, the index and the timers of the disk', () => {
   )
 })
 
-test('a key survives the wire', () => {
-  fc.assert(
+test('a key survives the wire', async () => {
+  await fc.assert(
     fc.property(oddKeys, (key) => {
       const messages: Message[] = [
         { type: 'list', id: 1, n: 3, regions: [1], after: key },
@@ -40,8 +40,8 @@ test('a key survives the wire', () => {
   )
 })
 
-test('a text survives as a value, as the name of a property, and as the name of a timer', () => {
-  fc.assert(
+test('a text survives as a value, as the name of a property, and as the name of a timer', async () => {
+  await fc.assert(
     fc.property(oddTexts, (text) => {
       for (const value of [text, { [text]: [text.repeat(40)] }]) {
         assert.deepEqual(decodeValue(encodeValue(value)), value)

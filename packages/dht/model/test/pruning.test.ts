@@ -1,7 +1,7 @@
 // Which entries of a version vector are removed: examples of the rule, and what must hold if replicas prune at different times.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { VECTOR_ENTRIES, VECTOR_LATEST } from '../src/limits.ts'
 import { prune } from '../src/record/pruning.ts'
 import { applyEdits, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
@@ -67,8 +67,8 @@ describe('pruning and merging', () => {
       .sort()
       .join(' ')
 
-  it('the result does not depend on when, how often and on which side entries are removed', () => {
-    fc.assert(
+  it('the result does not depend on when, how often and on which side entries are removed', async () => {
+    await fc.assert(
       fc.property(vectors, vectors, vectors, rules, (a, b, c, rule) => {
         const at = (one: ObjectRecord, other: ObjectRecord): ObjectRecord => prune(merge(one, other), rule)
         const [x, y, z] = [prune(a, rule), prune(b, rule), prune(c, rule)]

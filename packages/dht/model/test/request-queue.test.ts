@@ -51,7 +51,7 @@ class Server {
 
   /** @param each is called in every millisecond. One request in each is twice the capacity */
   pass(ms: number, each = (): void => {}): this {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now++
       each()
       if (this.now % 2 === 0) this.#running.shift()?.()

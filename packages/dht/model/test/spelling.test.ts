@@ -1,10 +1,10 @@
 // Near misses of names, and the warnings for unknown options.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { conditionWarnings, isNearMiss, nearestName, optionWarnings, warnOnce } from '../src/spelling.ts'
 
-test('a name with one letter dropped, doubled or swapped is a near miss, and is nearest to the original', () => {
+test('a name with one letter dropped, doubled or swapped is a near miss, and is nearest to the original', async () => {
   const names = ['secrets', 'bootstrap', 'placement', 'tokens', 'revokedKeys', 'listen']
   const slips = fc.property(fc.constantFrom(...names), fc.nat(), fc.nat(2), (name, place, kind) => {
     const at = place % (name.length - 1)
@@ -14,7 +14,7 @@ test('a name with one letter dropped, doubled or swapped is a near miss, and is 
     assert.ok(isNearMiss(typed, name) && isNearMiss(typed.toUpperCase(), name))
     assert.equal(nearestName(typed, names), name)
   })
-  fc.assert(slips, { seed: 1 })
+  await fc.assert(slips, { seed: 1 })
 })
 
 test('a misspelt condition of a write gets one warning, and an ordinary word none', () => {

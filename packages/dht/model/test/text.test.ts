@@ -1,13 +1,13 @@
 // Text as Windows saves it, and names as people paste them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeText, trimPasted } from '../src/values/text.ts'
 
 const utf16be = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le').swap16()
 
-test('text is decoded from every encoding that has a mark', () => {
-  fc.assert(
+test('text is decoded from every encoding that has a mark', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', minLength: 1 }), (text) => {
       if (text.startsWith('\ufeff')) return
       const saved = [text, `\ufeff${text}`].map((all) => Buffer.from(all))

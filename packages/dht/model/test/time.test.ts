@@ -1,7 +1,7 @@
 // Durations as people write them.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { TTL_MS } from '../src/limits.ts'
 import { checkDuration, parseDuration } from '../src/time.ts'
 
@@ -63,13 +63,13 @@ describe('parseDuration', () => {
       assert.throws(() => parseDuration(text), { code: 'DURATION_INVALID', message: says }))
   }
 
-  it('a number with one unit means the same as in the first release', () => {
+  it('a number with one unit means the same as in the first release', async () => {
     const units: Record<string, number> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
     const written = fc.tuple(
       fc.stringMatching(/^\d{1,9}(\.\d{1,3})?$/),
       fc.constantFrom(...Object.keys(units))
     )
-    fc.assert(
+    await fc.assert(
       fc.property(written, ([count, unit]) => {
         const ms = Math.round(Number(count) * (units[unit] as number))
         if (ms >= 1 && ms <= TTL_MS) assert.equal(parseDuration(count + unit), ms)
@@ -79,7 +79,7 @@ describe('parseDuration', () => {
     )
   })
 
-  it('several parts are added, however they are written', () => {
+  it('several parts are added, however they are written', async () => {
     const units = [
       [1_000, ['s', ' sec', 'Seconds']],
       [60_000, ['m', ' min', '\u00a0minutes']],
@@ -97,7 +97,7 @@ describe('parseDuration', () => {
           )
           .map(([count, name, after]) => ({ ms: count * ms, text: `${count}${name}${after}` }))
       )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { minLength: 1, maxLength: 5 }), (parts) => {
         const text = parts
           .map((one) => one.text)
@@ -112,8 +112,8 @@ describe('parseDuration', () => {
     )
   })
 
-  it('a text without a digit is refused by its code', () => {
-    fc.assert(
+  it('a text without a digit is refused by its code', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 120 }), (text) => {
         assert.throws(() => parseDuration(text.replace(/\d/g, '')), { code: 'DURATION_INVALID' })
       }),
@@ -121,11 +121,11 @@ describe('parseDuration', () => {
     )
   })
 
-  it('any text is a duration within the limits, or is refused by its code', () => {
+  it('any text is a duration within the limits, or is refused by its code', async () => {
     const outcomes = new Set<unknown>()
     const piece = fc.constantFrom('0', '1', '99999', '.', ',', ' ', 'ms', 'h', 'M', 'w', ' and ')
     const texts = fc.array(piece, { maxLength: 4 }).map((pieces) => pieces.join(''))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(texts, fc.string({ unit: 'grapheme', maxLength: 120 })), (text) => {
         let ms: number
         try {

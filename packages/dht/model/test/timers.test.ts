@@ -1,7 +1,7 @@
 // Timers: when they are due, how they are spread, how those of several versions are united, and how they are stored.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { dueTimesOf, earliestDue, mergeTimers, scheduleOf } from '../src/record/object-timers.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import { dueAtReplica, jitterOf, missedBy, type Timer } from '../src/record/timer.ts'
@@ -25,8 +25,8 @@ function timed(text: string, ...timers: (readonly Timer[])[]): ObjectRecord {
 }
 
 describe('a timer that repeats', () => {
-  it('is spread by less than a tenth of its interval and half a minute, always equally for the same name', () => {
-    fc.assert(
+  it('is spread by less than a tenth of its interval and half a minute, always equally for the same name', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.integer({ min: 1, max: 10_000_000 }), (name, every) => {
         const spread = jitterOf(name, every)
         assert.equal(spread, jitterOf(name, every))
@@ -151,9 +151,9 @@ describe('timers on the disk', () => {
     for (let bytes = 0; bytes < packed.length; bytes++) unpackTicks(lives, packed.subarray(0, bytes))
   })
 
-  it('are stored in the order of time', () => {
+  it('are stored in the order of time', async () => {
     const timers = fc.record({ due: fc.integer({ min: 0, max: 2 ** 48 }), key: fc.string({ minLength: 1 }) })
-    fc.assert(
+    await fc.assert(
       fc.property(timers, timers, (a, b) => {
         fc.pre(a.key.isWellFormed() && b.key.isWellFormed())
         assert.deepEqual(readTimerEntry(timerEntryKey(a)), { ...a })

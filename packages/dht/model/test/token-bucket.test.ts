@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { TokenBucket } from '../src/token-bucket.ts'
 
 const RATE = { size: 3, gain: 1, everyMs: 100 }
@@ -27,7 +27,7 @@ test('a clock that is set back neither adds nor removes tokens', () => {
   assert.equal(bucket.refill(100), 2)
 })
 
-test('no sequence of requests takes more than the size plus the gain', () => {
+test('no sequence of requests takes more than the size plus the gain', async () => {
   const requests = fc.array(fc.tuple(fc.nat(300), fc.nat(4)))
   const property = fc.property(requests, (all) => {
     const bucket = new TokenBucket(RATE)
@@ -39,5 +39,5 @@ test('no sequence of requests takes more than the size plus the gain', () => {
       assert.ok(taken <= RATE.size + now / RATE.everyMs)
     }
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })

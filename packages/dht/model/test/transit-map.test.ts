@@ -1,7 +1,7 @@
 // The map for short-lived entries, compared with a Map.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { TransitMap } from '../src/collections/transit-map.ts'
 
 const uses = fc.array(
@@ -9,8 +9,8 @@ const uses = fc.array(
   { maxLength: 100 }
 )
 
-it('works like a Map', () => {
-  fc.assert(
+it('works like a Map', async () => {
+  await fc.assert(
     fc.property(uses, (list) => {
       const map = new TransitMap<number, string>()
       const model = new Map<number, string>()

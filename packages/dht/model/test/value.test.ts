@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encode } from 'cborg'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../src/limits.ts'
 import { toJson, toPlainJson } from '../src/values/json.ts'
 import { decodeBoxed, decodeValue, encodeValue, hasValueTypes } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
 describe('encodeValue and decodeValue', () => {
-  it('decode what was encoded', () => {
-    fc.assert(
+  it('decode what was encoded', async () => {
+    await fc.assert(
       fc.property(values, (value) => assert.deepStrictEqual(decodeValue(encodeValue(value)), value)),
       { seed: 21, numRuns: 500 }
     )
@@ -24,6 +24,12 @@ describe('encodeValue and decodeValue', () => {
 
   it('-0 and 0 stay different, at any depth', () => {
     assert.deepStrictEqual(decodeValue(encodeValue([-0, 0, { a: -0 }])), [-0, 0, { a: -0 }])
+  })
+
+  it('the smallest half floats keep the bytes that released nodes write', () => {
+    // Within a set, so that the general encoder writes them.
+    const bytes = encodeValue(new Set([2 ** -24, 3 * 2 ** -24]))
+    assert.equal(Buffer.from(bytes).toString('hex'), 'd9010282f90001fa34400000')
   })
 
   it('bytes and texts of any length are encoded like another encoder does it', () => {
@@ -55,8 +61,8 @@ describe('encodeValue and decodeValue', () => {
     assert.equal(hex(new Map<unknown, unknown>().set(2, 1).set([], 0).set([], 0)), 'd90103a3020180008000')
   })
 
-  it('the bytes show whether a value has a date, a map or a set', () => {
-    fc.assert(
+  it('the bytes show whether a value has a date, a map or a set', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const hasOne = JSON.stringify(toJson(value)) !== JSON.stringify(toPlainJson(value))
         assert.equal(hasValueTypes(encodeValue(value)), hasOne)
@@ -65,8 +71,8 @@ describe('encodeValue and decodeValue', () => {
     )
   })
 
-  it('every date keeps its millisecond', () => {
-    fc.assert(
+  it('every date keeps its millisecond', async () => {
+    await fc.assert(
       fc.property(fc.noBias(fc.date({ noInvalidDate: true })), (date) =>
         assert.deepEqual(decodeValue(encodeValue(date)), date)
       ),

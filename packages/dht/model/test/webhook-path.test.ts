@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { posix } from 'node:path'
 import { unescape as percentDecoded } from 'node:querystring'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fullyDecoded, pathFault, urlOf } from '../src/index.ts'
 
 const DESTINATION = new URL('https://shop.test/v1/hooks?key=k')
@@ -21,7 +21,7 @@ test('ordinary paths are allowed', () => {
     assert.equal(pathFault(path), undefined, path)
 })
 
-test('an allowed path stays below its destination, however often a server decodes it', () => {
+test('an allowed path stays below its destination, however often a server decodes it', async () => {
   const pieces = [
     '.',
     '..',
@@ -58,10 +58,10 @@ test('an allowed path stays below its destination, however often a server decode
       for (const form of [seen, lenient]) assert.match(posix.normalize(form), /^\/v1\/hooks(\/|$)/)
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 5_000 })
+  await fc.assert(property, { seed: 1, numRuns: 5_000 })
 })
 
-test('one pass decodes as much as any number of passes', () => {
+test('one pass decodes as much as any number of passes', async () => {
   const pieces = fc.constantFrom('%', '%25', '%2', '%3', '25', '2', '3', '5', 'e', 'F', 'x', '/')
   const property = fc.property(fc.array(pieces, { maxLength: 12 }), (parts) => {
     const text = parts.join('')
@@ -70,6 +70,6 @@ test('one pass decodes as much as any number of passes', () => {
     for (let left = text.length; left > 0; left--) bytes = bytes.replace(/%([0-9a-f]{2})/gi, decode)
     assert.equal(fullyDecoded(text), Buffer.from(bytes, 'latin1').toString())
   })
-  fc.assert(property, { seed: 1, numRuns: 2_000 })
+  await fc.assert(property, { seed: 1, numRuns: 2_000 })
   assert.equal(fullyDecoded(`é%c3%25a9%${'25'.repeat(4_000)}2e`), 'éé.')
 })

@@ -1,7 +1,7 @@
 // Numbers, texts and bytes as they are written and read, and the exact bytes of some messages, as packages/dht/model/wire.md shows them.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CODE_BYTES, VALUE_BYTES } from '../src/limits.ts'
 import type { Message } from '../src/message.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
@@ -21,7 +21,7 @@ describe('parts', () => {
     from.end()
   })
 
-  it('everything is read as it was written', () => {
+  it('everything is read as it was written', async () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 150 })
     const parts = fc.array(
       fc.oneof(
@@ -31,7 +31,7 @@ describe('parts', () => {
       ),
       { maxLength: 30 }
     )
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (list) => {
         const to = new Writer()
         for (const part of list) {
@@ -90,9 +90,9 @@ describe('parts', () => {
 })
 
 describe('messages in one slab', () => {
-  it('do not change each other, whatever their lengths are', () => {
+  it('do not change each other, whatever their lengths are', async () => {
     const lengths = fc.array(fc.oneof(fc.nat(300), fc.nat(100_000)), { minLength: 20, maxLength: 60 })
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, (all) => {
         const messages = all.map((length, id): Message => {
           const data = new Uint8Array(length).fill(id)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLoopback, isPrivate } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   isStorable,
   parseAddress,
@@ -59,7 +59,7 @@ test('a peer’s address is usable as text, as bytes and parsed, unless it is od
   assert.equal(isStorable(multiaddr(disguised[0])), false)
 })
 
-test('libp2p can store, sort and extend every usable address', () => {
+test('libp2p can store, sort and extend every usable address', async () => {
   const names =
     'ip4 ip6 ip6zone ipcidr dns dnsaddr tcp udp unix p2p onion3 garlic32 sni certhash http-path memory'
   const values = ['127.0.0.1', '::FFFF:1.2.3.4', 'fd00:0::1', '080', '999', '-1', '%2F', '%', 'uEiA', ID]
@@ -78,7 +78,7 @@ test('libp2p can store, sort and extend every usable address', () => {
       assert.doesNotThrow(() => [isPrivate(address), isLoopback(address)])
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 1_500 })
+  await fc.assert(property, { seed: 1, numRuns: 1_500 })
   assert.ok(usable > 100)
 })
 
@@ -88,7 +88,7 @@ test('of many addresses the first and the last are kept, because relays come las
   assert.deepEqual(withinLimit(many.slice(0, 16)), many.slice(0, 16))
 })
 
-test('the shortcut for plain addresses reads what libp2p reads', () => {
+test('the shortcut for plain addresses reads what libp2p reads', async () => {
   const byte = fc.oneof(fc.constantFrom(0, 4, 6, 255), fc.nat(255))
   const anything = fc.array(byte, { minLength: 7, maxLength: 9 })
   const plain = fc.tuple(fc.constant(4), byte, byte, byte, byte, fc.constant(6), byte, byte)
@@ -96,7 +96,7 @@ test('the shortcut for plain addresses reads what libp2p reads', () => {
     const bytes = Uint8Array.from(values)
     assert.equal(peerAddressText(bytes), peerAddresses([bytes])[0]?.toString())
   }
-  fc.assert(fc.property(fc.oneof(plain, anything), isSame), { seed: 1, numRuns: 400 })
+  await fc.assert(fc.property(fc.oneof(plain, anything), isSame), { seed: 1, numRuns: 400 })
   for (const address of [
     '/ip6/::1/tcp/1',
     '/ip4/10.0.0.1/tcp/1/ws',

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { after, describe, it, type TestContext } from 'node:test'
 import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { until } from '../../../../test/support/wait.ts'
 import { PEER_ADDRESSES } from '../src/addresses.ts'
 import { readIntroduction } from '../src/cluster/introduction.ts'
@@ -101,7 +101,7 @@ describe('a message of the overlay', () => {
       named.map(({ id, addresses }) => encodePeer(id, addresses))
     )
 
-  it('is read as it was written', () => {
+  it('is read as it was written', async () => {
     const property = fc.property(parts, (written) => {
       const [type, key, named] = written
       assert.deepEqual(decodeRequest(encode(written)), { type, key })
@@ -110,10 +110,10 @@ describe('a message of the overlay', () => {
         named.map((peer) => ({ ...peer }))
       )
     })
-    fc.assert(property, SEEDED)
+    await fc.assert(property, SEEDED)
   })
 
-  it('that is damaged is refused as a violation, or yields only its own bytes', () => {
+  it('that is damaged is refused as a violation, or yields only its own bytes', async () => {
     const outcomes = new Set<unknown>()
     const damage = fc.tuple(
       fc.nat(1_000),
@@ -133,12 +133,12 @@ describe('a message of the overlay', () => {
         outcomes.add((error as { code?: string }).code)
       }
     })
-    fc.assert(property, SEEDED)
+    await fc.assert(property, SEEDED)
     assert.deepEqual(outcomes, new Set([true, 'PROTOCOL_VIOLATED']))
   })
 })
 
-it('an introduction is refused, or has only texts and a few addresses', () => {
+it('an introduction is refused, or has only texts and a few addresses', async () => {
   const mostly = <T>(usual: fc.Arbitrary<T>) => fc.oneof({ arbitrary: usual, weight: 6 }, fc.jsonValue())
   const address = fc.oneof(
     fc.nat(70_000).map((port) => `/ip4/127.0.0.1/tcp/${port}`),
@@ -162,6 +162,6 @@ it('an introduction is refused, or has only texts and a few addresses', () => {
       outcomes.add((error as Error).message)
     }
   })
-  fc.assert(property, SEEDED)
+  await fc.assert(property, SEEDED)
   assert.deepEqual(outcomes, new Set([true, 'the introduction is incomplete']))
 })

@@ -1,7 +1,7 @@
 // Who belongs to one cluster, by what two nodes say when they meet.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   compareGreetings,
   FIRST_RELEASE_CLUSTER_ID,
@@ -58,7 +58,7 @@ describe('two nodes that meet', () => {
       assert.equal(found, is)
     })
 
-  it('come to the same result, and at most one takes over the id of the other', () => {
+  it('come to the same result, and at most one takes over the id of the other', async () => {
     const id = fc.constantFrom('a', 'b', 'c', FIRST_RELEASE_CLUSTER_ID)
     const name = fc.option(fc.constantFrom('x', 'y'), { nil: undefined })
     const any = fc
@@ -74,7 +74,7 @@ describe('two nodes that meet', () => {
       .map((said) =>
         JSON.parse(JSON.stringify({ ...greeting(), ...said, ...(said.id === undefined ? NEW : {}) }))
       )
-    fc.assert(
+    await fc.assert(
       fc.property(any, any, (a: Greeting, b: Greeting) => {
         const [atA, atB] = [compareGreetings(a, b), compareGreetings(b, a)]
         assert.equal(atA.is, atB.is)

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test'
 import type { Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { eventually } from '../../../../test/support/wait.ts'
-import { ping, sendHeartbeats } from '../src/libp2p/heartbeats.ts'
+import { onBytesOf, ping, sendHeartbeats } from '../src/libp2p/heartbeats.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { tuned } from '../src/options.ts'
 import { stopTime } from './time.ts'
@@ -65,6 +65,20 @@ test('a ping waits for as long as other bytes arrive', async (t) => {
   t.mock.timers.tick(1_000)
   t.mock.timers.reset()
   await assert.rejects(pinged, /silent/)
+})
+
+test('the sender of a file keeps hearing from its peer, although it has used little of its window', async (t) => {
+  const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
+  const [near, far] = [await startHost(t, { tuning }), await startHost(t, { tuning })]
+  await far.handle('/bulk/1.0.0', (stream) => void stream.send(Uint8Array.of(1)))
+  const connection = await near.dial(far.getMultiaddrs())
+  const stream = await connection.newStream('/bulk/1.0.0')
+  await once(stream, 'message')
+  await ping(connection, 60_000)
+  let arrivals = 0
+  onBytesOf(connection, () => arrivals++)
+  stream.send(new Uint8Array(40_000))
+  await eventually(async () => assert.ok(arrivals > 0))
 })
 
 test('yamux learns the round trip from the first large transfer, long before the first heartbeat', async (t) => {

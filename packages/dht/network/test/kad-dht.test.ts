@@ -63,7 +63,7 @@ it('the routing table holds more neighbours than a bucket, even if they share se
   const host = await start()
   const table = routingTableOf(host.services.dht)
   const own = nodePosition(host.peerId.toString())
-  for (let found = 0; found < 2 * BUCKET_SIZE; ) {
+  for (let found = 0; found < 2 * BUCKET_SIZE;) {
     const peer = peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32)))
     if (sharedPrefixBits(own, nodePosition(peer.toString())) < 7) continue
     await table.add(peer, [ADDRESS], ADDRESS)

@@ -100,7 +100,7 @@ test('a small frame is written before the rest of a large one, which arrives who
   while (connection.written.length < pieces + 3) await connection.drain()
   lanes.send(PEER, bytes('another'))
   await connection.drain()
-  for (let before = 0; before < connection.written.length; ) {
+  for (let before = 0; before < connection.written.length;) {
     before = connection.written.length
     await connection.drain()
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, describe, it, type TestContext } from 'node:test'
 import type { Connection, Stream } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { until } from '../../../../test/support/wait.ts'
 import { peerAddresses } from '../src/addresses.ts'
 import type { Host } from '../src/libp2p/host.ts'
@@ -132,11 +132,11 @@ describe('a parser', () => {
   const odd = (...likely: readonly unknown[]) => fc.oneof(fc.constantFrom(...likely), fc.jsonValue())
   const host = odd('127.0.0.1', '::1', 'fe80::1%eth0', '1.2.3', 'localhost', '::ffff:1.2.3.4')
   /** Each input must be refused, or be safe as it was parsed. Both must occur. */
-  function check<I, T>(
+  async function check<I, T>(
     inputs: fc.Arbitrary<I>,
     parse: (input: I) => T,
     isSafe: (parsed: T) => boolean
-  ): void {
+  ): Promise<void> {
     const outcomes = new Set<string>()
     const property = fc.property(inputs, (input) => {
       let parsed: T
@@ -149,27 +149,27 @@ describe('a parser', () => {
       outcomes.add('passed on')
       return isSafe(parsed)
     })
-    fc.assert(property, { seed: 1, numRuns: 1_000 })
+    await fc.assert(property, { seed: 1, numRuns: 1_000 })
     assert.equal(outcomes.size, 2, `all were ${[...outcomes]}`)
   }
 
-  it('passes on only offers that the UDP socket can use', () => {
+  it('passes on only offers that the UDP socket can use', async () => {
     const at = fc.array(fc.oneof(fc.record({ host, port: odd(0, 1, 65_536, 1.5) }), fc.jsonValue()))
     const offers = fc.record({ token: odd('0a', 'a b'), id: odd(1, 2 ** 32, -1), at })
-    check(
+    await check(
       offers,
       readPunchOffer,
       (offer) => offer.id >>> 0 === offer.id && offer.at.length <= 4 && offer.at.every(isEndpoint)
     )
   })
 
-  it('passes on only dialled addresses that can be announced', () => {
+  it('passes on only dialled addresses that can be announced', async () => {
     const at = fc.tuple(
       fc.constantFrom('ip4', 'ip6', 'dns'),
       host,
       fc.constantFrom('4001', '1', '4001/p2p-circuit')
     )
-    check(
+    await check(
       at.map(([family, ip, rest]) => `/${family}/${typeof ip === 'string' ? ip : ''}/tcp/${rest}`),
       (address) => readDialBackAnswer({ at: address, isOpen: true }, 4001),
       (answer) => answer === undefined || peerAddresses([answer.at]).length === 1

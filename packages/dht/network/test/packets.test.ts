@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { test } from 'node:test'
 import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Answerer, RATES } from '../src/datagrams/answerer.ts'
 import { readQuestion, staticKeyOf, type Terms, writeQuestion } from '../src/datagrams/noise.ts'
 import {
@@ -156,11 +156,11 @@ test('a node answers only questions to itself, from its cluster, with one of its
   assert.equal(answer(packet, '192.0.2.2'), undefined)
 })
 
-test('a damaged question gets no answer, even with a valid check, and does not spoil the intact one', () => {
+test('a damaged question gets no answer, even with a valid check, and does not spoil the intact one', async () => {
   const [answer, { packet, message }] = [node(), questionOn()]
   let seconds = 0
   const isIgnored = (one: Uint8Array) => answer(one, '192.0.2.1', 1_000 * seconds++) === undefined
-  fc.assert(
+  await fc.assert(
     fc.property(
       damage,
       (change) => isIgnored(change(packet)) && isIgnored(withHeader(TERMS, change(message)))
@@ -171,10 +171,10 @@ test('a damaged question gets no answer, even with a valid check, and does not s
   assert.ok(!isIgnored(packet))
 })
 
-test('an asker takes neither a damaged answer nor that to another question', () => {
+test('an asker takes neither a damaged answer nor that to another question', async () => {
   const { packet, readAnswer } = questionOn()
   const answer = node()(packet)!
-  fc.assert(
+  await fc.assert(
     fc.property(damage, (change) => assert.throws(() => readAnswer(change(answer)))),
     SEEDED
   )
@@ -199,14 +199,14 @@ test('a flood gets a bounded number of key exchanges, and one address only its s
   assert.ok(answer(questionOn().packet, '2001:db8::1', 1_000))
 })
 
-test('a report of any number of pieces arrives unchanged', () => {
+test('a report of any number of pieces arrives unchanged', async () => {
   const reports = fc.record({
     metAs: fc.constantFrom(undefined, 'empty' as const, 'late' as const),
     agent: fc.string(),
     addresses: fc.array(fc.uint8Array()),
     nearest: fc.uint8Array({ maxLength: 6_000, size: 'max' })
   })
-  fc.assert(
+  await fc.assert(
     fc.property(reports, (one) => assert.deepEqual(plain(decodeAnswers(answersOf(one))), plain(one))),
     SEEDED
   )
@@ -218,11 +218,11 @@ test('there is no report if it is too long, or has changed between its pieces', 
   assert.equal(decodeAnswers(pieces), undefined)
 })
 
-test('a hostile report is refused, or holds no more than it should', () => {
+test('a hostile report is refused, or holds no more than it should', async () => {
   const decode = (content: Uint8Array) =>
     decodeAnswers([Buffer.concat([Buffer.alloc(5, 1), deflateRawSync(content)])])
   assert.throws(() => decode(new Uint8Array(1_000_000)), { code: 'ERR_BUFFER_TOO_LARGE' })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 3, maxLength: 40 }), (content) => {
       const report = unlessThrown(() => decode(content))
       return (

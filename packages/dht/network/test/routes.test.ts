@@ -81,7 +81,7 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
 
     /** Resolves when a round trip has left the writer waiting where it was. Fails as soon as it has written more than the limit. */
     async function stalled(stream: Stream, written: { bytes: number }, limit: number): Promise<void> {
-      for (let before = -1; before !== written.bytes || !stream.writableNeedsDrain; ) {
+      for (let before = -1; before !== written.bytes || !stream.writableNeedsDrain;) {
         before = written.bytes
         for (let trip = 0; trip < 3; trip++) await ping(connection, 60_000)
         assert.ok(written.bytes <= limit, `${written.bytes} bytes were written`)

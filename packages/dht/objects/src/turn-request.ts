@@ -31,10 +31,7 @@ interface RequestAtNode {
 
 /** The request of an event. events/restricted.ts explains `restriction`. The last three have no client. */
 export type TurnRequest =
-  | (ClientRequest & { readonly restriction?: 'no-side-effects' })
-  | MergeRequest
-  | TickRequest
-  | SelectRequest
+  (ClientRequest & { readonly restriction?: 'no-side-effects' }) | MergeRequest | TickRequest | SelectRequest
 
 /** Whether the event runs for a watcher, so that its handlers' changes are discarded. */
 export function isForWatcher(request: TurnRequest): boolean {

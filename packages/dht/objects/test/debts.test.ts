@@ -59,7 +59,7 @@ class Node {
   }
 
   pass(ms: number): void {
-    for (const until = this.now + ms; ; ) {
+    for (const until = this.now + ms; ;) {
       const at = this.core.deadline()?.at
       if (at === undefined || at > until) {
         this.now = until

@@ -1,7 +1,7 @@
 // The gates themselves: who is inside, who waits, how many may, and what they learn of each other.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Mailboxes } from '../src/mailbox.ts'
 
 describe('mailboxes', () => {
@@ -54,9 +54,9 @@ describe('mailboxes', () => {
   })
 })
 
-it('mailboxes: whoever wants in gets in, one at a time, first come first served', () => {
+it('mailboxes: whoever wants in gets in, one at a time, first come first served', async () => {
   const steps = fc.array(fc.constantFrom('arrive', 'arrive', 'enter', 'leave', 'give up'), { maxLength: 80 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const gates = new Mailboxes(5, () => false)
       let reading: number[] = []

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { applyEdits, encodeValue, NO_USAGE, type ObjectRecord } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { actor, record, vector } from '../../model/test/words.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
 import type { Outcome } from '../src/invocation.ts'
@@ -33,8 +33,8 @@ const moves = fc.array(fc.record({ arrive: fc.nat(2 * REQUESTS.length), pick: fc
   maxLength: 60
 })
 
-it('each turn is answered exactly once, whatever comes back in whatever order', () => {
-  fc.assert(fc.property(fc.constantFrom(...STARTS), moves, play), { seed: 111, numRuns: 500 })
+it('each turn is answered exactly once, whatever comes back in whatever order', async () => {
+  await fc.assert(fc.property(fc.constantFrom(...STARTS), moves, play), { seed: 111, numRuns: 500 })
 })
 
 interface Move {

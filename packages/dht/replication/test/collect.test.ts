@@ -10,7 +10,7 @@ import { Homes } from './homes.ts'
 
 function collectAll(homes: Homes): Collected[] {
   const pages: Collected[] = []
-  for (let more: Pick<Collected, 'ns' | 'more'> | undefined = { ns: [1, 2, 3] }; more !== undefined; ) {
+  for (let more: Pick<Collected, 'ns' | 'more'> | undefined = { ns: [1, 2, 3] }; more !== undefined;) {
     const { ns, more: after } = more
     const wanted = { nodes: ['B', 'C'], ns, ...(after === undefined ? {} : { after }) }
     homes.core('A').background(homes.now).take({ type: 'operator.collect', id: 1, wanted })

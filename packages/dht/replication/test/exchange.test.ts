@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Key, type Message, merge, type ObjectRecord } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { record, show } from '../../model/test/words.ts'
 import { everything, Homes } from './homes.ts'
 
@@ -20,11 +20,11 @@ const RECORDS = [
 ]
 
 describe('an exchange', () => {
-  it('makes all homes hold the same, whatever each of them had', () => {
+  it('makes all homes hold the same, whatever each of them had', async () => {
     const held = fc.array(fc.array(fc.constantFrom(...RECORDS), { minLength: 3, maxLength: 3 }), {
       maxLength: 30
     })
-    fc.assert(
+    await fc.assert(
       fc.property(held, (held) => {
         const homes = new Homes('ABC', { quorum: { n: 3, r: 2, w: 2 }, graceMs: 10 * MINUTE ** 2 })
         for (const [at, copies] of held.entries())

@@ -11,7 +11,7 @@ import {
   regionBits,
   regionOf
 } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { HashTree, partsOf, type Sum, sameSum } from '../src/replica/hash-tree.ts'
 
 const half = fc.integer({ min: 0, max: 2 ** 32 - 1 })
@@ -34,8 +34,8 @@ function summed(all: readonly Counted[], region: Region): Sum {
 }
 
 describe('hash tree', () => {
-  it('has the same sum for every region as a plain list of the records', () => {
-    fc.assert(
+  it('has the same sum for every region as a plain list of the records', async () => {
+    await fc.assert(
       fc.property(records, records, fc.array(region), (kept, passing, regions) => {
         const tree = new HashTree()
         for (const { position, digest } of [...kept, ...passing]) tree.add(position, digest)
@@ -71,8 +71,8 @@ describe('hash tree', () => {
       assert.deepEqual(tree.sum(regionOf(cell, 12)), summed(window, regionOf(cell, 12)))
   })
 
-  it('covers each region exactly once by its parts', () => {
-    fc.assert(
+  it('covers each region exactly once by its parts', async () => {
+    await fc.assert(
       fc.property(records, region, (all, asked) => {
         const parts = partsOf(asked)
         if (regionBits(asked) === REGION_BITS) return assert.deepEqual(parts, [])

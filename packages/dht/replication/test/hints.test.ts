@@ -1,7 +1,7 @@
 // The bookkeeping of hints: which copies are kept for which home, and which are on their way.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Delivery, Hints } from '../src/hints/hints.ts'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'
 
@@ -143,7 +143,7 @@ describe('hints', () => {
   })
 })
 
-it('hints: no hint is dropped before its copy was delivered, and the size is always right', () => {
+it('hints: no hint is dropped before its copy was delivered, and the size is always right', async () => {
   const steps = fc.array(
     fc.record({
       does: fc.constantFrom('add', 'deliver', 'delivered', 'failed', 'late'),
@@ -152,7 +152,7 @@ it('hints: no hint is dropped before its copy was delivered, and the size is alw
     }),
     { maxLength: 60 }
   )
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const hints = book(2)
       // The copy kept last for each, by its number; and the one that is on its way. Every delivery, for late words on it.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Bits64, EVERYWHERE, inRegion, type Neighbour, type Range, regionOf } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { gapsBetween, HomeRanges, XorRanges } from '../src/repair/home-ranges.ts'
 
 const OPTIONS = { standInAfterMs: 10_000 }
@@ -21,7 +21,7 @@ function setUp() {
     lines.push(`${now} ${homes}${ranges === all ? '' : ` for ${everybody}`}`)
   })
   const pass = (until: number): void => {
-    for (let next = homeRanges.deadline(); next !== undefined && next.at <= until; ) {
+    for (let next = homeRanges.deadline(); next !== undefined && next.at <= until;) {
       homeRanges.tick(next.at)
       next = homeRanges.deadline()
     }
@@ -108,13 +108,13 @@ const words = fc.uniqueArray(
 )
 
 describe('xor ranges', () => {
-  it('add the nearest node elsewhere exactly where all homes run on one machine', () => {
+  it('add the nearest node elsewhere exactly where all homes run on one machine', async () => {
     const placed = fc.uniqueArray(fc.tuple(word, fc.constantFrom('a', 'a', 'a', 'b', 'c')), {
       selector: ([at]) => at >>> 20,
       minLength: 3,
       maxLength: 20
     })
-    fc.assert(
+    await fc.assert(
       fc.property(placed, fc.array(word, { minLength: 20, maxLength: 20 }), (nodes, keys) => {
         const all = nodes.map(([at, machine]) => ({ ...neighbour(at), at, machine }))
         const self = (all[0] as Neighbour).id
@@ -132,8 +132,8 @@ describe('xor ranges', () => {
     )
   })
 
-  it('have the N nearest nodes of every key as homes, for every N', () => {
-    fc.assert(
+  it('have the N nearest nodes of every key as homes, for every N', async () => {
+    await fc.assert(
       fc.property(
         words,
         fc.integer({ min: 1, max: 8 }),
@@ -200,9 +200,9 @@ function isCrowded(nodes: readonly number[], key: number): boolean {
 
 const anyWord = fc.integer({ min: 0, max: 2 ** 32 - 1 })
 
-it('gaps: every position lies in a range or in a gap, never in both', () => {
+it('gaps: every position lies in a range or in a gap, never in both', async () => {
   const drawn = fc.array(fc.tuple(fc.integer({ min: 1, max: 20 }), anyWord), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(drawn, fc.array(anyWord, { minLength: 10, maxLength: 40 }), (drawn, words) => {
       const ranges = disjoint(
         drawn.map(([bits, word]) => ({ prefix: word >>> (32 - bits), bits, homes: [] }))

@@ -1,7 +1,7 @@
 // The decisions of one quorum write: which nodes get a copy, for which home, and when the write is acknowledged.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { QuorumWrite, type Recipient } from '../src/coordinate/quorum-write.ts'
 
 interface Setting {
@@ -290,7 +290,7 @@ describe('quorum write: homes that the coordinator keeps a copy for, although a 
     })
 })
 
-it('quorum write: whatever fails, it ends, counts W right, sends no node two copies, and forgets no home', () => {
+it('quorum write: whatever fails, it ends, counts W right, sends no node two copies, and forgets no home', async () => {
   const world = fc.record({
     self: fc.constantFrom('A', 'B', 'D', 'F'),
     length: fc.integer({ min: 1, max: 6 }),
@@ -300,7 +300,7 @@ it('quorum write: whatever fails, it ends, counts W right, sends no node two cop
     stores: fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }),
     isFirst: fc.boolean()
   })
-  fc.assert(
+  await fc.assert(
     fc.property(world, ({ self, length, n, w, down, stores, isFirst }) => {
       const list = [...'ABCDEF'].slice(0, length)
       const isDown = (node: string): boolean => node !== self && down.includes(node)

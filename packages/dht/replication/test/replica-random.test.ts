@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { decodeValue, EMPTY_RECORD, includes, type ObjectRecord } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { actor, show, showDot } from '../../model/test/words.ts'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'
 import type { Copy, Store } from '../src/replica/copy.ts'
@@ -17,8 +17,8 @@ const steps = fc.array(
   }
 )
 
-it('no dot names two versions, and nothing acknowledged is lost', () => {
-  fc.assert(fc.property(steps, play), { seed: 1, numRuns: 500 })
+it('no dot names two versions, and nothing acknowledged is lost', async () => {
+  await fc.assert(fc.property(steps, play), { seed: 1, numRuns: 500 })
 })
 
 function play(steps: readonly string[]): void {

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Dot, encodeValue, type ObjectRecord, sameRecord } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { actor, life } from '../../model/test/words.ts'
 import { revise } from '../src/replica/revision.ts'
 
@@ -132,8 +132,8 @@ function nothingLost({ databases }: World): void {
 }
 
 describe('pruned vectors', () => {
-  it('lose nothing, whatever the clocks say and however long a node was away', () => {
-    fc.assert(
+  it('lose nothing, whatever the clocks say and however long a node was away', async () => {
+    await fc.assert(
       fc.property(steps, clocks, fc.integer({ min: 0, max: 3 }), (list, aheadMs, keep) => {
         const world = new World(keep, aheadMs)
         for (const step of list) {
@@ -149,9 +149,9 @@ describe('pruned vectors', () => {
     )
   })
 
-  it('bring nothing back while all nodes hear of everything within the grace time, in any order', () => {
+  it('bring nothing back while all nodes hear of everything within the grace time, in any order', async () => {
     const calm = fc.array(steps, { minLength: 1, maxLength: 8 })
-    fc.assert(
+    await fc.assert(
       fc.property(calm, fc.integer({ min: 0, max: 3 }), (days, keep) => {
         const world = new World(keep, [0, 0, 0, 0])
         for (const day of days) {

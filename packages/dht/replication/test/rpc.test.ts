@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Message } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { record, show } from '../../model/test/words.ts'
 import { type OwnedRecords, RemoteCopies, type RpcCaller, Rpcs } from '../src/rpc.ts'
 
@@ -159,7 +159,7 @@ describe('rpcs', () => {
   })
 })
 
-it('RPCs: whatever happens, each caller gets exactly one answer', () => {
+it('RPCs: whatever happens, each caller gets exactly one answer', async () => {
   const steps = fc.array(
     fc.record({
       does: fc.constantFrom('ask', 'ask', 'answer', 'lost', 'expire'),
@@ -168,7 +168,7 @@ it('RPCs: whatever happens, each caller gets exactly one answer', () => {
     }),
     { maxLength: 60 }
   )
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const { rpcs, sent, heard, ask } = setUp()
       let now = 0

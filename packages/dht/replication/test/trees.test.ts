@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type Bits64, compareBits64, EVERYWHERE, type IndexEntry, positionOf } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { IndexRow } from '../src/replica/trees.ts'
 import { createTrees } from './replica-set-up.ts'
 
@@ -57,8 +57,8 @@ class Disk {
   }
 }
 
-it('trees count every copy once, whatever happens while the index is read', () => {
-  fc.assert(
+it('trees count every copy once, whatever happens while the index is read', async () => {
+  await fc.assert(
     fc.property(steps, fc.array(fc.constantFrom(...KEYS)), (steps, held) => {
       const disk = new Disk()
       for (const key of held) disk.rows.set(key, rowOf(key, 1, 7))

@@ -33,7 +33,7 @@ export function* packCopy(engine: Engine, actor: string): Generator<Uint8Array, 
 
 function* changesOf(snapshot: Snapshot): Generator<Change[]> {
   for (const space of SPACES) {
-    for (let after: Uint8Array | undefined; ; ) {
+    for (let after: Uint8Array | undefined; ;) {
       const span = { after, before: undefined }
       const chunk = snapshot.chunk(space, span, SCAN_CHUNK_ENTRIES, SCAN_CHUNK_BYTES)
       if (chunk.length === 0) break
@@ -59,7 +59,7 @@ export async function unpackCopy(
   /** Waits until there are this many bytes. */
   const fill = async (length: number): Promise<void> => {
     const arrived = [bytes]
-    for (let size = bytes.length; size < length; ) {
+    for (let size = bytes.length; size < length;) {
       const { done, value } = await parts.next()
       if (done) throw damaged('it was cut off')
       arrived.push(Buffer.from(value))

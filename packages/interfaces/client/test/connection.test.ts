@@ -193,7 +193,7 @@ test('a watcher leaves a node that hangs within five seconds, and not one whose 
   const [[socket]] = await Promise.all([accepted, opened])
   link.send({ id: 1, endMs: Infinity, onPart: ({ body }) => seen.push(body.value) }, '{"id":1}')
   const pass = (ms: number) => {
-    for (const endMs = nowMs + ms; nowMs < endMs; ) {
+    for (const endMs = nowMs + ms; nowMs < endMs;) {
       nowMs += TIMEOUTS.tick
       link.check(steadyMs(), TIMEOUTS)
     }

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fromJson as read, toJson as write } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { values } from '../../../dht/model/test/arbitraries.ts'
 import { fromJson, toJson } from '../src/values.ts'
 
-test('values have the same JSON at clients and nodes', () => {
-  fc.assert(
+test('values have the same JSON at clients and nodes', async () => {
+  await fc.assert(
     fc.property(values, (value) => {
       const text = JSON.stringify(toJson(value, 'the value'))
       assert.equal(text, JSON.stringify(write(value)))

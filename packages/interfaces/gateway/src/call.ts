@@ -102,8 +102,7 @@ export interface Answer {
 
 /** One event of a watch. A client that reconnects sends the `tag` of the last state that it has. */
 export type State =
-  | { readonly tag: string; readonly body: object; readonly error?: undefined }
-  | { readonly error: Error }
+  { readonly tag: string; readonly body: object; readonly error?: undefined } | { readonly error: Error }
 
 /** Splits a URL at its `?`. */
 export function splitUrl(url: string): { readonly path: string; readonly query: string } {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { encodeContext } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { HalleyError } from 'halley'
 import { contextOf, parseTags, type Tag, tagOf } from '../src/parsing/tags.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
@@ -13,11 +13,11 @@ const SEEN = encodeContext('k', { aaaaaaaaaaaaaaaa: 3 })
 const OLDER = encodeContext('k', { aaaaaaaaaaaaaaaa: 2 })
 const OF_ANOTHER = encodeContext('l', { aaaaaaaaaaaaaaaa: 3 })
 
-test('a list of tags is read in any form that RFC 9110 allows', () => {
+test('a list of tags is read in any form that RFC 9110 allows', async () => {
   const text = fc.string({ unit: fc.constantFrom(..."aZ09,;*/W\\'.-_=é!") }).filter((text) => text !== '*')
   const tag = fc.record({ text, weak: fc.boolean() }, { noNullPrototype: true })
   const gap = fc.constantFrom(',', ', ', ' ,\t', ',,', ' , , ')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(tag, gap), { minLength: 1, maxLength: 6 }), (list) => {
       const header = list.map(([{ text, weak }, gap]) => `${weak ? 'W/' : ''}"${text}"${gap}`).join('')
       assert.deepEqual(
@@ -29,11 +29,11 @@ test('a list of tags is read in any form that RFC 9110 allows', () => {
   )
 })
 
-test('a tag is recognized with any quotes or none', () => {
+test('a tag is recognized with any quotes or none', async () => {
   const counters = fc.dictionary(fc.stringMatching(/^[0-9a-f]{16}$/), fc.integer({ min: 1, max: 2 ** 40 }))
   const quotes = fc.constantFrom('""', "''", '“”', '„“', '«»', '``', '').map((pair) => [...pair])
   const spaces = fc.constantFrom('', ' ', '\t ')
-  fc.assert(
+  await fc.assert(
     fc.property(counters, fc.nat(16), quotes, spaces, (vector, versions, [open = '', close = ''], space) => {
       const context = encodeContext('k', vector)
       const [tag, ...more] = parseTags(`${space}${open}${tagOf(context, versions)}${close}${space}`) as Tag[]
@@ -43,8 +43,8 @@ test('a tag is recognized with any quotes or none', () => {
   )
 })
 
-test('reading tags takes linear time for any text', () => {
-  fc.assert(
+test('reading tags takes linear time for any text', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => void parseTags(text)),
     { seed: 73, numRuns: 500 }
   )

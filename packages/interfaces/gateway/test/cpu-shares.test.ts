@@ -24,7 +24,7 @@ function run(
   const visit = { visitor: 'eve', connection: {}, kind: 'flood', inputMs }
   const light = { visitor: other ?? '', connection: {}, kind: 'light', inputMs: 0.2 }
   let [takenMs, refused, otherAt] = [0, 0, from]
-  for (let now = from; now < from + RUN_MS; ) {
+  for (let now = from; now < from + RUN_MS;) {
     if (other !== undefined && now >= otherAt) {
       otherAt = now + 100
       shares.seen(other, now)

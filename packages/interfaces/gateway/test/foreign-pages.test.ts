@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { isIP } from 'node:net'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { normalizeHost } from '../src/access/proxies.ts'
 import { startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
@@ -140,12 +140,12 @@ test('a node on IPv6 accepts its printed URL, and its address in any spelling', 
     assert.equal(await status(host), 403, host)
 })
 
-test('all spellings of a host have one normal form', () => {
+test('all spellings of a host have one normal form', async () => {
   const spellings = fc.ipV6().chain((address) => {
     const full = [address, address.toUpperCase(), `[${address}]`, `[${address}]:7070`, `${address}%eth0`]
     return fc.constantFrom(...full).map((text) => [address, text] as const)
   })
-  fc.assert(
+  await fc.assert(
     fc.property(spellings, fc.domain(), fc.ipV4(), fc.nat(65_535), ([address, text], name, v4, port) => {
       const found = normalizeHost(text)
       assert.equal(found, normalizeHost(address))
@@ -155,7 +155,7 @@ test('all spellings of a host have one normal form', () => {
     }),
     { seed: 21, numRuns: 500 }
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       assert.doesNotMatch(normalizeHost(text) ?? '', /[\s/@\\?#[\]]/)
     }),

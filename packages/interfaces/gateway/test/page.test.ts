@@ -12,7 +12,7 @@ import { setTimeout } from 'node:timers/promises'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { PAGE_LIMITS, PAGE_SETTINGS_FILE, parsePageFiles } from '@halley/class-model'
 import { sha256 } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createNode, HalleyError, type HalleyNode, type Release, type Releases } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
@@ -216,13 +216,13 @@ test('a node serves its known page only if the list of releases cannot be read, 
   assert.deepEqual(await served(), ['second'])
 })
 
-test('a list of files is refused, or has only plain and distinct paths', () => {
+test('a list of files is refused, or has only plain and distinct paths', async () => {
   const path = fc
     .array(fc.constantFrom('a', 'b', '.', '..', '', '\\', '\0', 'é'), { maxLength: 3 })
     .map((parts) => parts.join('/'))
   const file = fc.oneof(fc.record({ path, bytes: fc.constant(0), pieces: fc.constant([]) }), fc.jsonValue())
   let accepted = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(file, { maxLength: 3 }), (list) => {
       let paths: string[]
       try {

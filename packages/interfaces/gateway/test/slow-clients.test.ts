@@ -121,7 +121,7 @@ test('server-sent events go on while a long one is read slowly, and end when not
   try {
     const chunks = response.on('error', () => {})[Symbol.asyncIterator]()
     for (let round = 0; round < 3; round++) {
-      for (let bytes = 0; bytes < 15 * MB; ) bytes += (await chunks.next()).value.length
+      for (let bytes = 0; bytes < 15 * MB;) bytes += (await chunks.next()).value.length
       t.mock.timers.tick(9 * 60_000)
       assert.deepEqual(notices, [])
     }

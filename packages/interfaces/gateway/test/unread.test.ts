@@ -40,7 +40,7 @@ test('the database stops growing under a copy that is not read, and the copy is 
       return node.status().disk?.databaseBytes ?? Number.NaN
     }
     let size = await sizeAfter(0)
-    for (let grown = Infinity; grown > 8 * MiB; ) {
+    for (let grown = Infinity; grown > 8 * MiB;) {
       grown = (await sizeAfter(4)) - size
       size += grown
       assert.ok(size < 600 * MiB, `the database has grown to ${size} bytes`)

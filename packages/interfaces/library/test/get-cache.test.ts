@@ -5,7 +5,7 @@ import { Logs } from '@halley/local-client'
 import { encodeValue, sha256, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { GetCache, MAX_RESULTS_PER_OBJECT } from '../src/driver/caches/get-cache.ts'
 import { evaluate } from '../src/driver/handlers/evaluate.ts'
 import type { NodeFacts } from '../src/driver/handlers/node-facts.ts'
@@ -173,7 +173,7 @@ it('what comes from memory is what would have come of it, for whatever is asked'
   )
   let all = 0
   await fc.assert(
-    fc.asyncProperty(gets, async (asked) => {
+    fc.property(gets, async (asked) => {
       const { node, hits } = remembering()
       for (const { payload, ...rest } of asked) {
         const hash = sha256(rest.source)

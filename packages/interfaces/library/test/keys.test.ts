@@ -23,7 +23,7 @@ async function stored(...keys: readonly Key[]): Promise<MemoryStorage> {
 /** The keys of each page, until there is no further one. */
 async function pages(storage: MemoryStorage, options: KeysOptions): Promise<Key[][]> {
   const found: Key[][] = []
-  for (let after = options.after; ; ) {
+  for (let after = options.after; ;) {
     const page = await listKeys(storage, { ...options, ...(after === undefined ? {} : { after }) }, 1_000)
     found.push(page.keys.map(({ key }) => key))
     if (page.next === undefined) return found

@@ -1,7 +1,7 @@
 // What is masked in the response to a webhook, and what is not.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type DestinationOptions, destinationsOf } from '../src/driver/webhooks/destinations.ts'
 import { Mask, StreamMask } from '../src/driver/webhooks/masking.ts'
 
@@ -44,7 +44,7 @@ test('a credential is found wherever services want it', () => {
       assert.equal(maskOf(options)(`Zoë: (${credential})`), 'Zoë: (***)', JSON.stringify(options))
 })
 
-test('a credential is masked however it is escaped or encoded', () => {
+test('a credential is masked however it is escaped or encoded', async () => {
   const each = (spell: (code: number) => string) => (text: string) =>
     text.replace(/[^\w]/g, (character) => spell(character.charCodeAt(0)))
   const escapes: ((text: string) => string)[] = [
@@ -58,7 +58,7 @@ test('a credential is masked however it is escaped or encoded', () => {
   ]
   const encodings = fc.constantFrom('utf8', 'base64', 'base64url', 'hex' as const)
   const keys = fc.stringMatching(/^k[\w+/"&~.-]{15,40}$/)
-  fc.assert(
+  await fc.assert(
     fc.property(
       keys,
       encodings,
@@ -99,7 +99,7 @@ test('a credential is masked in upper-case hex, in wrapped lines, and if it was 
       assert.match(mask(base64(`{"${name}":"${escaped}"}`)), /^\w{8,11}\*\*\*\w{2,5}=*$/, escaped)
 })
 
-test('all else arrives as it was sent', () => {
+test('all else arrives as it was sent', async () => {
   const headers = {
     Accept: 'application/vnd.github+json',
     'User-Agent': 'shop-backend/2.14.0 (build 8f3a9c1d7e20)',
@@ -122,13 +122,13 @@ test('all else arrives as it was sent', () => {
     fc.string({ unit: 'binary' }),
     fc.constantFrom('\\u', 'd83d', '%', '&#', 'x', ';', '\\', 'ff')
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces), (parts) => mask(parts.join('')) === parts.join('')),
     { seed: 1, numRuns: 300 }
   )
 })
 
-test('a body that arrives in chunks is masked as the whole would be', () => {
+test('a body that arrives in chunks is masked as the whole would be', async () => {
   const mask = new Mask([KEY])
   const escaped = (text: string) => text.replace(/./g, (one) => `%${one.charCodeAt(0).toString(16)}`)
   const spellings = [
@@ -143,7 +143,7 @@ test('a body that arrives in chunks is masked as the whole would be', () => {
   )
   const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 })
   const merged = (body: Buffer) => body.toString('latin1').replace(/\*{3,}/g, '***')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 4 }), sizes, (pieces, lengths) => {
       const [body, stream, parts] = [Buffer.from(pieces.join('')), new StreamMask(mask), [] as Buffer[]]
       for (let at = 0, turn = 0; at < body.length; turn++) {

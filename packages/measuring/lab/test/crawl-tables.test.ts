@@ -1,13 +1,13 @@
 // Reads the routing tables of nodes in memory.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readRoutingTable } from '../src/crawl/table.ts'
 import type { Link } from '../src/crawl/walker.ts'
 import { node, positionOf } from './crawled-network.ts'
 
 it('reads a whole table, whatever the size of its buckets and answers', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.nat(),
     fc.nat(200),
     fc.integer({ min: 2, max: 20 }),

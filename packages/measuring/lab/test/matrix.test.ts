@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readMatrix } from '../src/overlay/matrix.ts'
 
@@ -79,7 +79,7 @@ test('a file that can be read in two ways, or in none, is refused with the cause
   for (const [content, message] of refused) assert.throws(() => read(content), message)
 })
 
-test('any matrix is the same with any separator, names and quotes', (t) => {
+test('any matrix is the same with any separator, names and quotes', async (t) => {
   const read = reader(t)
   const trips = fc.array(fc.integer({ min: 100, max: 9_999 }), { minLength: 36, maxLength: 36 })
   const separator = fc.constantFrom(',', ';', '\t', '|', ' ')
@@ -103,10 +103,10 @@ test('any matrix is the same with any separator, names and quotes', (t) => {
       assert.deepEqual(read(saved.join('\n')), read(rows.join('\n')))
     }
   )
-  fc.assert(property, { seed: 1, numRuns: 100 })
+  await fc.assert(property, { seed: 1, numRuns: 100 })
 })
 
-test('any text gives positive round trips, or a message with the name of the file', (t) => {
+test('any text gives positive round trips, or a message with the name of the file', async (t) => {
   const read = reader(t)
   const piece = fc.constantFrom(...'0 1 2 40.5 1,200 -3 1e999 a rtt , , ; " \t \n \n \n'.split(' '), ' ')
   let accepted = 0
@@ -119,6 +119,6 @@ test('any text gives positive round trips, or a message with the name of the fil
       return error instanceof RangeError && error.message.includes('trips')
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 1_000 })
+  await fc.assert(property, { seed: 1, numRuns: 1_000 })
   assert.ok(accepted > 0)
 })

@@ -1,11 +1,11 @@
 // The reader of cells and dates that the lab shares with `halley call --each`: it reads back whatever a spreadsheet writes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { cellsOf, DELIMITERS, rowsOf } from '../src/spreadsheet/cells.ts'
 import { parseDate } from '../src/spreadsheet/dates.ts'
 
-it('reads back any table, and knows the line of each row', () => {
+it('reads back any table, and knows the line of each row', async () => {
   const cell = fc
     .string({ unit: fc.constantFrom(...'a1é ,;|\t"\n#'), maxLength: 5 })
     .map((text) => text.trim())
@@ -21,10 +21,10 @@ it('reads back any table, and knows the line of each row', () => {
     )
     assert.equal(read.at(-1)?.number, texts.with(-1, '').join('\n').split('\n').length)
   })
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
-it('reads back any date from 1970 to 2069, as several countries write it', () => {
+it('reads back any date from 1970 to 2069, as several countries write it', async () => {
   const formats = ['en-US', 'en-GB', 'de-DE', 'ja-JP'].flatMap((locale) =>
     (['short', 'medium'] as const).map((dateStyle) => ({
       order: locale === 'en-US' ? ('month' as const) : ('day' as const),
@@ -35,7 +35,7 @@ it('reads back any date from 1970 to 2069, as several countries write it', () =>
     const ms = 1_000 * seconds
     for (const { order, format } of formats) assert.equal(parseDate(format(ms))?.ms[order], ms, format(ms))
   })
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
 it('reads a time as Go writes it, with its zone and all its digits', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { runExperiment } from '../src/library.ts'
@@ -195,7 +195,7 @@ it('does not take a pause of the lab’s crawler for a departure', (t) => {
   assert.deepEqual([spans, warnings], [['0-6000,8000-Infinity', '0-1000,7000-Infinity'], []])
 })
 
-it('reads a crawl’s sessions alike with any further columns, order and letter case', (t) => {
+it('reads a crawl’s sessions alike with any further columns, order and letter case', async (t) => {
   const read = warningsOf(t)
   const at = (minute: number) => `2024-03-13T12:0${minute}:00.000Z`
   const own = [
@@ -231,7 +231,7 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
       assert.deepEqual([spans.sort(), warnings], [['0-1,7-Infinity', '0-8'], []], text)
     }
   )
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
 it('warns if a crawl’s sessions lack a column that tells a pause from a departure', (t) => {
@@ -347,12 +347,12 @@ it('reads units and totals of round trips in the same way', (t) => {
     assert.deepEqual(read(text), read('a,b,40'), text)
 })
 
-it('reads any date that JavaScript writes', () => {
+it('reads any date that JavaScript writes', async () => {
   const isRead = (ms: number) => Math.round(readDate(new Date(ms).toISOString(), 'month')) === ms
-  fc.assert(fc.property(fc.integer({ min: 0, max: 4e12 }), isRead), { seed: 1 })
+  await fc.assert(fc.property(fc.integer({ min: 0, max: 4e12 }), isRead), { seed: 1 })
 })
 
-it('gives valid sessions for a damaged file, or an error with its name', (t) => {
+it('gives valid sessions for a damaged file, or an error with its name', async (t) => {
   const read = reader(t, readTrace)
   const noise = fc.string({ unit: fc.constantFrom(...'019,;:-./ \n"#e('), maxLength: 4 })
   const property = fc.property(
@@ -373,7 +373,7 @@ it('gives valid sessions for a damaged file, or an error with its name', (t) => 
       )
     }
   )
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
 })
 
 it('reads a damaged date that still has a meaning, and warns of it', (t) => {

@@ -4,10 +4,10 @@ import { test } from 'node:test'
 import { readObject } from '@halley/aso'
 import { encodeValue, VALUE_BYTES, VALUE_DEPTH } from '@halley/model'
 import { encodedSize, type Value } from '@halley/sandbox'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
-test('the sandbox measures a value as nodes store it', () => {
+test('the sandbox measures a value as nodes store it', async () => {
   const halves = fc
     .tuple(fc.integer({ min: -4_096, max: 4_096 }), fc.integer({ min: -30, max: 20 }))
     .map(([digits, exponent]) => digits * 2 ** exponent)
@@ -24,7 +24,7 @@ test('the sandbox measures a value as nodes store it', () => {
       fc.dictionary(text, tie('value'))
     )
   }))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(number, value),
       (drawn) => encodedSize(drawn) === encodeValue(drawn, 'it', 1e9).length

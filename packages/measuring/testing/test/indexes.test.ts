@@ -38,7 +38,7 @@ async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
   const set = (id: string, fields: Value) => call(id, 'set', fields)
   const ids = async (index: string, query: IndexQuery = {}, node = b) => {
     const found: string[] = []
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { items, next } = await node.classes.query('lot', index, { ...query, after })
       assert.ok(next === undefined || items.length === (query.limit ?? 100))
       found.push(...items.map(({ id }) => id))

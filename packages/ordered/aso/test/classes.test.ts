@@ -236,6 +236,13 @@ it('an initial value may be one that cannot be stored, if it is replaced in time
     await bundled(t, { 'a.ts': `export default class A ${rest}` })
 })
 
+it("a class's file may declare a namespace with the older keyword `module`", async (t) => {
+  const source =
+    'module Prices { export const seat = 12 }\nexport default class A { price() { return Prices.seat } }'
+  const instance = await instanceOf(await bundled(t, { 'a.ts': source }))
+  assert.equal(await instance.call('price'), 12)
+})
+
 const TYPES = `import type { Far } from './far.ts'
   type Colour = 'red' | 'green'
   type Id = string & { brand: 'id' }

@@ -4,7 +4,7 @@ import { globSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readObject } from '@halley/aso'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { warningsOf } from '../src/lint.ts'
 
 const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
@@ -155,9 +155,9 @@ test('no example is warned of', async () => {
   assert.deepEqual(found.flat(), [])
 })
 
-test('broken code does not throw', () => {
+test('broken code does not throw', async () => {
   const words = WARNED.flatMap(([, ...codes]) => codes.flatMap((code) => code.split(' ')))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(...words), { maxLength: 30, size: 'max' }),
       (parts) => void warningsOf(parts.join(' '), [])

@@ -39,8 +39,7 @@ export interface Spreading {
 }
 
 type Timer =
-  | { readonly of: 'renewal' | 'grace' | 'pulse' }
-  | { readonly of: 'deploy'; readonly deploy: Spreading }
+  { readonly of: 'renewal' | 'grace' | 'pulse' } | { readonly of: 'deploy'; readonly deploy: Spreading }
 
 export type LeaseEffect =
   /** Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, FieldReader, type Value } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Indexer, type IndexValue, itemOfEntry, spanOfRange } from '../src/index.ts'
 
 const RUNS = { seed: 1, numRuns: 500 }
@@ -39,8 +39,8 @@ function entryOf(a: IndexValue, b: IndexValue, id = 'id') {
   return entry
 }
 
-test('positions sort by their fields, and give them back', () => {
-  fc.assert(
+test('positions sort by their fields, and give them back', async () => {
+  await fc.assert(
     fc.property(part, part, part, part, fc.boolean(), (a, b, other, d, isTie) => {
       const c = isTie ? a : other
       const [one, two] = [entryOf(a.value, b.value), entryOf(c.value, d.value)]
@@ -53,9 +53,9 @@ test('positions sort by their fields, and give them back', () => {
   )
 })
 
-test('a range has exactly the values that meet its bounds', () => {
+test('a range has exactly the values that meet its bounds', async () => {
   const pairs = fc.oneof(...KINDS.slice(1).map((kind) => fc.tuple(kind, kind)))
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, part, ([value, bound], other) => {
       const isIn = (a: IndexValue, wanted: IndexValue | object): boolean => {
         const [{ after, before }, [position]] = [
@@ -79,7 +79,7 @@ test('a range has exactly the values that meet its bounds', () => {
   )
 })
 
-test('fields are found behind any other values', () => {
+test('fields are found behind any other values', async () => {
   const leaf = fc.oneof(...KINDS, fc.uint8Array({ maxLength: 300 }))
   const value = fc.oneof(
     leaf,
@@ -93,7 +93,7 @@ test('fields are found behind any other values', () => {
     Object.fromEntries(
       Object.entries(decodeValue(bytes) as object).filter(([name]) => ['a', 'é'].includes(name))
     )
-  fc.assert(
+  await fc.assert(
     fc.property(state, state, (one, change) => {
       const [before, after] = [encodeValue(one), encodeValue({ ...one, ...change })]
       assert.deepEqual(reader.read(after), own(after))
@@ -105,10 +105,10 @@ test('fields are found behind any other values', () => {
   )
 })
 
-test('any bytes give entries or a reason', () => {
+test('any bytes give entries or a reason', async () => {
   const indexer = new Indexer({ key: ['a'], with: ['b'] })
   const bytes = fc.array(fc.oneof(fc.constantFrom(0x61, 0x62, 0x9f, 0xbb, 0xff), fc.nat(255)))
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (rest) => {
       const { entries, failure } = indexer.of('id', Uint8Array.of(0xa2, 0x61, 0x61, ...rest), undefined)
       assert.ok(failure === undefined || entries.size === 0)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { HeaderRules } from '../src/page-headers.ts'
 
 test('a path matches by its splat and placeholders, and is otherwise plain text', () => {
@@ -69,7 +69,7 @@ test('a faulty line is named and ignored, and a faulty path takes its headers wi
   assert.match(new HeaderRules('/a\n'.repeat(1_001)).problems.join(), /^_headers:1001 .* at most 1000 rules$/)
 })
 
-test('any text gives headers that HTTP can carry, and its valid lines alone give the same', () => {
+test('any text gives headers that HTTP can carry, and its valid lines alone give the same', async () => {
   const part = fc.constantFrom(
     '/',
     '/*',
@@ -88,7 +88,7 @@ test('any text gives headers that HTTP can carry, and its valid lines alone give
     '\u2028'
   )
   const line = fc.array(part, { maxLength: 4 }).map((parts) => parts.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 8 }), line, (lines, path) => {
       const rules = new HeaderRules(['/*', ...lines].join('\n'))
       const [headers, again] = [rules.headersFor([path], ''), new HeaderRules(rules.lines.join('\n'))]

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Logs } from '@halley/local-client'
 import { FRAME_BYTES, orderedKey } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ClassActivity } from '../src/activity/activity.ts'
 import { encodeJson, readInquiry, readReport } from '../src/activity/reports.ts'
 import { sumOf, Tally } from '../src/activity/tally.ts'
@@ -99,7 +99,7 @@ test('pages have each line once, and say when lines were dropped in between', as
   await assert.rejects(activity.logs('c', { next: 'nonsense' }), { code: 'REQUEST_INVALID' })
 })
 
-test('whatever a peer sends is refused, or can be summed', () => {
+test('whatever a peer sends is refused, or can be summed', async () => {
   const tally = new Tally()
   tally.failed('a', 'x', 'm', thrown('m', 1), 1)
   tally.called('a', [{ name: 'm' }], 'm', 1, true)
@@ -122,6 +122,6 @@ test('whatever a peer sends is refused, or can be summed', () => {
     summed++
     assert.ok(Number.isFinite(sumOf([report, report]).methods[0]?.p99Ms))
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
   assert.ok(summed > 0)
 })

@@ -31,7 +31,7 @@ test('receipts that expire together in several groups are removed one entry at a
   })
   cluster.pass(2 * MINUTE, () => sweptAt.length > 0)
   // From here on, the core is woken only when it asks for that.
-  for (const end = cluster.now + 400; cluster.now < end; )
+  for (const end = cluster.now + 400; cluster.now < end;)
     cluster.at('a', (core) => {
       cluster.now = core.deadline()?.at ?? end
       core.tick(cluster.now)

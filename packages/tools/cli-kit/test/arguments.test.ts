@@ -1,7 +1,7 @@
 // Arguments as people type and paste them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   collectValues,
   durationArgument,
@@ -51,8 +51,8 @@ test('the origin of a page is what its browser sends', () => {
     assert.throws(() => originsArgument(text, undefined), WRONG, text)
 })
 
-test('the address of a node is a URL, or a host and a port', () => {
-  fc.assert(
+test('the address of a node is a URL, or a host and a port', async () => {
+  await fc.assert(
     fc.property(
       hosts,
       fc.integer({ min: 1, max: 65_535 }),
@@ -86,8 +86,8 @@ test('the address of a node is a URL, or a host and a port', () => {
   assert.equal(nodeArgument('localhost:8080/halley'), 'http://localhost:8080/halley')
 })
 
-test('an address to listen on is a host and a port', () => {
-  fc.assert(
+test('an address to listen on is a host and a port', async () => {
+  await fc.assert(
     fc.property(hosts, fc.nat(65_535), around, (host, port, typed) => {
       const address = `${host.includes(':') ? `[${host}]` : host}:${port}`
       for (const form of [address, `http://${address}/`, `udp://${address}`])
@@ -100,8 +100,8 @@ test('an address to listen on is a host and a port', () => {
     assert.throws(() => hostPortArgument(text), { ...WRONG, message: /HOST:PORT/ }, text)
 })
 
-test('parsers accept or refuse any text, and never throw anything else', () => {
-  fc.assert(
+test('parsers accept or refuse any text, and never throw anything else', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       for (const parse of [nodeArgument, hostPortArgument, durationArgument, jsonArgument, pinArgument]) {
         try {
@@ -124,9 +124,9 @@ test('one use of a repeatable option may list several values', () => {
   for (const text of ['', ' ', '\n']) assert.deepEqual(collectValues(text, undefined), [''])
 })
 
-test('quotes and spaces around tokens, hashes, numbers and durations are ignored', () => {
+test('quotes and spaces around tokens, hashes, numbers and durations are ignored', async () => {
   const hash = '4f'.repeat(32)
-  fc.assert(
+  await fc.assert(
     fc.property(around, (typed) => {
       assert.equal(tokenArgument(typed('owA_-.Zm8')), 'owA_-.Zm8')
       assert.equal(pinArgument(typed(hash.toUpperCase())), hash)

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inspect } from 'node:util'
 import { toJson } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { values } from '../../../dht/model/test/arbitraries.ts'
 import { oddTexts } from '../../../dht/model/test/odd-texts.ts'
 import { typedValue } from '../src/input/typed-value.ts'
 
-test('any value is read from its JSON', () => {
-  fc.assert(
+test('any value is read from its JSON', async () => {
+  await fc.assert(
     fc.property(fc.oneof(values, oddTexts), (value) => {
       assert.deepEqual(typedValue(JSON.stringify(toJson(value))), value)
     }),
@@ -17,7 +17,7 @@ test('any value is read from its JSON', () => {
   )
 })
 
-test('literals are read as JavaScript prints them', () => {
+test('literals are read as JavaScript prints them', async () => {
   const leaf = fc.oneof(
     fc.integer(),
     fc.bigInt(),
@@ -28,7 +28,7 @@ test('literals are read as JavaScript prints them', () => {
   const object = fc.dictionary(fc.stringMatching(/^[a-z][\w :']*$/), fc.array(leaf), {
     noNullPrototype: true
   })
-  fc.assert(
+  await fc.assert(
     fc.property(object, (value) => {
       assert.deepEqual(typedValue(inspect(value)), value)
     }),

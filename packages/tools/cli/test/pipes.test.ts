@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { linesOf } from '@halley/cli-kit'
 import { startGateway } from '@halley/gateway'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../../test/support/program.ts'
 import { oddTexts } from '../../../dht/model/test/odd-texts.ts'
@@ -110,7 +110,7 @@ test('lines are the same however their bytes arrive', async () => {
     fc.integer({ min: 1, max: 9 })
   ] as const
   await fc.assert(
-    fc.asyncProperty(texts, ...ways, async (lines, encoding, end, size) => {
+    fc.property(texts, ...ways, async (lines, encoding, end, size) => {
       const bytes = Buffer.from(`\ufeff${lines.join(end)}`, encoding)
       const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
         bytes.subarray(at * size, (at + 1) * size)

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { jsonRecords } from '../src/load/json.ts'
 import { numberIn } from '../src/load/numbers.ts'
@@ -76,7 +76,7 @@ test('the command chooses the spelling of a column', async (t) => {
   assert.deepEqual(record?.fields, { id: 'a', unitPrice: -1250, soldBy: '', madeIn: 'Peru' })
 })
 
-test('a number of any locale is read by its type, and the type number never misreads it', () => {
+test('a number of any locale is read by its type, and the type number never misreads it', async () => {
   const locales = fc.constantFrom('en-US', 'en-IN', 'de-CH', 'de-DE', 'fr-FR', 'sv-SE')
   const isRead = fc.property(locales, fc.integer(), fc.nat(9), fc.nat(3), (locale, seed, cut, decimals) => {
     const value = Math.trunc(seed / 10 ** cut) / 10 ** decimals
@@ -87,12 +87,12 @@ test('a number of any locale is read by its type, and the type number never misr
     if ('json' in plain) assert.deepEqual(plain, declared)
     else assert.ok(plain.why.includes(type))
   })
-  fc.assert(isRead, { seed: 1, numRuns: 500 })
+  await fc.assert(isRead, { seed: 1, numRuns: 500 })
   const isJson = fc.property(fc.string({ unit: fc.constantFrom(...'0159,.-+() e') }), (text) => {
     const read = numberIn(text, 'point-number', ',')
     return 'why' in read || typeof JSON.parse(read.json) === 'number'
   })
-  fc.assert(isJson, { seed: 1, numRuns: 1000 })
+  await fc.assert(isJson, { seed: 1, numRuns: 1000 })
 })
 
 test('the dates of a column have one order of day and month', async (t) => {
@@ -157,7 +157,7 @@ test('JSON is split as JSON.parse reads it, wherever its chunks end, and damaged
   const records = fc.array(fc.dictionary(text, fc.oneof(text, fc.array(fc.dictionary(text, fc.integer())))))
   const split = async (...chunks: string[]) =>
     (await Array.fromAsync(jsonRecords(Readable.from(chunks)))).map(({ fields }) => fields)
-  const same = fc.asyncProperty(records, fc.nat(), text, async (all, seed, noise) => {
+  const same = fc.property(records, fc.nat(), text, async (all, seed, noise) => {
     const json = JSON.stringify(all, null, seed % 2)
     const [head, tail] = [json.slice(0, seed % json.length), json.slice(seed % json.length)]
     assert.deepEqual(await split(head, tail), JSON.parse(json))

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { Command, parseSettings, settingsSchema } from '@halley/cli-kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { selfSigned } from '../src/cluster/certificate.ts'
 import { withStartFlags } from '../src/commands/start.ts'
@@ -80,7 +80,7 @@ test('a wrong setting is refused with its line and its cause', async (t) => {
   for (const [line, message] of cases) await assert.rejects(optionsOf(t, `{\n${line}\n}`), message)
 })
 
-test('any JSON text of settings is read as JSON.parse reads it, and damaged text causes no error but FILE_INVALID', () => {
+test('any JSON text of settings is read as JSON.parse reads it, and damaged text causes no error but FILE_INVALID', async () => {
   const value = fc.oneof(fc.string(), fc.integer(), fc.boolean(), fc.array(fc.string()))
   const settings = fc.dictionary(fc.stringMatching(/^[a-z-]+$/), value)
   const read = (text: string) => parseSettings(text, 'f').map((one) => [one.name, one.value])
@@ -95,7 +95,7 @@ test('any JSON text of settings is read as JSON.parse reads it, and damaged text
       refused++
     }
   })
-  fc.assert(same, { seed: 1 })
+  await fc.assert(same, { seed: 1 })
   assert.ok(refused > 10, `${refused} were refused`)
 })
 
@@ -106,7 +106,7 @@ test('settings may be written as in JavaScript, which a parser of JSON with comm
 
 test('a certificate is valid for its host, whatever the host and the year', async () => {
   const host = fc.oneof(fc.domain(), fc.ipV4(), fc.ipV6())
-  const valid = fc.asyncProperty(host, fc.integer({ min: 2026, max: 2060 }), async (host, year) => {
+  const valid = fc.property(host, fc.integer({ min: 2026, max: 2060 }), async (host, year) => {
     const now = Date.UTC(year, 5)
     const certificate = new X509Certificate((await selfSigned('a', host, now)).cert)
     assert.ok(certificate.verify(certificate.publicKey))

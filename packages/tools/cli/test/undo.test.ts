@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { thinnedOut } from '@halley/exports'
 import { startGateway } from '@halley/gateway'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
@@ -274,7 +274,7 @@ test('a node makes backups that restore, and warns while it cannot', {
   assert.equal(await node.stop(), 0)
 })
 
-test('backups thin out, and leave no gap that is large for its age', () => {
+test('backups thin out, and leave no gap that is large for its age', async () => {
   const [HOUR, DAY] = [3_600_000, 86_400_000]
   const thinning = fc.property(fc.integer({ min: HOUR / 2, max: 2 * DAY }), fc.nat(), (everyMs, start) => {
     let times: number[] = []
@@ -289,5 +289,5 @@ test('backups thin out, and leave no gap that is large for its age', () => {
     for (const [index, age] of ages.slice(0, -1).entries())
       assert.ok(age - ages[index + 1]! <= everyMs + (age <= DAY ? HOUR : age <= 7 * DAY ? DAY : 7 * DAY))
   })
-  fc.assert(thinning, { seed: 1, numRuns: 20 })
+  await fc.assert(thinning, { seed: 1, numRuns: 20 })
 })

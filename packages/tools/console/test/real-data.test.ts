@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { differences } from '../src/page/differences.ts'
 import { listEntries, parentOf } from '../src/page/listing.ts'
 
@@ -64,7 +64,7 @@ test('differences name their place, and leave out what is shared', () => {
   assert.equal(found(many('a', 50_000), many('b', 50_000)).length, 50)
 })
 
-test('values have a difference exactly if they are not equal', () => {
+test('values have a difference exactly if they are not equal', async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 2 },
@@ -74,7 +74,7 @@ test('values have a difference exactly if they are not equal', () => {
     )
   }))
   const list = fc.array(value, { maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(list, list, (a, b) => (found(a, b).length === 0) === isDeepStrictEqual(a, b)),
     { seed: 1, numRuns: 3_000 }
   )

@@ -1,7 +1,7 @@
 // The base path of a built page, and where its files are stored. The HTML has the shape that each tool writes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { layOut } from '../src/deploy/page-layout.ts'
 import { baseOf, missingLinks } from '../src/page-base.ts'
 
@@ -74,7 +74,7 @@ test('the deploy names what will not work as its author expects', () => {
     assert.equal(notes, '')
 })
 
-test('any HTML gives a base that is a plain path', () => {
+test('any HTML gives a base that is a plain path', async () => {
   const part = fc.constantFrom(
     '<base ',
     'href=',
@@ -91,7 +91,7 @@ test('any HTML gives a base that is a plain path', () => {
     '/a.js',
     '>'
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 12, size: 'max' }), (parts) => {
       assert.match(baseOf(` src="${parts.join('')}/a.js"`, has), /^(?:[^./\\\0][^/\\\0]*\/)*$/)
     }),

@@ -329,7 +329,7 @@ export const wakeUp = (run) => {
   }
   if (time >= abandonmentOf(run)) return abandon(run)
   // Deletes the journal of earlier rounds, about 100 rows in each event.
-  for (let count = 0; run.removed < run.first && count < 100; ) count += removeEntry(run.removed++)
+  for (let count = 0; run.removed < run.first && count < 100;) count += removeEntry(run.removed++)
   const isLate = due !== undefined && time - due > LATE.ms
   const expectsInput = run.state === 'running' || run.waitsFor?.some(({ kind }) => kind !== 'sleep')
   // A timer gets its grace only once.

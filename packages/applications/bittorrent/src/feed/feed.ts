@@ -135,7 +135,7 @@ export class Feed {
   /** The entries of the batch that holds this position, and all later ones. A batch is a row, named by the position of its last entry. */
   async *#from(position: number): AsyncGenerator<FeedEntry> {
     const range = { prefix: BATCH_PREFIX, start: BATCH_PREFIX + String(position).padStart(16, '0') }
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await this.#store.rows(KEY, { ...range, ...(after && { after }) }).catch(unlessAbsent)
       for (const { key, value } of page?.rows ?? []) {
         const bytes = inflateRawSync(value as Uint8Array)
@@ -150,7 +150,7 @@ export class Feed {
   async #publish(source: string, last: number): Promise<void> {
     const progress = this.#entries.sources.get(source) as Progress
     if (progress.published >= last) return
-    for (let after = await this.#send({ source }); ; ) {
+    for (let after = await this.#send({ source }); ;) {
       // The object's number is lower than one that it has confirmed only if the object was restored from a backup.
       progress.published = Math.max(progress.published, after)
       const records = this.#entries.batch(source, progress.published, last)

@@ -87,7 +87,7 @@ export class Swarm {
   /** The objects that may hold the peer, from the root down. The last one takes its announcements now. */
   objectsOf({ name }: Pick<KnownPeer, 'name'>): SwarmObject[] {
     const path = [this.root]
-    for (let object = this.root; object.branches.length > 0; ) {
+    for (let object = this.root; object.branches.length > 0;) {
       object = object.branches[hashOf(name, object.level) % object.branches.length] as SwarmObject
       path.push(object)
     }

@@ -37,7 +37,7 @@ export async function copyEarlierSwarms(
       await copy(key)
     }
   }
-  for (let after: string | undefined = ''; after !== undefined && !isOver(); ) {
+  for (let after: string | undefined = ''; after !== undefined && !isOver();) {
     const page = await node.keys({ prefix: 'bittorrent/', limit: 1_000, ...(after !== '' && { after }) })
     await inParallel(page.keys, ({ key }) => copy(key))
     after = page.next as string | undefined

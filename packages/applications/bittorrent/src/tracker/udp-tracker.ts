@@ -252,7 +252,7 @@ function requestOf(packet: Buffer, { ip }: Endpoint): AnnounceRequest {
 /** The path and query of the tracker's URL, from the options after an announcement (BEP 41). An option that is cut off is ignored. */
 function urlIn(packet: Buffer): string {
   let url = ''
-  for (let at = ANNOUNCE_BYTES; at < packet.length && packet[at] !== OPTIONS.end; ) {
+  for (let at = ANNOUNCE_BYTES; at < packet.length && packet[at] !== OPTIONS.end;) {
     const type = packet[at++]
     if (type === OPTIONS.padding) continue
     const end = at + 1 + (packet[at] ?? 0)

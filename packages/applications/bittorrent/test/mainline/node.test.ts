@@ -1,7 +1,7 @@
 // What a node answers, without sockets.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compactOf, readCompact } from '../../src/addresses.ts'
 import { type Encodable, encode } from '../../src/bencode.ts'
 import { targetOf } from '../../src/items/item.ts'
@@ -318,7 +318,7 @@ test('any packet is answered with valid bencode of an allowed size, or not at al
       })
   )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...bases),
       fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 6 }),
       async (base, changes) => {

@@ -1,7 +1,7 @@
 // How large answers are, and what they leave out.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compactOf } from '../../src/addresses.ts'
 import { decode } from '../../src/bencode.ts'
 import { ANSWER_BYTES, TRANSACTION_BYTES } from '../../src/mainline/limits.ts'
@@ -14,8 +14,8 @@ const addressOf = (family: 4 | 6, at: number) => ({
   port: 1
 })
 
-test('no answer is larger than BEP 32 allows, and nodes come before peers', () => {
-  fc.assert(
+test('no answer is larger than BEP 32 allows, and nodes come before peers', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(4 as const, 6 as const),
       fc.record({

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { until } from '../../../../../test/support/wait.ts'
 import { Rows } from '../../src/ledger/rows.ts'
 import type { Announcement, Report } from '../../src/swarms.ts'
@@ -42,7 +42,7 @@ const report = (
     lifetimeMs: DAY_MS
   })
 
-test('rows: behave like a set', () => {
+test('rows: behave like a set', async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(400)), { maxLength: 1_500, size: 'max' })
   const check = (all: [boolean, number][]) => {
     const [rows, model] = [new Rows(2, 4), new Set<number>()]
@@ -58,7 +58,7 @@ test('rows: behave like a set', () => {
     for (let row = rows.after(0); row !== 0; row = rows.after(row)) held.add(rows.bytes.readUInt16BE(row))
     assert.deepEqual([held, rows.size], [model, model.size])
   }
-  fc.assert(fc.property(steps, check), { seed: 1, numRuns: 30 })
+  await fc.assert(fc.property(steps, check), { seed: 1, numRuns: 30 })
 })
 
 test('table: each answer has all that any gateway has acknowledged, through crashes and with clocks that differ', async (t) => {
@@ -67,7 +67,7 @@ test('table: each answer has all that any gateway has acknowledged, through cras
   const gateways = [0, 1, 2].map(start)
   const model = new Map<string, boolean>()
   const step = fc.record({ at: fc.nat(2), who: fc.nat(7), seed: fc.boolean(), kind: fc.nat(9) })
-  for (const { at, who, seed, kind } of fc.sample(step, { seed: 39, numRuns: 80 })) {
+  for (const { at, who, seed, kind } of await fc.sample(step, { seed: 39, numRuns: 80 })) {
     if (kind === 0) {
       gateways[at]!.crash()
       gateways[at] = start(at)

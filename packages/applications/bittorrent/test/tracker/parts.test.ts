@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { HashList } from '../../src/policy/hash-list.ts'
 import { OPEN } from '../../src/policy/rules.ts'
 import { privatePeers } from '../../src/private-peers.ts'
@@ -97,13 +97,13 @@ test('udp tracker: the key is read from the options of BEP 41, however they are 
     assert.equal((await ask(Buffer.from(options, 'latin1'))).readUInt32BE(), 1, options)
   const isRefused = async (bytes: Uint8Array) =>
     /passkey is (missing|unknown)$/.test(String(await ask(bytes)))
-  await fc.assert(fc.asyncProperty(fc.uint8Array({ max: 5, maxLength: 30 }), isRefused), {
+  await fc.assert(fc.property(fc.uint8Array({ max: 5, maxLength: 30 }), isRefused), {
     seed: 41,
     numRuns: 500
   })
 })
 
-test('web messages: any JSON is a request, or is refused with a reason', () => {
+test('web messages: any JSON is a request, or is refused with a reason', async () => {
   const field = fc.oneof(
     fc.jsonValue({ maxDepth: 2 }),
     fc.constant('h'.repeat(20)),
@@ -126,7 +126,7 @@ test('web messages: any JSON is a request, or is refused with a reason', () => {
     { requiredKeys: ['action', 'info_hash', 'peer_id'] }
   )
   const outcomes = new Set<unknown>()
-  for (const json of fc.sample(message, { seed: 1, numRuns: 1_000 })) {
+  for (const json of await fc.sample(message, { seed: 1, numRuns: 1_000 })) {
     try {
       outcomes.add(parseRequest(parseJson(JSON.stringify(json))).type)
     } catch (error) {
@@ -136,7 +136,7 @@ test('web messages: any JSON is a request, or is refused with a reason', () => {
   assert.deepEqual(outcomes, new Set(['announce', 'answer', 'scrape', 'TRACKER_REFUSED']))
 })
 
-test('lists: a line is an info-hash with a comment, or a magnet link; any other is reported', () => {
+test('lists: a line is an info-hash with a comment, or a magnet link; any other is reported', async () => {
   const hex = '08ada5a7a6183aae1e09d831df6748d566095a10'
   const parse = (...lines: string[]) => {
     const list = new HashList()
@@ -159,7 +159,7 @@ test('lists: a line is an info-hash with a comment, or a magnet link; any other 
   for (const line of [hex.slice(1), `${hex}0`, `x${hex}`, 'magnet:?dn=a', '<html>'])
     assert.throws(() => parse(hex, '', line), { code: 'REQUEST_INVALID', message: /^line 3 / }, line)
   const skipping = new HashList({ skipsInvalid: true })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (line) => skipping.add(`magnet:?xt=urn:btih:${line}`)),
     { seed: 1 }
   )

@@ -143,7 +143,7 @@ export class Triggers {
   }
 
   async *#packets(first: Polled, poll: () => Promise<Polled>, signal: AbortSignal) {
-    for (let packets = first; packets !== 'removed' && !signal.aborted; ) {
+    for (let packets = first; packets !== 'removed' && !signal.aborted;) {
       yield* packets
       if (signal.aborted) return
       packets = await poll().catch(async (error: HalleyError) => {

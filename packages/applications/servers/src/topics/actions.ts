@@ -31,7 +31,7 @@ export function actionsOf(text: string): object[] {
 
 function readShortForm(text: string): Action[] {
   const actions: Action[] = []
-  for (let [rest, position] = [text, 0]; rest.trim() !== ''; ) {
+  for (let [rest, position] = [text, 0]; rest.trim() !== '';) {
     if (position === 0) actions.push({})
     const action = actions.at(-1)!
     // The first three fields of an action may omit their names.

@@ -70,7 +70,7 @@ export class Topics {
       const isCovered = (recent[0]?.id ?? '') <= after
       // A slow reader of a busy topic would never get to an end that moves.
       const end = (isCovered ? recent : await topic.recent()).at(-1)?.id ?? ''
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         const entries = isCovered
           ? recent.filter(({ id }) => id > after)
           : await batchAfter(after, async (id) => (id < end ? topic.after(id, false) : []))
@@ -118,7 +118,7 @@ async function startOf(topic: Remote<Topic>, since: Since, recent: readonly Entr
 /** Joins pages until they make a batch. An empty page is the last one. */
 async function batchAfter(id: string, pageAfter: (id: string) => Promise<Entry[]>): Promise<Entry[]> {
   const entries: Entry[] = []
-  for (let characters = 0; characters < BATCH_CHARACTERS; ) {
+  for (let characters = 0; characters < BATCH_CHARACTERS;) {
     const page = await pageAfter(entries.at(-1)?.id ?? id)
     if (page.length === 0) break
     entries.push(...page)

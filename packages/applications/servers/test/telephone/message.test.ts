@@ -1,7 +1,7 @@
 // Property tests of the SIP parser. More cases: TELEPHONE_CASES=1000000 node --test packages/applications/servers/test/telephone/message.test.ts
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LARGEST, Message, parametersOf, readMessage, readUri, uriOf } from '../../src/telephone/message.ts'
 
 const numRuns = Number(process.env.TELEPHONE_CASES ?? 500)
@@ -33,10 +33,10 @@ test('compact header names, folded lines and lists are parsed', () => {
   assert.equal(Buffer.from(message.body).toString(), 'abc')
 })
 
-test('a serialised message parses back unchanged', () => {
+test('a serialised message parses back unchanged', async () => {
   const token = fc.stringMatching(/^[-.!%*_+`'~A-Za-z0-9]{1,20}$/)
   const value = fc.stringMatching(/^[!#-+\--;=?-~\u00a0-\u00ff]{1,40}$/)
-  fc.assert(
+  await fc.assert(
     fc.property(
       token,
       value,
@@ -77,7 +77,7 @@ function tried(text: string, isDatagram = true): Message | undefined {
   }
 }
 
-test('malformed input is refused, or gives a message whose addresses can be read', () => {
+test('malformed input is refused, or gives a message whose addresses can be read', async () => {
   const pieces = fc.constantFrom(
     ...INVITE.split(/(\W)/),
     '"',
@@ -94,7 +94,7 @@ test('malformed input is refused, or gives a message whose addresses can be read
   const changed = fc.array(pieces, { maxLength: 300 }).map((parts) => parts.join(''))
   const start = fc.constantFrom('', 'INVITE sip:bob@10.0.0.1 SIP/2.0\r\n', INVITE.slice(0, -5))
   let messages = 0
-  fc.assert(
+  await fc.assert(
     fc.property(start, changed, fc.boolean(), (first, text, isDatagram) => {
       const message = tried(first + text, isDatagram)
       if (message === undefined) return

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test } from 'node:test'
 import { decode, encode, type OptAnswer, type RecordType, streamDecode, streamEncode } from 'dns-packet'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { freePort } from '../../../../../test/support/program.ts'
 import { answerOf, serveDns } from '../../src/web-cache/dns.ts'
 
@@ -43,13 +43,13 @@ test('names of sites have the addresses of proxies, and other names are refused'
   }
 })
 
-test('other bytes have no answer, or a short one', () => {
+test('other bytes have no answer, or a short one', async () => {
   const changed = fc.tuple(fc.uint8Array({ maxLength: 40 }), fc.nat(28)).map(([bytes, at]) => {
     const packet = Buffer.from(question('www.example', 'A'))
     packet.set(bytes.subarray(0, Math.max(packet.length - at, 0)), at)
     return packet
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 600 }).map(Buffer.from)), (bytes) => {
       assert.ok((answerOf(bytes, ZONES)?.length ?? 0) < 700)
     }),

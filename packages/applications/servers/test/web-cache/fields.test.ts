@@ -1,7 +1,7 @@
 // Property tests of the parsers of header fields. FUZZ=1000000 runs that many cases from a new seed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { dateOf, directives } from '../../src/web-cache/fields.ts'
 import { Policy } from '../../src/web-cache/policy.ts'
 
@@ -25,9 +25,9 @@ const WORDS = [
 ]
 const junk = fc.array(fc.oneof(fc.constantFrom(...WORDS), fc.string())).map((words) => words.join(''))
 
-test('an HTTP-date is read in all three forms, and nothing else is', () => {
+test('an HTTP-date is read in all three forms, and nothing else is', async () => {
   const times = fc.integer({ min: 946_684_800, max: 2 ** 31 }).map((seconds) => 1_000 * seconds)
-  fc.assert(
+  await fc.assert(
     fc.property(times, (time) => {
       const usual = new Date(time).toUTCString()
       const [name = '', day = '', month, year = '', clock] = usual.split(/,? /)
@@ -40,8 +40,8 @@ test('an HTTP-date is read in all three forms, and nothing else is', () => {
   )
 })
 
-test('text between quotes is never a directive', () => {
-  fc.assert(
+test('text between quotes is never a directive', async () => {
+  await fc.assert(
     fc.property(junk, (text) => {
       const quoted = `"${text.replaceAll(/["\\]/g, '\\$&')}"`
       assert.deepEqual([...directives(`Note=${quoted} , MAX-AGE=5`).keys()], ['note', 'max-age'])
@@ -50,9 +50,9 @@ test('text between quotes is never a directive', () => {
   )
 })
 
-test('whatever else a response says, `private` and `no-store` keep it from others, and its age is a number', () => {
+test('whatever else a response says, `private` and `no-store` keep it from others, and its age is a number', async () => {
   const word = fc.mixedCase(fc.constantFrom('private', 'no-store', 'private="x"', 'private =x'))
-  fc.assert(
+  await fc.assert(
     fc.property(word, junk, junk, (word, control, other) => {
       const fields = ['age', 'date', 'expires', 'last-modified', 'etag', 'vary'].flatMap((name) => [
         name,

@@ -21,7 +21,7 @@ const PACKED = { from: 2 ** 52, rungs: 1_024, latest: 4e12 }
  * time, so that the list reaches centuries ahead.
  */
 const RUNGS: Millis[] = [0]
-for (let pause = 5_000; RUNGS.length < PACKED.rungs; ) {
+for (let pause = 5_000; RUNGS.length < PACKED.rungs;) {
   const last = (RUNGS.at(-1) as Millis) + pause
   RUNGS.push(last)
   pause = last < 3 * 86_400_000 ? Math.min(2 * pause, 300_000) : Math.round(1.1 * pause)

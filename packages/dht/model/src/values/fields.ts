@@ -52,7 +52,7 @@ export class FieldReader {
     const places: Places = []
     for (let at = 0; at < names.length; at++) places.push(0, 0)
     if ((state[0] as number) >> 5 !== MAJOR.map) return places
-    for (let at = afterHead(state, 0), missing = names.length; missing > 0 && at < state.length; ) {
+    for (let at = afterHead(state, 0), missing = names.length; missing > 0 && at < state.length;) {
       const text = afterHead(state, at)
       const start = afterItem(state, at)
       at = afterItem(state, start)

@@ -125,7 +125,7 @@ function digitsOf(whole: string): string {
 }
 
 function endOfString(text: string, start: number): number {
-  for (let end = start; ; ) {
+  for (let end = start; ;) {
     end = text.indexOf('"', end + 1)
     if (end < 0) return text.length
     // A quote is a part of the string if the number of backslashes before it is odd.
@@ -154,7 +154,7 @@ const CAUSES: readonly (readonly [sign: RegExp, cause: string])[] = [
 function causeOf(text: string): string | undefined {
   if (text.trim() === '') return 'it is empty'
   const outside: string[] = []
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const next = text.indexOf('"', at)
     outside.push(text.slice(at, next < 0 ? text.length : next))
     at = next < 0 ? text.length : endOfString(text, next) + 1

@@ -87,7 +87,7 @@ const TYPE_TAGS: readonly number[] = [CBOR_TAG.date, CBOR_TAG.set, CBOR_TAG.map]
 /** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */
 export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
   if (bytes === undefined) return false
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at++] as number
     const major = first >> 5
     let argument = first & 0x1f

@@ -1,8 +1,4 @@
-// The stream multiplexer: libp2p's yamux, with fewer window updates, fewer writes, and smaller frames.
-//
-// After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
-// updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it still has the rest of the
-// window. That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
+// The stream multiplexer: libp2p's yamux, with fewer writes, smaller frames, and signs of life during a transfer.
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -11,12 +7,11 @@ import { Bypasses, hasSideChannel } from './bypass.ts'
 import { resetCutOff, resetUnsent, resetUnsentAtPeersGoodbye } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
-const HELD_BACK_BYTES = 32 * 1024
-/** Updates are held back for this many streams of a connection. There is a limit because the end of a stream is not noticed here. */
-const HELD_BACK_STREAMS = 16
+/** The sender of bulk data hears from its receiver after at most this many bytes, or one frame. */
+const SIGN_OF_LIFE_BYTES = 32 * 1024
 
 /** A window update: version 0 · type 1 · no flags (2 bytes) · stream (4) · bytes of room (4). With flags it would begin or end a stream. */
-const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4, roomAt: 8 }
+const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4 }
 
 /** Frames that wait are sent once they have this many bytes, so that backpressure reaches their streams. */
 const JOINED_BYTES = 4_096
@@ -59,11 +54,12 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
-      connection.send = withFewerUpdates(withSmallFrames(withJoinedFrames(connection, () => created)))
+      connection.send = withSmallFrames(withJoinedFrames(connection, () => created))
       // Listeners run in their order, so this one comes before that of yamux.
       connection.addEventListener('close', () => resetCutOff(created))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
       resetUnsentAtPeersGoodbye(created)
+      sendSignsOfLife(connection, created)
       const below = connection instanceof Layer ? connection.below : connection
       const bypasses = hasSideChannel(connection)
         ? new Bypasses(connection, () => holdingFrames.has(connection))
@@ -111,7 +107,7 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
 }
 
 /**
- * Splits large frames. Yamux makes them as large as the window, and its receiver answers only a complete one. So the sender of 2 MiB would
+ * Splits large frames. Yamux makes them as large as the window, and an earlier release answers only a complete one. So the sender of 2 MiB would
  * hear nothing for 17 s at 1 Mbit/s, and take the connection for dead.
  */
 function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
@@ -140,33 +136,20 @@ function endsProgramStream(frame: Uint8Array | Uint8ArrayList, { status, streams
   return streams.some((stream) => stream.id === id && !isOwnProtocol(stream.protocol))
 }
 
-/** Holds back window updates, as described at the top. Other frames pass at once. @param send takes one frame of yamux at a time */
-export function withFewerUpdates(send: MessageStream['send']): MessageStream['send'] {
-  /** For each stream, the room that is held back. The stream that has waited longest comes first. */
-  const heldBack = new Map<number, number>()
-  const release = (stream: number): boolean => {
-    const update = Buffer.allocUnsafe(UPDATE.bytes)
+/**
+ * Yamux answers data only when half of a window is used, which takes 8 s at 1 Mbit/s. The sender's ping waits behind that data, so it would
+ * take the connection for dead. A window update that grants nothing changes no stream.
+ */
+function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
+  let unanswered = 0
+  connection.addEventListener('message', ({ data }) => {
+    unanswered += data.byteLength
+    const [stream] = muxer.streams
+    if (unanswered < SIGN_OF_LIFE_BYTES || stream === undefined || connection.status !== 'open') return
+    unanswered = 0
+    const update = Buffer.alloc(UPDATE.bytes)
     update.writeUint32BE(UPDATE.start)
-    update.writeUint32BE(stream, UPDATE.streamAt)
-    update.writeUint32BE(heldBack.get(stream) as number, UPDATE.roomAt)
-    heldBack.delete(stream)
-    try {
-      return send(update)
-    } catch (error) {
-      // Streams are still read after their connection has closed. Yamux sends these updates where nobody would catch the error.
-      // The error is known by its name, because a project may have several copies of its class.
-      if ((error as Error).name === 'StreamStateError') return false
-      throw error
-    }
-  }
-  return (frame) => {
-    if (frame.byteLength !== UPDATE.bytes) return send(frame)
-    const header = Buffer.from(frame.subarray())
-    if (header.readUint32BE() !== UPDATE.start) return send(frame)
-    const stream = header.readUint32BE(UPDATE.streamAt)
-    const room = (heldBack.get(stream) ?? 0) + header.readUint32BE(UPDATE.roomAt)
-    heldBack.set(stream, room)
-    if (room >= HELD_BACK_BYTES) return release(stream)
-    return heldBack.size <= HELD_BACK_STREAMS || release(heldBack.keys().next().value as number)
-  }
+    update.writeUint32BE(Number(stream.id), UPDATE.streamAt)
+    connection.send(update)
+  })
 }

@@ -94,8 +94,7 @@ const VARIATIONS: readonly Variation[] = ['other values', 'no property']
 
 /** A handler's run without effect: the step that starts it, or its result, which is undefined if it has failed. */
 export type Trial =
-  | { readonly next: Step }
-  | { readonly result: EncodedValue | undefined; readonly runs: number }
+  { readonly next: Step } | { readonly result: EncodedValue | undefined; readonly runs: number }
 
 interface Experiment {
   /** The state that the handler has got. */

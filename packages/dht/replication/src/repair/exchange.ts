@@ -138,7 +138,7 @@ export class Exchange {
       this.#hasBegunPlan = true
       this.#toCompare.push(...this.plan.regions.toReversed())
     }
-    for (let hasBegun = true; hasBegun && !this.#isOver && this.#hasWork; ) hasBegun = this.#beginNext()
+    for (let hasBegun = true; hasBegun && !this.#isOver && this.#hasWork;) hasBegun = this.#beginNext()
     if (!this.#isOver && this.#isIdle && !this.#hasWork) this.#end()
   }
 

@@ -320,7 +320,7 @@ export function gapsBetween(ranges: readonly Range[]): Region[] {
 
 /** Adds the largest regions that fit between the positions `from` and `to`. */
 function cover(from: number, to: number, regions: Region[]): void {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     let bits = 0
     let size = KEY_SPACE_END
     for (; bits < REGION_BITS && (at + size > to || !Number.isInteger(at / size)); size /= 2) bits++

@@ -72,7 +72,7 @@ export function nextRules(
   const users = [...new Set(wanted.banned)].sort((a, b) => rank(a) - rank(b))
   // Each set of rules has to ban all these writers and one more user, or the series would not end.
   const least = users.filter((user) => writers.has(user)).length + 1
-  for (let count = Math.min(users.length, Math.floor(ENTRY_BODY_BYTES / BAN_BYTES)); count >= least; ) {
+  for (let count = Math.min(users.length, Math.floor(ENTRY_BODY_BYTES / BAN_BYTES)); count >= least;) {
     const { history, ...rest } = withHistory(
       { ...signedRules(wanted), banned: users.slice(-count) },
       seq,

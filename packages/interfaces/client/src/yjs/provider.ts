@@ -305,7 +305,7 @@ export class HalleyProvider {
     // Yield first, so that all updates of the current task are handled together.
     await undefined
     let reported: string | undefined
-    for (let failures = 0; this.#hasWork(loop); ) {
+    for (let failures = 0; this.#hasWork(loop);) {
       try {
         await (loop === 'pull' ? this.#pull(this.#room as Room) : this.#push(this.#room as Room))
         failures = 0

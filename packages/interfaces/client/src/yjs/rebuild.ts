@@ -207,7 +207,7 @@ export class Rebuild {
   }
 
   *#entriesAfter(start: string) {
-    for (let after = start; after !== this.#head && this.#bytesLeft > 0; ) {
+    for (let after = start; after !== this.#head && this.#bytesLeft > 0;) {
       const rows = entriesAfter(after, LISTED.rows)
       for (const { value } of rows)
         this.#bytesLeft -= LISTED.keyBytes + (value instanceof Uint8Array ? value.length : 0)

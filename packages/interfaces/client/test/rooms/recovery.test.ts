@@ -32,14 +32,16 @@ const gameCode = ({ mistake = '', graceMs = 0 } = {}) =>
     who() { return comet.caller.user ?? null }
   }`)
 
+const Blank = ({ onRender }: { onRender: () => unknown }) => void onRender()
+
 /** Runs a hook in a component that draws nothing, so that a stub can stand for the page. `seen` has the result of each render. */
 function mount<Props, Result>(t: TestContext, hook: (props: Props) => Result, first: NoInfer<Props>) {
   const target = { addEventListener() {}, removeEventListener() {} }
   Object.assign(globalThis, { window: { HTMLIFrameElement: class {} } })
   const root = createRoot({ ...target, nodeType: 1, tagName: 'DIV', ownerDocument: target } as never)
   const seen: Result[] = []
-  const Component = ({ props }: { props: Props }) => void seen.push(hook(props))
-  const render = (props: Props, key?: string) => root.render(createElement(Component, { props, key }))
+  const render = (props: Props, key?: string) =>
+    root.render(createElement(Blank, { onRender: () => seen.push(hook(props)), key }))
   const shows = async (condition: (result: Result) => unknown): Promise<Result> => {
     const describe = () => `${condition} of ${JSON.stringify(seen.at(-1))}`
     await until(() => seen.length > 0 && condition(seen.at(-1)!), describe)
@@ -225,8 +227,11 @@ test('recovery', { concurrency: true }, async (t) => {
       async (t) => {
         let jwt = ann
         const client = connect(t, { jwt: () => jwt })
-        const useBoth = () => [useWatch(client.object('game', t.name).who), useUser(client)]
-        const { seen, shows } = mount(t, useBoth, undefined)
+        const { seen, shows } = mount(
+          t,
+          () => [useWatch(client.object('game', t.name).who), useUser(client)],
+          undefined
+        )
         await shows((lives) => lives.every(({ value }) => value))
         seen.length = 0
         jwt = `${bob}broken`

@@ -10,7 +10,7 @@ import { readObject } from '@halley/aso'
 import { sessionOf } from '@halley/class-model'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { encodeValue, type Value } from '@halley/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { WebSocketServer } from 'ws'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
 import { ask, bearer, fileOf, opened } from '../../../gateway/test/served.ts'
@@ -37,7 +37,7 @@ const sees = (room: RoomHandle<Board>, ...presences: unknown[]) =>
     )
   )
 
-test('the client refuses each presence that a node would', () => {
+test('the client refuses each presence that a node would', async () => {
   const values = fc
     .oneof(
       fc.jsonValue({ maxDepth: 2 }),
@@ -52,7 +52,7 @@ test('the client refuses each presence that a node would', () => {
   }
   const isRefused = (value: unknown) =>
     assert.throws(() => presenceToJson(padded(value, 4_097)), { code: 'VALUE_TOO_LARGE' })
-  fc.assert(fc.property(values, isRefused), { seed: 54 })
+  await fc.assert(fc.property(values, isRefused), { seed: 54 })
   presenceToJson(padded({ at: [0.1, -300], name: 'é', bytes: new Uint8Array(30) }, 4_096))
 })
 

@@ -85,7 +85,7 @@ test('random bytes end the reading, or are refused', () => {
     const bytes = Uint8Array.from({ length: 1 + prng.below(30) }, () => prng.below(prng.pick([4, 11, 256])))
     try {
       const reader = readerOf(bytes)
-      for (let count = 0; reader.next() !== undefined; ) assert.ok(++count < bytes.length)
+      for (let count = 0; reader.next() !== undefined;) assert.ok(++count < bytes.length)
     } catch (error) {
       assert.match((error as Error).message, /^an update of Yjs/)
     }

@@ -68,8 +68,7 @@ export interface Visit {
 
 /** A request may begin after `waitMs`, and has been charged `paidMs`. Or it is refused. */
 export type Decision =
-  | { readonly waitMs: Millis; readonly paidMs: number }
-  | { readonly retryAfterMs: Millis }
+  { readonly waitMs: Millis; readonly paidMs: number } | { readonly retryAfterMs: Millis }
 
 class Account {
   readonly light: TokenBucket

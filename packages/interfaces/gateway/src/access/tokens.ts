@@ -22,8 +22,7 @@ export const RIGHTS = ['monitor', 'read', 'write', 'operate'] as const
 export type Right = (typeof RIGHTS)[number]
 
 type Grant =
-  | { readonly right: Right | 'owned' }
-  | { readonly right: 'call'; readonly classes: readonly string[] }
+  { readonly right: Right | 'owned' } | { readonly right: 'call'; readonly classes: readonly string[] }
 
 /** Looks up what a token grants. Undefined if the token is unknown. */
 export type Tokens = (token: string) => Grant | undefined

@@ -158,7 +158,7 @@ export function closeWithError(socket: WebSocket, transport: Socket, { status, b
 function toPieces(text: string): string[] {
   if (text.length <= PIECE_CHARACTERS) return [text]
   const pieces: string[] = []
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     let to = from + PIECE_CHARACTERS
     // Each message has to be valid UTF-8, so a surrogate pair stays together.
     if ((text.codePointAt(to - 1) ?? 0) > 0xffff) to++

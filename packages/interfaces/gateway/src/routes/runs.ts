@@ -390,7 +390,7 @@ async function timeline(run: AskedRun): Promise<Answer> {
   // The status is read first, so that the journal of a run that has ended is complete.
   const status = await run.status()
   const items = new Timeline(limit)
-  for (let next: number | undefined = 0; next !== undefined; ) {
+  for (let next: number | undefined = 0; next !== undefined;) {
     const page: JournalPage = await run.invoke('journal', [{ next }])
     for (const entry of page.entries) items.add(entry)
     // The rest of a long body is not shown.

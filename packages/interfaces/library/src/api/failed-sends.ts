@@ -91,7 +91,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     const [, first, cursor] = /^(\d{1,4})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
     if (first === undefined) throw invalidRequest('"next" is that of the page before')
     const groups = await groupCount()
-    for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups; ) {
+    for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups;) {
       const isWanted = sender === undefined || groupOf(sender, groups) === group
       const page: DeadLettersPage = isWanted ? await pageOf(group, after) : { letters: [] }
       const letters = page.letters.filter(

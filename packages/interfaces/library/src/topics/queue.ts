@@ -71,7 +71,7 @@ export class Queue {
     const idle = new Promise<void>((resolve) => {
       this.#onIdle = resolve
     })
-    for (let seen = -1; this.#topics.size > 0 && seen < this.#successes; ) {
+    for (let seen = -1; this.#topics.size > 0 && seen < this.#successes;) {
       seen = this.#successes
       await Promise.race([idle, this.#sleep(stallMs)])
     }

@@ -97,7 +97,7 @@ export async function measureLatency(roundMs: number, signal: AbortSignal): Prom
         signal.throwIfAborted()
         const times: number[] = []
         const least = round < 0 ? 1 : MIN_TIMED
-        for (const until = steadyMs() + roundMs; times.length < least || steadyMs() < until; ) {
+        for (const until = steadyMs() + roundMs; times.length < least || steadyMs() < until;) {
           const began = steadyMs()
           await node.get(key)
           times.push(steadyMs() - began)

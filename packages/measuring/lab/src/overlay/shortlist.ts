@@ -73,7 +73,7 @@ export class Shortlist {
   /** Like `isSettled`, for the nearest nodes that any of the paths has heard of. */
   static areSettled(paths: readonly Shortlist[], width: number): boolean {
     const places = paths.map(() => 0)
-    for (let alive = 0; alive < width; ) {
+    for (let alive = 0; alive < width;) {
       let nearest = -1
       let min = Number.POSITIVE_INFINITY
       for (let path = 0; path < paths.length; path++) {

@@ -153,7 +153,7 @@ export class Kademlia extends Peer {
     const { b } = this.#overlay
     // kad-dht has a bucket for each prefix that occurs. Kademlia has one for each other value of each digit of the node's id.
     if (this.#prefix !== undefined)
-      for (let rank = 0; rank < all.size; ) {
+      for (let rank = 0; rank < all.size;) {
         const start = startOf(all.at(rank) as number, this.#prefix)
         take(start, this.#prefix)
         rank = all.rankOf(start + 2 ** (BITS - this.#prefix))

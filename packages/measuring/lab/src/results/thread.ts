@@ -6,9 +6,7 @@ import { runnerFor } from '../runners.ts'
 import { execute, type Finished, type Task } from './runs.ts'
 
 export type Message =
-  | { readonly share: number }
-  | { readonly finished: Finished }
-  | { readonly error: unknown }
+  { readonly share: number } | { readonly finished: Finished } | { readonly error: unknown }
 
 /** The least time between two reports of progress. */
 const SHARES_MS = 100

@@ -18,7 +18,7 @@ export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Pl
     smallest = smaller
     return true
   }
-  for (let before = ''; before !== sizeOf(smallest) && mayRun(); ) {
+  for (let before = ''; before !== sizeOf(smallest) && mayRun();) {
     before = sizeOf(smallest)
     fewer(smallest.faults, (faults) => attempt({ ...smallest, faults }))
     fewer(smallest.clients, (clients) => attempt({ ...smallest, clients }))
@@ -46,7 +46,7 @@ export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Pl
 function fewer<T>(items: readonly T[], attempt: (fewer: readonly T[]) => boolean): void {
   let kept = items
   for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < kept.length; ) {
+    for (let at = 0; at < kept.length;) {
       const without = [...kept.slice(0, at), ...kept.slice(at + size)]
       if (attempt(without)) kept = without
       else at += size

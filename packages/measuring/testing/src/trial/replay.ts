@@ -50,7 +50,7 @@ export async function* replayJournal(
   let stamp: number | undefined
   let stored: Uint8Array = encodeValue({})
   let logs: string[] = []
-  for (let at = 0; at < journal.length; ) {
+  for (let at = 0; at < journal.length;) {
     const entry = journal[at]!
     const incoming = { kind: 'replay', entry } as unknown as Value
     const event = { type: 'answer', incoming, time: entry.at, seed: 'replay' } as const

@@ -69,7 +69,7 @@ function helpersIn(module: Module): Set<string> {
     return variables.flatMap(({ id, init }) => (init ? { names: namesIn(id), value: init } : []))
   })
   const helpers = new Set<string>()
-  for (let known = -1; known < helpers.size; ) {
+  for (let known = -1; known < helpers.size;) {
     known = helpers.size
     for (const { names, value } of definitions)
       if (isOurs(module, value, 'crdt') || useOfCrdt(module, value, helpers))

@@ -89,7 +89,7 @@ const roomContext = {
   },
   connections() {
     const all = []
-    for (let after = /** @type {string | undefined} */ (undefined); ; ) {
+    for (let after = /** @type {string | undefined} */ (undefined); ;) {
       const page = roomRows('list', { after, limit: 1000 })
       for (const { value } of page) all.push(shownConnection(value))
       if (page.length < 1000) return all

@@ -286,7 +286,7 @@ export async function wholeJournal(
   read: (from: Omit<JournalPage, 'entries'>) => Promise<JournalPage>
 ): Promise<JournalEntry[]> {
   const entries: JournalEntry[] = []
-  for (let from: Omit<JournalPage, 'entries'> = {}; ; ) {
+  for (let from: Omit<JournalPage, 'entries'> = {}; ;) {
     const { entries: found, ...next } = await read(from)
     const [first, ...others] = found
     const cut = from.offset !== undefined && first?.index === from.next ? entries.pop() : undefined

@@ -64,7 +64,7 @@ export class InstanceReads {
 
   /** Resolves with true when the read gives another result or a final failure, and with false on a temporary one, or if its watch ends or `stop` aborts. */
   async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<boolean> {
-    for (let isFirst = true; !stop.aborted; ) {
+    for (let isFirst = true; !stop.aborted;) {
       // A deploy may change the result without changing the instance.
       const deployed = new AbortController()
       const unfollow = this.#catalog.follow(() => deployed.abort())

@@ -147,7 +147,7 @@ export class Catalog {
     this.#isRefreshWanted = true
     if (this.#isRefreshing) return
     this.#isRefreshing = true
-    for (let retries = 0; this.#isRefreshWanted && !stopping.aborted; ) {
+    for (let retries = 0; this.#isRefreshWanted && !stopping.aborted;) {
       this.#isRefreshWanted = false
       try {
         await this.read()

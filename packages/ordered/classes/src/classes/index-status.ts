@@ -116,7 +116,7 @@ async function* sharedKeys(parts: ClassParts, { id, definition }: Index, span: S
 
 /** The stored entries in a span, a page at a time. */
 async function* pagesOf(parts: ClassParts, id: string, whole: Span) {
-  for (let span = whole; ; ) {
+  for (let span = whole; ;) {
     const { entries, hasMore } = await askGroups(parts, { op: 'page', id, span, limit: INDEX_LIMITS.page })
     yield entries
     const [last] = entries.at(-1) ?? []

@@ -472,7 +472,7 @@ export class Indexes {
   async #poll(id: string, listeners: Set<() => void>): Promise<void> {
     const { sleep, stopping } = this.#parts
     this.#polls.set(id, listeners)
-    for (let stamps: readonly number[] = []; listeners.size > 0 && !stopping.aborted; ) {
+    for (let stamps: readonly number[] = []; listeners.size > 0 && !stopping.aborted;) {
       const former = stamps
       try {
         stamps = (await askGroups(this.#parts, { op: 'watch', id, stamps })).stamps

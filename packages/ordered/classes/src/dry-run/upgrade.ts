@@ -94,7 +94,7 @@ export class Upgrade {
   }
 
   async #upgrade(key: string, version: StoredVersion, rows: Attachments): Promise<Outcome> {
-    for (const outcomes: Outcome[] = []; ; ) {
+    for (const outcomes: Outcome[] = []; ;) {
       const step = nextUpgradeRun(outcomes, version, this.#code)
       if ('outcome' in step) return step.outcome
       const { source, hash } = step.code

@@ -122,7 +122,7 @@ export class Subscription implements Upstream {
   async #listen(): Promise<void> {
     const { self, sleep } = this.#parts
     this.#isListening = true
-    for (let failures = 0; this.#rooms.size > 0; ) {
+    for (let failures = 0; this.#rooms.size > 0;) {
       const result = await this.#ask({ kind: 'listen', gateway: self, ...this.#cursor })
       if ('code' in result || result.kind !== 'heard') {
         const failure = 'code' in result ? result : WRONG_ANSWER

@@ -187,7 +187,7 @@ export class GroupIndexes {
 
   /** Whether an instance has this key. It may append entries. */
   isTaken(slot: Slot, key: string): boolean {
-    for (let span = spanOfKey(key); ; ) {
+    for (let span = spanOfKey(key); ;) {
       const [entry] = this.scan(slot, ENTRIES, span)
       if (entry === undefined) return false
       if (!this.#removeIfExpired(slot, entry)) return true

@@ -216,7 +216,7 @@ export function merged(
   }
   for (const list of lists) advance(list[Symbol.iterator]())
   const entries: Pair[] = []
-  for (let bytes = 0; entries.length < limit && bytes < PAGE_BYTES; ) {
+  for (let bytes = 0; entries.length < limit && bytes < PAGE_BYTES;) {
     const head = heads.pop()
     if (head === undefined) break
     entries.push(head.pair)

@@ -178,7 +178,7 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
       let next = formers.next()
       /** The saved pairs up to and including a key. Returns whether the key is among them. */
       function* savedUpTo(last: string): Generator<Pair, boolean> {
-        for (; !next.done && next.value[0] <= prefix + last; ) {
+        for (; !next.done && next.value[0] <= prefix + last;) {
           const [key, value] = [next.value[0].slice(prefix.length), unwrap(next.value[1])]
           next = formers.next()
           if (value !== undefined) yield [key, value]

@@ -145,7 +145,7 @@ type RowPages = Iterable<ReturnType<typeof pageOfRows> | undefined>
 
 function* rowPages(view: Readable, version: Sibling | undefined): RowPages {
   if (version === undefined) return
-  for (let after: RowPosition | undefined; ; ) {
+  for (let after: RowPosition | undefined; ;) {
     const page = unlessDamaged(() =>
       pageOfRows(attachmentsIn(view, version.born), spanOfExport(after), PAGE_ROWS)
     )

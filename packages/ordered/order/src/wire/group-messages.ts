@@ -42,7 +42,7 @@ export function encodePackets({ groupSet, messages: given }: Packet, isLegacy = 
   const messages = isLegacy ? given.map(toLegacyMessage) : given
   const flags = (groupSet ? HAS_GROUP_SET : 0) | (!isLegacy && messages.some(carriesValues) ? UNCONVERTED : 0)
   const packets: Uint8Array[] = []
-  for (let at = 0; at < messages.length; ) {
+  for (let at = 0; at < messages.length;) {
     writer.begin(isLegacy).byte(flags)
     if (groupSet) GROUP_SET.write(writer, groupSet)
     do writeGroupMessage(writer, messages[at++] as GroupMessage)

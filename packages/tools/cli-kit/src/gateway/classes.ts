@@ -92,7 +92,7 @@ export async function withStall(target: Target, view: ClassView): Promise<ClassV
   const isSweeping = () =>
     now !== undefined && now.state !== 'current' && (now.stalled ?? now.migrating) === undefined
   try {
-    for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until; ) {
+    for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until;) {
       await setTimeout(FOLLOW_POLL_MS)
       const { classes } = await getJson<ClassList>(target, '/v1/classes')
       now = classes.find(({ name }) => name === view.name)

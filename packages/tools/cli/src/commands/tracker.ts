@@ -305,7 +305,7 @@ function addFeed(parent: Command, terminal: Terminal): Command {
     )
     .examples('halley tracker feed --after 1200')
     .action(async (options: NodeOptions & { after?: number }) => {
-      for (let { after } = options; ; ) {
+      for (let { after } = options; ;) {
         const path = withQuery('/feed', { limit: PAGE, after })
         const { entries, next } = await request<FeedPage>(options, { method: 'GET', path, isOneOfMany: true })
         if (entries.length > 0) terminal.out(entries.map((entry) => JSON.stringify(entry)).join('\n'))

@@ -70,7 +70,7 @@ export function thinnedOut(times: readonly number[], keepMs: number): number[] {
 function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
   const left = backups.toSorted((a, b) => a.at - b.at)
   const gone: Backup[] = []
-  for (let freed = 0; freed < bytes; ) {
+  for (let freed = 0; freed < bytes;) {
     const gaps = left.slice(2, 1 - ALWAYS_KEPT).map((next, before) => next.at - (left[before] as Backup).at)
     if (gaps.length === 0) return []
     const [backup] = left.splice(1 + gaps.indexOf(Math.min(...gaps)), 1) as [Backup]

@@ -118,7 +118,7 @@ class DiskSources implements StoredSources {
   /** Removes all entries. No copy may name a source any more. */
   async clear(): Promise<void> {
     for (const prefix of [USE, CHECK, SOURCE])
-      for (let names: string[] | undefined; names?.length !== 0; ) {
+      for (let names: string[] | undefined; names?.length !== 0;) {
         names = this.#names(prefix, 1_000)
         await this.#storage.write(names.map((name) => noteChange(name, null)))
       }

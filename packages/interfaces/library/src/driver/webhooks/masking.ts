@@ -149,7 +149,7 @@ export class StreamMask {
 function hidden(body: Buffer, isMasked: Uint8Array): Buffer {
   if (!isMasked.includes(1)) return body
   const parts: Buffer[] = []
-  for (let at = 0; at >= 0; ) {
+  for (let at = 0; at >= 0;) {
     const start = isMasked.indexOf(1, at)
     if (start < 0 || start >= body.length) return Buffer.concat([...parts, body.subarray(at)])
     parts.push(body.subarray(at, start), STARS)
@@ -242,7 +242,7 @@ function unescaped(before: Decoded): Decoded {
   const [bytes, origins] = [Buffer.allocUnsafe(text.length), new Int32Array(text.length + 1)]
   const meanings = new Map<string, string>()
   let length = 0
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const code = text.charCodeAt(at)
     const origin = before.origins[at] as number
     const mayBeEscape = code === 0x25 || code === 0x5c || code === 0x26

@@ -74,7 +74,7 @@ export class Wire {
       await new Promise<void>((resolve) => (this.#wake = resolve))
     }
     const taken = Buffer.allocUnsafe(length)
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       const chunk = this.#chunks.shift() as Uint8Array
       const part = chunk.subarray(0, length - filled)
       if (part.length < chunk.length) this.#chunks.unshift(chunk.subarray(part.length))
