@@ -156,7 +156,7 @@ ${need} or newer, and this is ${process.version}.
 A newer one could not be installed into this checkout: ${/** @type {Error} */ (error).message}
 
 Everything else is installed. To get a newer Node, do one of these:
-- Install Node 24 from https://nodejs.org.
+- Install Node ${NEEDED_BY_TESTS} from https://nodejs.org.
 - Run "npm run prepare", which installs it from conda-forge. It needs micromamba (https://mamba.readthedocs.io), mamba or conda.
 `)
     if (!runsHalley || process.env.npm_lifecycle_event === 'pretest') process.exit(1)

@@ -9,12 +9,12 @@
 # With a folder from `halley cluster init`, mount it as /data, and pass --env HALLEY_CONFIG=/data/node.json. CMD names the data
 # folder. The node uses the "data" of node.json only if that folder has its database and /data has none, and then says so.
 
-FROM node:24-bookworm-slim AS package
+FROM node:26-bookworm-slim AS package
 WORKDIR /halley
 COPY . .
 RUN npm ci && mkdir /package && npm pack --pack-destination /package
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # Installed as anybody installs it: what the build needed stays behind.
 RUN --mount=type=bind,from=package,source=/package,target=/package \
     npm install --global --no-audit --no-fund /package/halley-dht-*.tgz \

@@ -151,7 +151,7 @@ function checkWithoutInstaller({ node }: Terminal, checkout: string): void {
   const [installing, testing] = [script('prepare'), script('pretest')]
   assert.equal(installing.status, 0, installing.stderr)
   assert.equal(testing.status, 1, testing.stderr)
-  assert.match(testing.stderr, /tests and benchmarks need Node 24.*no micromamba, mamba or conda/s)
+  assert.match(testing.stderr, /tests and benchmarks need Node 26.*no micromamba, mamba or conda/s)
 }
 
 /** Returns the path of the tarball. */

@@ -20,10 +20,9 @@ jobs:
   checks:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ inputs.minutes }}
-    # .ci/run installs Debian's packages, and starts from Node 20. It runs the quick tier on Node 26, and the others on Node 24.
-    # Its tests make network and mount namespaces.
+    # .ci/run installs Debian's packages, and its tests make network and mount namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size=1g
     steps:
       - uses: actions/checkout@v4
@@ -34,7 +33,5 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
-      - run: |
-          git config --global --add safe.directory '*'
-          npm install --global npm@11
+      - run: git config --global --add safe.directory '*'
       - run: bash .ci/run ${{ inputs.arguments }}

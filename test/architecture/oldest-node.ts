@@ -1,4 +1,4 @@
-// Finds what the oldest supported Node.js (22.18) lacks in code that users run or copy. The tests run on Node.js 24, and the types describe
+// Finds what the oldest supported Node.js (22.18) lacks in code that users run or copy. The tests run on Node.js 26, and the types describe
 // it, so neither would notice. This check reads text, because most code blocks of the manual are fragments that no parser accepts.
 // `npm run package` also runs the package on Node.js 22.
 import type { Complaint } from './packages.ts'

@@ -22,8 +22,8 @@ import { fileURLToPath } from 'node:url'
 
 /** The oldest Node that runs Halley. */
 export const NEEDED = '22.18'
-/** The oldest Node that runs the tests and benchmarks of a checkout. They use `await using` and `mkdtempDisposable`. */
-export const NEEDED_BY_TESTS = '24.4'
+/** The Node that Halley is developed on. The tests and benchmarks of a checkout may use all its features. */
+export const NEEDED_BY_TESTS = '26'
 
 const MODULES = fileURLToPath(new URL('../../../../node_modules', import.meta.url))
 
@@ -82,7 +82,9 @@ async function makeEnvironment(modules, installers, pause) {
   if (process.platform === 'win32') throw new Error('this is possible on Linux and macOS only')
   const installer = installers.find((name) => name && spawnSync(name, ['--version']).error === undefined)
   if (installer === undefined) throw new Error('there is no micromamba, mamba or conda to do it')
-  console.log(`Installing Node 24 from conda-forge into this checkout, because this is ${process.version}.`)
+  console.log(
+    `Installing Node ${NEEDED_BY_TESTS} from conda-forge into this checkout, because this is ${process.version}.`
+  )
   removeAbandoned(modules)
   const folder = mkdtempSync(join(modules, '.node-'))
   try {
@@ -139,7 +141,7 @@ function create(environment, installer, options, variables) {
     '--override-channels',
     '--channel',
     'conda-forge',
-    'nodejs=24',
+    `nodejs=${NEEDED_BY_TESTS}`,
     ...options
   ]
   const { status, signal, stderr } = spawnSync(installer, [...words, '--prefix', environment], {

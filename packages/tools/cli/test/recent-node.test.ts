@@ -26,7 +26,7 @@ test('a checkout gets a Node of its own, once, and again when it is damaged', as
   assert.equal(versionIn(modules), process.version)
   await install()
   assert.equal((await calls()).length, 1)
-  assert.match((await calls())[0]!, /--override-channels --channel conda-forge nodejs=24 --prefix/)
+  assert.match((await calls())[0]!, /--override-channels --channel conda-forge nodejs=26 --prefix/)
 
   await rm(join(modules, '.node/bin/node'))
   await install()
