@@ -1,7 +1,7 @@
 // The clock and the random values of an onUpgrade that runs again, for a write that has crossed its deploy.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { TestNode } from '../src/index.ts'
+import type { TestNetwork, TestNode } from '../src/index.ts'
 import { LATEST, send, twoSides } from './two-sides.ts'
 
 const CART = 'export default { items: [], onUpdate({ add }) { this.items.push(add) } }'
@@ -375,20 +375,21 @@ test('a random value that the deploy has stored does not become a secret in `loc
   assert.ok(secrets.length > 0 && !secrets.includes(id), String(secrets))
 })
 
+/** Replaces the partitions of four nodes, which are named `a` to `d`, and lets a minute pass. */
+async function partition(network: TestNetwork, sides: readonly string[]): Promise<void> {
+  network.heal()
+  for (const side of sides) network.partition([...side].map((name) => network.nodes['abcd'.indexOf(name)]!))
+  await network.advance('1m')
+}
+
 describe('two writes that each add an item get different ids for them', () => {
   /** The deploy reaches a and d. Then the sides meet in the given steps, and at last all together. */
   async function idsAfter(merge: string, ...steps: string[][]) {
     await using k = await twoSides(CART, { nodes: 4, n: 4 })
     const [a, b, c] = k.network.nodes as [TestNode, TestNode, TestNode]
-    const part = async (sides: string[]) => {
-      k.network.heal()
-      for (const side of sides)
-        k.network.partition([...side].map((name) => k.network.nodes['abcd'.indexOf(name)]!))
-      await k.network.advance('1m')
-    }
     await send(a, { add: 'tea' })
-    await part([])
-    await part(['ad', 'b', 'c'])
+    await partition(k.network, [])
+    await partition(k.network, ['ad', 'b', 'c'])
     const code = `export default {
       onUpgrade({ items }) { this.items = items.map((text) => ({ text, id: crypto.randomUUID() })) },
       onGet() { return this.items },
@@ -397,7 +398,7 @@ describe('two writes that each add an item get different ids for them', () => {
     await a.deploy('k', { code })
     await send(b, { add: 'milk' })
     await send(c, { add: 'cake' })
-    for (const sides of [['ad', 'b', 'c'], ...steps, []]) await part(sides)
+    for (const sides of [['ad', 'b', 'c'], ...steps, []]) await partition(k.network, sides)
     const items = (await k.answers()).flat() as { text: string; id: string }[]
     return new Set(items.filter(({ text }) => text !== 'tea').map(({ id }) => id)).size
   }
@@ -414,6 +415,43 @@ describe('two writes that each add an item get different ids for them', () => {
   test('if they are upgraded together', async () => {
     assert.equal(await idsAfter('', ['ad', 'bc']), 2)
   })
+})
+
+describe('a merge by id keeps both of two writes that two nodes upgrade at the same time', () => {
+  /** The merged items, without their ids. The list has tea, and each write changes it by `change`. */
+  async function merged(change: string, upgrade: string) {
+    const first = `export default { items: [{ text: 'tea', has: { milk: false, cake: false } }], onUpdate({ word }) { ${change} } }`
+    await using k = await twoSides(first, { nodes: 4, n: 4 })
+    const [a, b, c] = k.network.nodes as [TestNode, TestNode, TestNode]
+    await partition(k.network, ['ad', 'b', 'c'])
+    const code = `export default {
+      onUpgrade({ items }) { ${upgrade} },
+      onGet() { return this.items.map(({ id, ...item }) => item) },
+      onMerge(all) { this.items = [...new Map(all.flatMap(({ state }) => state.items).map((item) => [String(item.id), item])).values()] }
+    }`
+    await a.deploy('k', { code })
+    await send(b, { word: 'milk' })
+    await send(c, { word: 'cake' })
+    for (const sides of [['ad', 'b', 'c'], ['ab', 'cd'], []]) await partition(k.network, sides)
+    return JSON.stringify(await k.answers())
+  }
+
+  const OWN_IDS = 'this.items = items.map((item) => ({ ...item, id: crypto.randomUUID() }))'
+  const NUMBERED =
+    'const batch = crypto.randomUUID(); this.items = items.map((item, at) => ({ ...item, id: [batch, at] }))'
+  for (const [what, change, upgrade] of [
+    [
+      'each adds an item, and ids are one random value and a number',
+      'this.items.push({ text: word })',
+      NUMBERED
+    ],
+    ['each adds a note to the same item', 'this.items[0].note = word', OWN_IDS],
+    ['each sets a flag of the same item', 'this.items[0].has[word] = true', OWN_IDS]
+  ] as const)
+    test(`if ${what}`, async () => {
+      const items = await merged(change, upgrade)
+      for (const word of ['milk', 'cake']) assert.match(items, new RegExp(`"${word}"(?!:false)`))
+    })
 })
 
 describe('two writes that are upgraded together', () => {

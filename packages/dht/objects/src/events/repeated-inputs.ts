@@ -52,7 +52,8 @@ export function mayRepeatClock(
 
 /**
  * Whether each random value that the deploy has stored goes to the same entry again. Otherwise one member could get another's token.
- * @param mayDrawMore false if a value that `deployed` lacks may be taken all the same: by another write, or by an entry that was removed after the deploy
+ * @param mayDrawMore false if no value may go to an entry that `deployed` lacks. Another write could give that value to another entry, or it
+ * belongs to one that was removed after the deploy.
  */
 export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boolean {
   const { repeated, fresh, deployed } = decoded(states)
@@ -67,10 +68,11 @@ export function mayRepeatSeed(states: Sides<State>, mayDrawMore: boolean): boole
       if (!isList && !drawn.has(key)) return isInPlace(value, other)
       // An entry without a name of its own is known by its content.
       const content = leavesOf(value)
-      return (isList && content.isDisjointFrom(drawn)) || content.isSubsetOf(leavesOf(other))
+      if (isList && content.isDisjointFrom(drawn)) return true
+      return mayDrawMore ? content.isSubsetOf(leavesOf(other)) : areEqual(value, other)
     })
   }
-  return isInPlace(deployed, repeated) && (mayDrawMore || drawn.isSubsetOf(leavesOf(deployed)))
+  return isInPlace(deployed, repeated) && (mayDrawMore || isInPlace(repeated, deployed))
 }
 
 /** The deployed version has no properties if it is a tombstone. */
