@@ -45,6 +45,20 @@ for (const route of Object.keys(ROUTES))
       assert.ok(Math.max(...chunks.map(({ length }) => length)) < 2 ** 16)
     })
 
+    it('delivers to a reader that resumes only after the connection has closed', async () => {
+      const { near, far, open } = await connectOver(route)
+      const { writer, reader } = await open()
+      reader.pause()
+      // More than half of a window, so that the reader would grant room.
+      const part = FILE.subarray(0, 200_000)
+      writer.send(part)
+      await writer.close()
+      await near.network.stop()
+      await until(() => far.host.getConnections(near.host.peerId).length === 0, 'the end of the connection')
+      reader.resume()
+      assert.ok(Buffer.concat(await read(reader)).equals(part))
+    })
+
     it('fails the stream of a writer that is not done, and not an idle one', async () => {
       const { near, open } = await connectOver(route)
       const [busy, idle] = [await open(), await open()]

@@ -94,6 +94,8 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
   return (frame) => {
     const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
     if (isLast) resetUnsent(muxerOf().streams)
+    // A stream is still read after its connection has closed, and `resume()` would throw because yamux grants room then.
+    if (connection.status !== 'open' && isWindowUpdate(frame)) return false
     if (waiting === undefined) {
       if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
@@ -127,6 +129,10 @@ function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
   }
 }
 
+function isWindowUpdate(frame: Uint8Array | Uint8ArrayList): boolean {
+  return frame.byteLength === UPDATE.bytes && Buffer.from(frame.subarray()).readUint32BE() === UPDATE.start
+}
+
 /** False while the connection is closing, because its last frame then takes all others along. */
 function endsProgramStream(frame: Uint8Array | Uint8ArrayList, { status, streams }: StreamMuxer): boolean {
   if (frame.byteLength !== UPDATE.bytes || status !== 'open') return false
@@ -145,7 +151,7 @@ function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
   connection.addEventListener('message', ({ data }) => {
     unanswered += data.byteLength
     const [stream] = muxer.streams
-    if (unanswered < SIGN_OF_LIFE_BYTES || stream === undefined || connection.status !== 'open') return
+    if (unanswered < SIGN_OF_LIFE_BYTES || stream === undefined) return
     unanswered = 0
     const update = Buffer.alloc(UPDATE.bytes)
     update.writeUint32BE(UPDATE.start)
