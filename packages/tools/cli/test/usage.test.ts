@@ -6,7 +6,7 @@ const WRONG: readonly (readonly [args: string[], says: RegExp])[] = [
   [['frob'], /unknown command 'frob'/],
   [['gte'], /Did you mean get\?/],
   [['get'], /missing required argument 'key'/],
-  [['get', 'a', 'b'], /too many arguments/],
+  [['get', 'a', 'b'], /too many arguments.* but got 2\.$/m],
   [['get', ''], /at least one character/],
   [['get', 'x'.repeat(1_025)], /at most 1024/],
   [['get', 'a', '--frob'], /unknown option '--frob'/],
