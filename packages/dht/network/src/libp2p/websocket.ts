@@ -1,7 +1,7 @@
 // WebSocket as a transport of libp2p: which addresses it takes. The sockets are in websocket-sockets.ts, which is loaded at the first use, so
 // a node that uses only TCP loads neither `ws` nor HTTP for it.
 //
-// It talks to other implementations of libp2p's WebSocket transport. `@libp2p/websockets` is not used, because it is not safe with hostile
+// It talks to other implementations of libp2p's WebSocket transport. `@libp2p/websockets` is not used, because its version 10.1.21 is not safe with hostile
 // peers: an invalid frame ends the process, and it keeps silent sockets open for ever.
 import { setMaxListeners } from 'node:events'
 import {

@@ -45,7 +45,7 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
     const { type, key } = decodeRequest(request.subarray())
     if (type === TYPES.addProvider) continue
     if (type === TYPES.putValue || type > TYPES.ping) throw new Error('this overlay answers only lookups')
-    // kad-dht searches providers only for a multihash of SHA-256, which begins with 0x12. Either response has just the nearer peers.
+    // kad-dht refuses a key that is no multihash, so it gets only those of SHA-256, which begin with 0x12. Either response has just the nearer peers.
     const served = type === TYPES.getProviders && key?.[0] !== 0x12 ? TYPES.findNode : type
     to.onData(new Uint8ArrayList(...withLength(encodeMessage(served, key))))
     // The next request waits until this response is sent, so a peer that never reads cannot fill the memory.
