@@ -36,6 +36,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'It tests a filter of a private module, which the calendar of endings has replaced.'
   },
   {
+    file: 'packages/tools/cli/test/recent-node.test.ts',
+    test: 'a checkout gets a Node of its own',
+    reason: 'It expects a checkout on an old Node to install Node 24, and not the current release.'
+  },
+  {
     file: 'packages/tools/cli/test/launcher.test.ts',
     test: 'on an old Node',
     reason:
