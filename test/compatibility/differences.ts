@@ -36,6 +36,12 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'It tests a filter of a private module, which the calendar of endings has replaced.'
   },
   {
+    file: 'test/libp2p/plain-peers.test.ts',
+    test: 'a kad-dht node finds peers through Halley',
+    reason:
+      "Its stock peer puts a key without a validator, which today's kad-dht refuses before it asks any node."
+  },
+  {
     file: 'packages/tools/cli/test/recent-node.test.ts',
     test: 'a checkout gets a Node of its own',
     reason: 'It expects a checkout on an old Node to install Node 24, and not the current release.'

@@ -18,6 +18,8 @@ function startKad(t: TestContext) {
   const dht = kadDHT({
     protocol: '/halley/kad/1.0.0',
     peerInfoMapper: passthroughMapper,
+    validators: { any: async () => {} },
+    selectors: { any: () => 0 },
     clientMode: false,
     initialQuerySelfInterval: 0
   })
@@ -112,12 +114,12 @@ test('a kad-dht node finds peers through Halley, stores nothing there, and is no
   }
 
   await until(() => tableSize(kad) === 3)
-  const key = Buffer.from('/key')
+  const key = Buffer.from('/any/key')
   for (const bytes of [10, 100_000]) {
     const events: QueryEvent[] = await Array.fromAsync(kad.services.dht.put(key, new Uint8Array(bytes)))
     assert.equal(events.filter(({ name }) => name === 'QUERY_ERROR').length, 3)
   }
-  // Its hash is not SHA-256, so kad-dht's own handler would take a search for it for an invalid message.
+  // Its hash is not SHA-256, for which Halley answers a search as it does a lookup.
   const cid = peerIdFromPrivateKey(await generateKeyPair('Ed25519')).toCID()
   await kad.contentRouting.provide(cid)
   assert.equal(connection.status, 'open')
