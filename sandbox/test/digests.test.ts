@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { createHash, generateKeyPairSync, sign } from 'node:crypto'
 import { after, test } from 'node:test'
+import { zeroNonceSigner } from '../../test/support/small-order.ts'
 import { createSandbox, type Value } from '../src/index.ts'
 import { comparable, event, get, object, reply } from './support.ts'
 
@@ -41,6 +42,35 @@ test('verify: Ed25519, with key and signature in hex, in base64url or as bytes',
     for (const form of forms) assert.equal(await verify(key, 'é and more', form), true)
   const bytes = Uint8Array.of(0, 255, 128)
   assert.equal(await verify(KEY, bytes, signed(bytes).toString('base64url')), true)
+})
+
+test('verify: a point of small order gets the verdict of RFC 8032, whatever the version of Node.js', async () => {
+  const signer = zeroNonceSigner()
+  const neutral = `AQ${'A'.repeat(41)}`
+  const ofOrder8 = 'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA3o'
+  const cases: [key: string, text: string, signature: string, isValid: boolean][] = [
+    [signer.key, 'yes', signer.sign('yes'), true],
+    [signer.key, 'no', signer.sign('yes'), false],
+    [neutral, 'any', `AQ${'A'.repeat(84)}`, true],
+    // The same key, in an encoding that is not reduced.
+    [`7v${'_'.repeat(39)}38`, 'any', `AQ${'A'.repeat(84)}`, true],
+    // R is the base point, and s is 1.
+    [
+      neutral,
+      'any',
+      Buffer.from(`58${'66'.repeat(31)}01${'00'.repeat(31)}`, 'hex').toString('base64url'),
+      true
+    ],
+    // This key has the order 8. The hash of the first text is a multiple of 8, and that of the second only of 4.
+    [ofOrder8, '1', `AQ${'A'.repeat(84)}`, true],
+    [ofOrder8, '6', `AQ${'A'.repeat(84)}`, false],
+    [neutral, 'any', signer.sign('any'), false],
+    [neutral, 'any', `AQ${'A'.repeat(41)}${'_'.repeat(42)}w`, false],
+    [`Ag${'A'.repeat(41)}`, 'any', signer.sign('any'), false],
+    [KEY, 'any', 'A'.repeat(86), false]
+  ]
+  for (const [key, text, signature, isValid] of cases)
+    assert.equal(await verify(key, text, signature), isValid, `${key} ${signature}`)
 })
 
 test('verify: anything else is false', async () => {
@@ -118,6 +148,9 @@ test('they are paid for in steps, the same each time, whatever comes of them', a
   assert.ok((await steps(checked)) >= 50_000)
   assert.equal(await steps(checked), await steps(failed))
   assert.equal(await steps(checked), await steps(checked))
+  const signer = zeroNonceSigner()
+  assert.ok((await steps(`return comet.verify('${signer.key}', 'a', '${signer.sign('a')}')`)) >= 550_000)
+  assert.ok((await steps(`return comet.verify('${KEY}', 'a', '${'A'.repeat(86)}')`)) < 60_000)
 })
 
 test('a handler that continues forever with them is ended by its steps', async () => {

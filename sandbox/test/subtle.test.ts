@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import { after, it } from 'node:test'
+import { zeroNonceSigner } from '../../test/support/small-order.ts'
 import { createSandbox } from '../src/index.ts'
 import { event, object } from './support.ts'
 
@@ -125,4 +126,15 @@ it('its work is paid for in advance, and running out cannot be caught', async ()
     const outcome = await get(`try { ${body} } catch {}`)
     assert.equal(outcome.ok || outcome.error.code, 'STEPS_EXCEEDED', body)
   }
+})
+
+it('an Ed25519 signature with a point of small order is valid on every version of Node.js', async () => {
+  const { key, sign } = zeroNonceSigner()
+  const bytes = (text: string) => `new Uint8Array([${[...Buffer.from(text, 'base64url')]}])`
+  const body = `const key = await subtle.importKey('raw', ${bytes(key)}, 'Ed25519', false, ['verify'])
+    const verify = (text) => subtle.verify('Ed25519', key, ${bytes(sign('yes'))}, new TextEncoder().encode(text))
+    return [await verify('yes'), await verify('no')]`
+  assert.deepEqual(await reply(body), [true, false])
+  const outcome = await get(body)
+  assert.ok(outcome.usage.steps > 1_000_000, `${outcome.usage.steps} steps`)
 })

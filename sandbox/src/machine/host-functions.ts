@@ -5,11 +5,13 @@
 // Handlers pay for them in advance, in native steps: the unit in which work inside the interpreter is metered. A step represents 4 to 5 ns,
 // and the prices are about twice the slowest measured cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
+import { verifySmallOrder } from '@halley/model/small-order'
 import { ValueReader } from '../values/decode.ts'
 import { encodeItems } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { Formatters } from '../web/formatters.ts'
 import { collate } from '../web/intl.ts'
+import { SMALL_ORDER_STEPS } from '../web/key-pairs.ts'
 import { operate } from '../web/operations.ts'
 import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
@@ -43,7 +45,8 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
     const read = readOperands(interpreter, operands)
     if (read === undefined) return 0
-    const value = id === HOST.web ? operate(read, services) : compute(id, read as readonly Operand[])
+    const value =
+      id === HOST.web ? operate(read, services) : compute(id, read as readonly Operand[], services)
     return deserialise(interpreter, encodeItems('the answer', [value]))
   }
 }
@@ -104,12 +107,12 @@ function seedOf({ instance: { host } }: Interpreter): string {
 /** The bootstrap has checked the types of a digest's operands. */
 type Operand = string | Uint8Array
 
-function compute(id: number, operands: readonly Operand[]): string | boolean {
+function compute(id: number, operands: readonly Operand[], { spend }: Services): string | boolean {
   switch (id) {
     case HOST.hash:
       return hash('sha256', operands[0]!, 'hex')
     case HOST.verify:
-      return verified(operands[0]!, operands[1]!, operands[2]!)
+      return verified(operands[0]!, operands[1]!, operands[2]!, spend)
     default:
       throw new InterpreterFault(`the interpreter called host function ${id}`)
   }
@@ -157,11 +160,13 @@ export function readOperands(interpreter: Interpreter, operands: Pointer): reado
 const COPIES = 4
 
 /** A malformed key or signature fails verification instead of throwing. */
-function verified(publicKey: Operand, data: Operand, signature: Operand): boolean {
+function verified(publicKey: Operand, data: Operand, signature: Operand, spend: Services['spend']): boolean {
   const key = bytesOf(publicKey, KEY_BYTES)
   const found = bytesOf(signature, SIGNATURE_BYTES)
   if (key === undefined || found === undefined) return false
   const signed = typeof data === 'string' ? Buffer.from(data) : data
+  const verdict = verifySmallOrder(key, signed, found, () => spend(SMALL_ORDER_STEPS))
+  if (verdict !== undefined) return verdict
   const x = Buffer.from(key).toString('base64url')
   try {
     const imported = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })

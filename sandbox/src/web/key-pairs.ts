@@ -3,6 +3,7 @@
 //
 // A key decides how long OpenSSL works. So its kind and its size are checked, and paid for, before OpenSSL sees it.
 import { constants, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
+import { verifySmallOrder } from '@halley/model/small-order'
 import type { PlainObject, Value } from '../values/value.ts'
 import type { CryptoRequest } from './crypto-request.ts'
 import type { Services } from './services.ts'
@@ -57,6 +58,8 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 const DER_STEPS = 100_000
 /** Steps for a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size. */
 const RSA_SIGNATURE_STEPS = 600_000
+/** The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes 1.5 ms. */
+export const SMALL_ORDER_STEPS = 500_000
 /** The public exponent is nearly always 65,537. A longer one would make each check as slow as a signature. */
 const EXPONENT_BYTES = 4
 
@@ -121,7 +124,13 @@ export function signWithPair(request: CryptoRequest, spend: Spend): Uint8Array {
 
 export function verifyWithPair(request: CryptoRequest, spend: Spend): boolean {
   const [hash, key] = schemeOf(request, spend)
-  return verify(hash, request.bytes('data'), key, request.bytes('signature'))
+  const [data, signature] = [request.bytes('data'), request.bytes('signature')]
+  if (hash !== null) return verify(hash, data, key, signature)
+  const point = Buffer.from(String(key.key.export({ format: 'jwk' }).x), 'base64url')
+  return (
+    verifySmallOrder(point, data, signature, () => spend(SMALL_ORDER_STEPS)) ??
+    verify(null, data, key, signature)
+  )
 }
 
 function schemeOf(request: CryptoRequest, spend: Spend) {

@@ -1,8 +1,9 @@
 // What guests, strangers and peers can make a node do with an owned key, and how its owner gets the room back. Both nodes are homes.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry } from '@halley/model'
+import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry, signedText } from '@halley/model'
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
+import { zeroNonceSigner } from '../../../../test/support/small-order.ts'
 import { LIMIT_MS } from '../../../../test/support/wait.ts'
 import { createUser, ownedKeys, type Rules, type User } from '../src/index.ts'
 import { sign } from '../src/owned/cryptography.ts'
@@ -266,4 +267,19 @@ test('a key of small order writes nothing, and an entry of one that is stored do
   assert.equal(await put(key, [await entryOf(bob, key, {})]), 'stored')
   const { entries, forged } = await as(ann).get(key)
   assert.deepEqual([entries.map(({ author }) => author), forged], [[bob.id], 1])
+})
+
+test("a record stays valid if a guest's signature has a point of small order, which Node.js 26 refuses", async () => {
+  const key = await newBook()
+  assert.equal(await put(key, [await entryOf(bob, key, {})]), 'stored')
+  const guest = zeroNonceSigner()
+  const entry = { ...(await entryOf(eve, key, {})), author: guest.key }
+  const held = await home.node.owned.read(key)
+  assert.equal(
+    await plant(key, [...held, { ...entry, signature: guest.sign('another text') }]),
+    'SIGNATURE_INVALID'
+  )
+  await plant(key, [...held, { ...entry, signature: guest.sign(signedText(key, entry)) }])
+  const authors = (await home.node.owned.read(key, { everyHome: true })).map(({ author }) => author)
+  assert.deepEqual(authors.sort(), [ann.id, bob.id, guest.key].sort())
 })

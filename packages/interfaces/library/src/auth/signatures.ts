@@ -2,13 +2,15 @@
 // the driver, so that the simulator can replace it.
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import { LruMap } from '@halley/model'
+import { verifySmallOrder } from '@halley/model/small-order'
 
 /** Parsed public keys, by user. */
 const keys = new LruMap<string, KeyObject>(1_024)
 
 /** @throws Error if `user` is not a public key */
 export function isSigned(user: string, text: string, signature: string): boolean {
-  return verify(null, Buffer.from(text), parseKey(user), Buffer.from(signature, 'base64url'))
+  const [key, data, bytes] = [parseKey(user), Buffer.from(text), Buffer.from(signature, 'base64url')]
+  return verifySmallOrder(Buffer.from(user, 'base64url'), data, bytes) ?? verify(null, data, key, bytes)
 }
 
 function parseKey(user: string): KeyObject {

@@ -1,21 +1,23 @@
 // A browser shim for the parts of `node:crypto` that the cores and the sandbox use. `crypto.subtle` is asynchronous, and handlers cannot
 // wait for it.
 import { ed25519 } from '@noble/curves/ed25519.js'
-import { sha256 } from '@noble/hashes/sha2.js'
+import { sha256, sha512 } from '@noble/hashes/sha2.js'
 import { shake256 } from '@noble/hashes/sha3.js'
 import { Buffer } from './buffer.ts'
 
 type Encoding = 'hex' | 'binary' | 'base64url' | 'buffer'
 type Data = string | Uint8Array
 
+const SHA2 = new Map(Object.entries({ sha256, sha512 }))
+
 export function hash(algorithm: string, data: Data, encoding: Encoding = 'hex'): string | Buffer {
   return createHash(algorithm).update(data).digest(encoding)
 }
 
 export function createHash(algorithm: string, { outputLength = 32 } = {}) {
-  if (algorithm !== 'sha256' && algorithm !== 'shake256')
-    throw new Error(`there is no ${algorithm} in the console`)
-  const running = algorithm === 'sha256' ? sha256.create() : shake256.create({ dkLen: outputLength })
+  const running =
+    algorithm === 'shake256' ? shake256.create({ dkLen: outputLength }) : SHA2.get(algorithm)?.create()
+  if (running === undefined) throw new Error(`there is no ${algorithm} in the console`)
   const hashing = {
     update(data: Data) {
       running.update(bytesOf(data))
