@@ -6,7 +6,7 @@ import { constants, createPrivateKey, createPublicKey, type KeyObject, sign, ver
 import { verifySmallOrder } from '@halley/model/small-order'
 import type { PlainObject, Value } from '../values/value.ts'
 import type { CryptoRequest } from './crypto-request.ts'
-import type { Services } from './services.ts'
+import { type Services, SMALL_ORDER_STEPS } from './services.ts'
 
 type Spend = Services['spend']
 
@@ -58,8 +58,6 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 const DER_STEPS = 100_000
 /** Steps for a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size. */
 const RSA_SIGNATURE_STEPS = 600_000
-/** The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes 1.5 ms. */
-export const SMALL_ORDER_STEPS = 500_000
 /** The public exponent is nearly always 65,537. A longer one would make each check as slow as a signature. */
 const EXPONENT_BYTES = 4
 

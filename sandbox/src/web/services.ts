@@ -35,6 +35,9 @@ export interface Services {
 /** Steps for the exception of an invalid input, whose stack the host records. */
 export const FAILURE_STEPS = 5_000
 
+/** The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes 1.5 ms. */
+export const SMALL_ORDER_STEPS = 500_000
+
 /** The result, or else the error as `{ error, message, isOfLibrary }`, for the script to throw. */
 export function settled(compute: () => Value, { spend }: Services): Value {
   try {
