@@ -6,7 +6,7 @@ import { setTimeout as after } from 'node:timers/promises'
 import { HalleyError } from 'halley'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { ABSENT, GOT, WRITTEN } from './fake-node.ts'
-import { fileOf, JSON_BODY, opened, served } from './served.ts'
+import { connected, fileOf, JSON_BODY, opened, served } from './served.ts'
 
 test('answers come in the order in which they are ready', async (t) => {
   const { gateway, node } = await served(t)
@@ -237,6 +237,17 @@ test('a client that is refused learns why', async (t) => {
   const second = await opened(gateway.url)
   assert.deepEqual(await second.closed, [1008, 'CONNECTIONS_FULL'])
   assert.equal((await first.ask({ id: 1, path: '/v1/objects/k' })).status, 200)
+})
+
+test('an opening request that announces a body is dropped, and is no fault of the gateway', async (t) => {
+  const { gateway, faults } = await served(t)
+  const { socket, got, closed } = await connected(gateway.url)
+  socket.write(
+    'GET /v1/socket HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n' +
+      'Sec-WebSocket-Key: 8fNdPA0pgLVVv6zembH2Sg==\r\nTransfer-Encoding: chunked\r\n\r\n'
+  )
+  await Promise.race([closed, once(socket, 'data')])
+  assert.deepEqual([got.text, faults], ['', []])
 })
 
 test('requests that ask for HTTP/2 are answered by HTTP/1.1', async (t) => {

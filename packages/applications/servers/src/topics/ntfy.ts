@@ -102,6 +102,8 @@ export class Ntfy {
 
   /** Answers a request for a WebSocket. */
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+    // Node 26 passes a stand-in for the socket while it still parses the request's body. No WebSocket client sends a body.
+    if (socket !== request.socket) return void socket.destroy()
     // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
     response.shouldKeepAlive = false

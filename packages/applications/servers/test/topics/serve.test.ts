@@ -207,6 +207,14 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
   assert.match(`${(await once(upgrading, 'data'))[0]}`, /200 OK/)
   upgrading.write('POST /disk HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\nhalf')
   upgrading.destroy()
+  const withBody = connect(Number(port), '127.0.0.1')
+  withBody.write(
+    'GET /disk/ws HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\n' +
+      'sec-websocket-key: 8fNdPA0pgLVVv6zembH2Sg==\r\ntransfer-encoding: chunked\r\n\r\n'
+  )
+  const [ending] = await Promise.race([once(withBody, 'close'), once(withBody, 'data')])
+  withBody.destroy()
+  assert.equal(String(ending), 'false', 'a WebSocket whose request has a body is closed without an answer')
   await Promise.all(Array.from({ length: 100 }, (_, at) => publish(`${url}/disk`, `${at}`)))
   assert.equal((await poll(`${url}/disk/json?poll=1`)).length, 100)
 })

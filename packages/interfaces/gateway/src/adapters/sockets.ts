@@ -45,6 +45,8 @@ export class Sockets {
     const { connections } = endpoint
     this.#endpoint = endpoint
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      // Node 26 passes a stand-in for the socket while the request's body is incomplete. No WebSocket client sends a body.
+      if (socket !== request.socket) return void socket.destroy()
       const connection = connections.of(socket)
       this.#heads.set(request, head)
       afterAnswers(connection, () => {
