@@ -159,19 +159,7 @@ export type { FindOptions, JoinableTopics, TopicPeer, Topics } from './topics/to
 
 export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
-export {
-  downgradeFolder,
-  findNewerClasses,
-  findOversized,
-  findRooms,
-  findValueTypes,
-  type Oversized,
-  readCopies,
-  readSends,
-  saveCopy,
-  surveyCopies
-} from './backup/folder.ts'
-export { findNewerMeanings, findNewerRuns } from './backup/newer-runs.ts'
+export { readCopies, readSends, saveCopy, surveyCopies } from './backup/folder.ts'
 
 // ── internal ──
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,

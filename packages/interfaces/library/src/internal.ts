@@ -16,17 +16,5 @@ export {
 } from '@halley/local-client'
 export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
-export {
-  downgradeFolder,
-  findNewerClasses,
-  findOversized,
-  findRooms,
-  findValueTypes,
-  type Oversized,
-  readCopies,
-  readSends,
-  saveCopy,
-  surveyCopies
-} from './backup/folder.ts'
-export { findNewerMeanings, findNewerRuns } from './backup/newer-runs.ts'
+export { readCopies, readSends, saveCopy, surveyCopies } from './backup/folder.ts'
 export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'

@@ -20,7 +20,6 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readCopy, store } from '../src/driver/disk/disk.ts'
 import { diskForm } from '../src/driver/disk/disk-form.ts'
 import { orderDisk, writeOrder } from '../src/driver/disk/order-disk.ts'
-import { downgradeFolder } from '../src/index.ts'
 
 const code = { source: 's', hash: sha256('s'), handlers: ['onGet'], isDeployed: true } as const
 
@@ -64,7 +63,7 @@ function formsOn(storage: Storage): unknown[] {
   return [...forms, storage.read('meta', FIELDS_MARK) !== undefined]
 }
 
-test('a disk has old forms until all members read tagged fields, and again after a downgrade', async (t) => {
+test('a disk has old forms until all members read tagged fields', async (t) => {
   const folder = temporaryFolder(t)
   const storage = await openLmdbStorage({ folder })
   try {
@@ -80,12 +79,5 @@ test('a disk has old forms until all members read tagged fields, and again after
     }
   } finally {
     await storage.close()
-  }
-  assert.deepEqual([await downgradeFolder(folder), await downgradeFolder(folder)], [1, 0])
-  const downgraded = await openLmdbStorage({ folder })
-  try {
-    assert.deepEqual(formsOn(downgraded), ['old', 'old', false])
-  } finally {
-    await downgraded.close()
   }
 })

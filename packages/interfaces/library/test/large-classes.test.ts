@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { CLASS_BYTES, DEPLOYED_CLASS_BYTES } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
-import { findOversized, type HalleyNode, NodeClasses } from '../src/index.ts'
+import { type HalleyNode, NodeClasses } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 interface Atlas {
@@ -62,7 +62,6 @@ test('a class of 4 MiB with a state of 1 MiB works on three nodes, and survives 
   assert.ok((await atlas(others.at('x')).read()) === filled('2'))
 
   await nodes.stop()
-  assert.deepEqual((await findOversized(nodes.folderOf('a'))).classes, ['Atlas'])
   await nodes.start('abc')
   assert.ok((await eventually(() => atlas(nodes.at('c')).read())) === filled('2'))
   await nodes.at('a').classes.remove('atlas')

@@ -10,7 +10,6 @@ import { eventually, until } from '../../../../test/support/wait.ts'
 import { announces } from '../../../dht/membership/test/older-peers.ts'
 import { Recorder } from '../../../dht/network/test/recorder.ts'
 import { startNode } from '../../../dht/network/test/world.ts'
-import { downgradeFolder, findNewerClasses, findOversized } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const KINDS = 'export default class Kinds { of(one, other) { return [typeof one, other] } }'
@@ -20,7 +19,6 @@ const ABORTING = `export default async function flow() {
   return AbortSignal.abort().reason.constructor.name
 }`
 const READER = "export default class Reader { ask() { return comet.object('kinds', 'a').of(1, 2) } }"
-const PRICE = "new Intl.NumberFormat('de').format(1234.5)"
 
 /** Three nodes with a class and a workflow. */
 async function startCluster(nodes: Nodes): Promise<void> {
@@ -71,14 +69,9 @@ test('a ring of one version, with a member down', async (t) => {
       }
     )
 
-  await t.test('the level rises when the member returns, and a downgrade forgets it', async () => {
+  await t.test('the level rises when the member returns', async () => {
     await nodes.start('c')
     await until(() => nodes.at('a').status().programs.readByAll === OWN_LEVEL, 'the member to be met')
-    await nodes.stop('c')
-    await nodes.stop('a')
-    await downgradeFolder(nodes.folderOf('a'))
-    await nodes.start('a')
-    assert.equal(nodes.at('a').status().programs.readByAll, OLDEST_PEER.forms)
   })
 })
 
@@ -179,55 +172,6 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   }
   assert.deepEqual(await finish('mixed'), ['Error', RULES.first])
   assert.deepEqual(await finish('upgraded'), ['DOMException', RULES.standards])
-})
-
-test('a folder names the classes and objects that use what an earlier release lacks', async () => {
-  await using nodes = new Nodes({})
-  await nodes.start('abc')
-  await nodes.found()
-  const code = await classCode(`export default class Shop { price() { return ${PRICE} } }`)
-  const object = await classCode(`export default { onGet() { return ${PRICE} } }`)
-  const sorts = "// halley globals: intl\nexport default { onGet: () => 'a'.localeCompare('b') }"
-  await nodes.at('a').classes.deploy('reader', { code: await classCode(READER) })
-  const finder = await classCode(`import { count, indexes } from 'halley-dht/object'
-    export default class Finder {
-      n = 0
-      static indexes = indexes({ n: { key: ['n'] } })
-      static async ones() { return count(Finder, 'n', { filter: { n: 1 } }) }
-    }`)
-  await nodes.at('a').classes.deploy('finder', { code: finder })
-  const hall = await classCode(`import { Room } from 'halley-dht/object'
-    const options = { graceMs: 1_000 }
-    export default class Hall extends Room { static roomOptions = options }`)
-  await nodes.at('a').classes.deploy('hall', { code: hall })
-  // Only a version that still has instances counts.
-  for (const [name, percent] of [
-    ['mended', 100],
-    ['partly', 50]
-  ] as const) {
-    await nodes.at('a').classes.deploy(name, { code: finder })
-    await nodes.at('a').classes.deploy(name, { code, percent })
-  }
-  await nodes.at('a').classes.deploy('till', { code })
-  await nodes.at('a').put('tag', { code: object })
-  await nodes.at('a').put('sorted', { code: sorts })
-  // A node fetches the sources in the background, and stores the catalog after them.
-  await until(
-    () =>
-      ['class catalog', '"till"', 'class Shop', 'class Reader', 'class Finder'].every((text) =>
-        Buffer.concat([...nodes.at('a').copy()]).includes(text)
-      ),
-    'a to store the classes'
-  )
-  await nodes.stop()
-  assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
-  const newer = await findNewerClasses(nodes.folderOf('a'))
-  assert.deepEqual(newer.map(({ name, features }) => `${name}: ${features}`).sort(), [
-    'finder: filters or lists of values',
-    'hall: a grace period',
-    'partly: filters or lists of values',
-    'reader: reads of other instances'
-  ])
 })
 
 test('a node of 0.2.0 is refused, and the log and the health name the release to install first', async (t) => {

@@ -9,7 +9,7 @@ import { openLmdbStorage, SHARED_CODE_MARK, type Storage } from '@halley/storage
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { load } from '../src/driver/disk/disk.ts'
-import { createNode, downgradeFolder, readCopies, saveCopy } from '../src/index.ts'
+import { createNode, readCopies, saveCopy } from '../src/index.ts'
 import { type Cluster, clusters } from './memory-cluster.ts'
 
 const COUNTER = 'export default { n: 0, onUpdate() { this.n++ }, onGet() { return this.n } }'
@@ -140,7 +140,7 @@ test('a damaged source is replaced from the other homes', async (t) => {
   await until(() => ['a', 'b'].every((key) => codeOnDisk(member(2).storage, key) === LARGE))
 })
 
-test('a backup has the code, and a downgrade puts it back into each copy', async (t) => {
+test('a backup has the code', async (t) => {
   const root = temporaryFolder(t)
   const [data, backup] = [join(root, 'data'), join(root, 'backup')]
   const start = () => createNode({ data, n: 1, r: 1, w: 1, workers: 0 })
@@ -159,12 +159,4 @@ test('a backup has the code, and a downgrade puts it back into each copy', async
   await saveCopy(backup, Readable.from(node.copy()))
   await node.stop()
   assert.deepEqual(await stored(backup), [true, 1, COUNTER, LARGE])
-  assert.equal(await downgradeFolder(data), 1)
-  assert.deepEqual(await stored(data), [false, 0, COUNTER, LARGE])
-
-  const again = await start()
-  t.after(() => again.stop())
-  await again.put('b', { value: 1 })
-  await again.stop()
-  assert.deepEqual(await stored(data), [true, 1, COUNTER, LARGE])
 })

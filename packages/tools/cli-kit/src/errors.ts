@@ -122,11 +122,6 @@ export const CLI_ERRORS = {
     means: 'a node stopped answering while it was leaving the ring; details: node',
     advice: 'Start it again: it will continue to leave.'
   },
-  DOWNGRADE_UNSAFE: {
-    means:
-      '`halley downgrade` has found runs that an earlier release may replay differently, classes that use what it lacks, or objects that it would remove as damaged, and nothing was changed; details: keys',
-    advice: '[Going back](../operate/upgrading.md#going-back) says what to do for each release.'
-  },
   NOT_SERVING: {
     means:
       'requests would fail now, for all keys or for some, says `halley health --check`; details: reasons',

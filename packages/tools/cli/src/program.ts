@@ -24,7 +24,6 @@ import { addCompact } from './commands/compact.ts'
 import { addDemo } from './commands/demo.ts'
 import { addDeploy } from './commands/deploy.ts'
 import { addDev } from './commands/dev.ts'
-import { addDowngrade } from './commands/downgrade.ts'
 import { addExport } from './commands/export.ts'
 import { addGet, addSource } from './commands/get.ts'
 import { addGroups } from './commands/groups.ts'
@@ -107,7 +106,7 @@ const COMMANDS = {
     addCancel,
     addFailed
   ],
-  'Run nodes': [addCluster, addStart, addServe, addLeave, addDowngrade],
+  'Run nodes': [addCluster, addStart, addServe, addLeave],
   'Monitor and repair': [
     addStatus,
     addHealth,

@@ -9,7 +9,6 @@ import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { captured } from './captured.ts'
-import { startProxy } from './proxy.ts'
 
 async function startNode(t: TestContext, data: string, bootstrap: readonly string[] = [], n = 1) {
   const node = await createNode({ data, bootstrap, n, r: 1, w: 1 })
@@ -72,7 +71,7 @@ test('revisions stay above those of the source, also for a deleted key and a res
   }
 })
 
-test('an import through the library or HTTP raises the revisions, and a downgrade warns of that', async (t) => {
+test('an import through the library or HTTP raises the revisions', async (t) => {
   const folder = temporaryFolder(t)
   let source = await startNode(t, join(folder, 'first'))
   const imports = {
@@ -84,11 +83,6 @@ test('an import through the library or HTTP raises the revisions, and a downgrad
         body: '{"objects":[{"key":"kept","ordered":true,"value":1}]}'
       }).then((response) => response.text())
   }
-  const downgrade = async (name: string) => {
-    await source.gateway.stop()
-    await source.node.stop()
-    return captured('downgrade', join(folder, name))
-  }
   const { revision: kept = Infinity } = await source.node.ordered.import('kept', [{ value: 1 }], {
     keepRevisions: true
   })
@@ -96,17 +90,14 @@ test('an import through the library or HTTP raises the revisions, and a downgrad
   for (const [name, load] of Object.entries(imports)) {
     for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
     const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ann')
-    if (name === 'library') assert.equal((await downgrade('first')).code, 0)
     source = await startNode(t, join(folder, name))
     await load(source)
     const { revision = 0 } = await source.node.ordered.set('lock', 'Ben')
     assert.ok(revision > last, `${revision} follows ${last}`)
   }
-  assert.match((await downgrade('http')).err, /would hand out lower ones/)
-  assert.equal((await captured('downgrade', join(folder, 'http'), '--force')).code, 0)
 })
 
-test('revisions are raised only if they have to be, and older nodes fail an import only if they stay lower', async (t) => {
+test('revisions are raised only if they have to be', async (t) => {
   const folder = temporaryFolder(t)
   const [source, fresh] = [
     await startNode(t, join(folder, 'source')),
@@ -117,34 +108,22 @@ test('revisions are raised only if they have to be, and older nodes fail an impo
   await source.run('export', file)
   await source.run('backup', backup)
   await writeFile(byHand, '{"key":"lock","ordered":true,"value":1}\n')
-  /** Imports, and resolves to the outcome and to whether the revisions have jumped. */
-  const load = async ({ node, url }: typeof source, hasOlderPeer: boolean, ...args: string[]) => {
-    const proxy = await startProxy(t, url)
-    const status = JSON.stringify({
-      programs: { forms: 35, readByAll: 20, others: [{ forms: 20 }] }
-    })
-    proxy.handle = (path, response, pass) =>
-      hasOlderPeer && path === '/v1/status'
-        ? response.setHeader('content-type', 'application/json').end(status)
-        : pass()
+  /** Imports, and resolves to whether the revisions have jumped. */
+  const raises = async ({ node, run }: typeof source, ...args: string[]) => {
     const { revision: before = 0 } = await node.ordered.get('lock')
-    const { code, err } = await captured(...args, '--no-save', '--node', proxy.url)
+    const { code, err } = await run(...args, '--no-save')
+    assert.equal(code, 0, err)
     const { revision: after = 0 } = await node.ordered.get('lock')
-    return [code, /revisions (are|may be) lower/.exec(err)?.[1], after - before > 1_000]
+    return after - before > 1_000
   }
-  const untouched = [0, undefined, false]
-  for (const hasOlderPeer of [false, true]) {
-    assert.deepEqual(await load(source, hasOlderPeer, 'import', file), untouched)
-    assert.deepEqual(await load(source, hasOlderPeer, 'restore', backup), untouched)
-    assert.deepEqual(await load(fresh, hasOlderPeer, 'import', byHand), untouched)
-  }
-  assert.deepEqual(await load(fresh, true, 'restore', backup), [1, 'are', false])
-  // An export of an older version does not know its revisions.
-  const older = join(folder, 'older')
-  await writeFile(older, (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, ''))
-  assert.deepEqual(await load(fresh, true, 'import', older), [0, 'may be', false])
-  assert.deepEqual(await load(fresh, false, 'import', older), [0, undefined, true])
-  assert.deepEqual(await load(fresh, true, 'restore', backup), untouched)
+  assert.equal(await raises(source, 'import', file), false)
+  assert.equal(await raises(source, 'restore', backup), false)
+  assert.equal(await raises(fresh, 'import', byHand), false)
+  // A stored export may not know its revisions.
+  const unknown = join(folder, 'unknown')
+  await writeFile(unknown, (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, ''))
+  assert.equal(await raises(fresh, 'import', unknown), true)
+  assert.equal(await raises(fresh, 'restore', backup), false)
 })
 
 test('after a restore, inspections, watchers, conditions, groups and a recovery go by the raised revisions', async (t) => {
@@ -213,27 +192,4 @@ test('a backup that fails leaves nothing behind', async (t) => {
   assert.match((await run('backup', join(folder, 'monday'))).err, /cut off \(DAMAGED\)/)
   assert.deepEqual(await readdir(join(folder, 'monday')), [])
   assert.match((await run('restore', join(folder, 'monday'))).err, /there is no backup in/)
-})
-
-test('a downgrade names what versions before 0.3.0 would remove, and needs --force to lose objects', async (t) => {
-  const data = join(temporaryFolder(t), 'data')
-  const first = await startNode(t, data)
-  await first.node.put('small', { code: 'export default {}' })
-  await first.node.put('long-code', { code: 'export default {} //'.padEnd(65_537, '.') })
-  await first.node.put('long-value', { value: 'x'.repeat(102_400) })
-  await first.node.stop()
-  const refused = await captured('downgrade', data)
-  assert.deepEqual([refused.code, refused.out], [1, ''])
-  assert.match(refused.err, /DOWNGRADE_UNSAFE/)
-  const { out, err: warning } = await captured('downgrade', data, '--force')
-  assert.match(out, /^version 0\.3\.0 can open .* rewritten: 1$/)
-  assert.match(warning, /--max-code .*\n {2}long-code\nVersion 0\.1\.0 .*\n {2}long-value$/)
-
-  const second = await startNode(t, data)
-  await second.node.delete('long-code')
-  await second.gateway.stop()
-  await second.node.stop()
-  const { code, err } = await captured('downgrade', data)
-  assert.equal(code, 0)
-  assert.match(err, /^Do not go back further .*\nVersion 0\.1\.0 .*\n {2}long-value$/)
 })

@@ -166,8 +166,6 @@ test('tracker: lists, settings and keys by command, which only an operator may c
 
   await started.node.stop('SIGKILL')
   await started.node.ended
-  const { err } = await captured('downgrade', join(folder, 'data'), '--to', '0.5.0')
-  assert.match(err, /ignore the deployed tracker object, and offer any peer to any client\.$/)
   started = await start()
   assert.match(await announce('/announce', 'a'), /passkey is missing/)
   const entry = JSON.parse(await tracker('feed'))

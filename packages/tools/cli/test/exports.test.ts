@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { startGateway } from '@halley/gateway'
-import { LEVELS } from '@halley/model'
 import type { ExportPage } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { FakeNode } from '../../../interfaces/gateway/test/fake-node.ts'
@@ -36,19 +35,6 @@ async function served(t: TestContext) {
   const imported = () => node.asked.flatMap((one) => (one.op === 'import' ? one : []))
   return { node, run, imported, url: gateway.url, file: join(folder, 'all.jsonl') }
 }
-
-test('an older node among newer ones cannot vouch for an export of both key spaces', async (t) => {
-  const { node, run, file } = await served(t)
-  const status = node.status()
-  const programs = {
-    ...status.programs,
-    forms: LEVELS.ordered - 1,
-    others: [{ version: '0.2.0', forms: LEVELS.ordered, nodes: 2 }]
-  }
-  node.status = () => ({ ...status, programs })
-  assert.match((await run('export', file)).err, /too old to see the ordered objects.*EXPORT_INCOMPLETE/)
-  assert.equal((await run('export', file, '--no-ordered')).code, 0)
-})
 
 test('what was exported is imported as it was, all or single keys', async (t) => {
   const { node, run, imported, file } = await served(t)

@@ -18,7 +18,7 @@ async function start(t: TestContext, data: string, orderedGroups: number) {
   return { node, stop, run: (...words: string[]) => captured(...words, '--node', gateway.url) }
 }
 
-test('objects move from 4 groups to 300, which a restart keeps and a downgrade warns of', async (t) => {
+test('objects move from 4 groups to 300, which a restart keeps', async (t) => {
   const folder = temporaryFolder(t)
   const [file, data] = [join(folder, 'all.jsonl'), join(folder, 'new')]
   const ids = Array.from({ length: 40 }, (_, at) => `${at + 1}`).sort()
@@ -34,7 +34,7 @@ test('objects move from 4 groups to 300, which a restart keeps and a downgrade w
   assert.equal(imported.code, 0, imported.err)
   await created.stop()
 
-  const { node, stop } = await start(t, data, 16)
+  const { node } = await start(t, data, 16)
   assert.equal((await node.ordered.groups()).length, 300)
   for (const id of ids)
     assert.equal((await eventually(() => node.classes.call('counter', id, 'read', []))).value, Number(id))
@@ -44,6 +44,4 @@ test('objects move from 4 groups to 300, which a restart keeps and a downgrade w
     keys.map(({ key }) => key),
     ids.slice(0, 30).map((id) => `counter/${id}`)
   )
-  await stop()
-  assert.match((await captured('downgrade', data)).err, /more than 64 groups/)
 })

@@ -15,7 +15,7 @@ export default class User {
   signUp(email: string) { this.email = email }
 }`
 
-test('the dry run and the status name duplicates, and a downgrade names the class', async (t) => {
+test('the dry run and the status name duplicates', async (t) => {
   await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
   await nodes.start('a')
   await nodes.found(1)
@@ -42,9 +42,4 @@ test('the dry run and the status name duplicates, and a downgrade names the clas
     const { out } = await halley('class', 'status', 'user', '--wait')
     assert.match(out, /email \(unique\).*duplicates of 1 key.*\n +ann, bob/s)
   }
-  await nodes.stop()
-
-  const refused = await captured('downgrade', nodes.folderOf('a'))
-  assert.match(refused.err, /what 0\.3\.0 lacks:\n {2}user: a unique index\n.*DOWNGRADE_UNSAFE/s)
-  assert.equal((await captured('downgrade', nodes.folderOf('a'), '--force')).code, 0)
 })

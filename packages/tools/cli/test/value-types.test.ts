@@ -1,5 +1,5 @@
-// Dates, maps and sets outside a node: for the client, for programs that do not know them, on the command line, in exports
-// and in a downgrade.
+// Dates, maps and sets outside a node: for the client, for programs that do not know them, on the command line
+// and in exports.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -72,7 +72,7 @@ test('dates, maps and sets outside a node', async (t) => {
   const node = nodes.at('a')
   await node.classes.deploy('board', { code: await classCode(BOARD) })
   await node.classes.deploy('notes', { code: await classCode(NOTES) })
-  const { url, client, run, stop } = await serve(t, nodes, 'a')
+  const { url, client, run } = await serve(t, nodes, 'a')
   const board = client.object<Board>('board', 'one')
   const scores = new Map<unknown, unknown>([
     ['ann', new Set([new Date(5)])],
@@ -140,23 +140,5 @@ test('dates, maps and sets outside a node', async (t) => {
       { key: 'a', value: [new Date(5)] }
     ])
     await target.stop()
-  })
-
-  await t.test('a downgrade names the objects that have them', async () => {
-    await node.classes.call('notes', 'sender', 'send', [])
-    await stop()
-    await nodes.stop()
-    const { code, err } = await captured('downgrade', nodes.folderOf('a'))
-    const listed = err.split('\n').flatMap((line) => (line.startsWith('  ') ? line.trim() : []))
-    assert.deepEqual(listed.sort(), [
-      'board/large',
-      'board/one',
-      'board/typed',
-      'copy',
-      'notes/rows',
-      'notes/sender',
-      'plain'
-    ])
-    assert.equal(code, 0)
   })
 })

@@ -1,6 +1,6 @@
 // The copies of a backup are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile.
 // The code calls that snapshot a cut. A backup is most needed when something is wrong, so it continues without one, and warns.
-import { type ApiRequest, ask, type CliError, getJson, type Target } from '@halley/cli-kit'
+import { type ApiRequest, ask, getJson, type Target } from '@halley/cli-kit'
 import { HeldCut } from '@halley/exports'
 import type { GroupView } from 'halley'
 
@@ -24,11 +24,9 @@ export class BackupCut {
       const { groups } = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
       if (groups.length === 0) return
       this.#held = await HeldCut.take(once, 'backup', this.id)
-      if (this.#held === undefined) this.#warnOfNoCut('some nodes are below protocol level 19')
-      else this.id = this.#held.id
+      this.id = this.#held.id
     } catch (error) {
-      // A node without the route has no ordered objects.
-      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warnOfNoCut((error as Error).message)
+      this.#warnOfNoCut((error as Error).message)
     }
   }
 

@@ -37,7 +37,7 @@ import {
   warnOfStall,
   withStall
 } from '@halley/cli-kit'
-import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
+import { confirm, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { countRuns } from '../runs/requests.ts'
 import { showCounts } from '../runs/show.ts'
@@ -147,8 +147,6 @@ function addPause(parent: Command, terminal: Terminal): Command {
           ? JSON.stringify(view)
           : `no further instance of ${name} gets version ${latestVersion(view)}. "halley class resume ${name}" continues, and "halley undo" or "halley class rollback ${name}" takes it back`
       )
-      if (!(await honoursPauses(retries)))
-        terminal.err('note: some nodes run 0.3.0, and those continue the rollout; roll it back to stop them')
     })
 }
 

@@ -7,12 +7,10 @@ import {
   getJson,
   type NodeOptions,
   printableLine,
-  type Target,
   type Terminal
 } from '@halley/cli-kit'
-import { LEVELS } from '@halley/model'
 import { bySection, noticesOf } from '@halley/model/problems'
-import type { HealthView, ProgramsView } from 'halley'
+import type { HealthView } from 'halley'
 
 interface HealthOptions extends NodeOptions {
   readonly check?: boolean
@@ -33,36 +31,14 @@ export function addHealth(program: Command, terminal: Terminal): void {
     .withNode()
     .examples('halley health', 'halley health --check', 'until halley health --before-stop; do sleep 5; done')
     .action(async ({ json, check, beforeStop, ...target }: HealthOptions) => {
-      const answer = await getJson<HealthView>(target, '/v1/health')
-      const failing = check ? failuresOf(answer) : []
-      if (failing.length > 0)
+      const health = await getJson<HealthView>(target, '/v1/health')
+      const { failing = [], beforeStop: reasons } = health
+      if (check && failing.length > 0)
         throw new CliError('NOT_SERVING', `requests fail: ${failing.join('; ')}`, { reasons: failing })
-      const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
-      const health = { ...answer, beforeStop: reasons }
       if (beforeStop && reasons.length > 0)
         throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, { reasons })
       terminal.out(json ? JSON.stringify(health) : show(health))
     })
-}
-
-function failuresOf({ failing, problems, beforeStop, warnings }: HealthView): readonly string[] {
-  if (failing !== undefined || problems !== undefined) return failing ?? []
-  // Nodes before 0.7.0 do not say whether requests fail, but these sentences of theirs do.
-  const failure = /^reads and writes need \d+ nodes, and \d|^some keys are refused|^\d+ of the .* no majority/
-  return [...new Set([...beforeStop, ...warnings])].filter((text) => failure.test(text))
-}
-
-/**
- * A reason against a stop, if the node is below protocol level 14 and others are not. It knows no ordered objects, and would approve a stop that costs
- * their groups the majority.
- */
-async function blindness(target: Target): Promise<string[]> {
-  const { programs } = await getJson<{ programs?: Partial<ProgramsView> }>(target, '/v1/status')
-  const { forms = 0, others = [] } = programs ?? {}
-  const isBlind = forms < LEVELS.ordered && others.some((other) => (other.forms ?? 0) >= LEVELS.ordered)
-  const reason =
-    'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
-  return isBlind ? [reason] : []
 }
 
 function show(health: HealthView): string {

@@ -7,17 +7,9 @@
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file tells them apart by giving the ordered
 // keys a prefix (`orderedKey`), and calls such keys marked.
 
-import { hasCode, keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
+import { keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import {
-  bareKey,
-  CLOCK_SKEW_MS,
-  hashBits,
-  isOrdered,
-  LEVELS,
-  orderedKey,
-  RESERVED_PREFIX
-} from '@halley/model'
+import { bareKey, CLOCK_SKEW_MS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import type { ExportedSend, ExportPage, Status } from 'halley'
 import { isRowsPart } from '../import/store-objects.ts'
 import { type Exported, markedKeyOf } from '../undo/classes.ts'
@@ -59,15 +51,10 @@ type Page = Omit<ExportPage, 'objects'> & { readonly objects: readonly Exported[
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
 const CHECKED_BEYOND_MS = 3_000
 
-const BLIND =
-  'this node is too old to see the ordered objects that newer nodes may have; ask one of those, or add --no-ordered'
-
 export class Collector {
   readonly #retries: Retries
   readonly #ordered: boolean | undefined
   readonly #part: Part | undefined
-  /** The part's classes, as a parameter for the node. Undefined if the node has to list all objects. */
-  #classes: string | undefined
   readonly #keys = new KeySet()
   /** Halley's own objects, such as the catalog. A save does not count them. */
   #reservedObjects = 0
@@ -79,7 +66,6 @@ export class Collector {
   /** @param ordered exports only ordered objects, or none of them */
   constructor(retries: Retries, ordered?: boolean, part?: Part) {
     this.#part = part
-    this.#classes = part?.classes?.join()
     this.#ordered = ordered
     this.#retries = retries
   }
@@ -101,9 +87,6 @@ export class Collector {
     from?: Checkpoint
   ): Promise<ExportTotals & Pick<Checkpoint, 'flaw'> & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask<Status>({ method: 'GET', path: '/v1/status' })
-    // The first release reports no programs.
-    const { programs }: Partial<Status> = status.body
-    const lacksOrdered = (programs?.forms ?? 0) < LEVELS.ordered
     let checkpoint: Checkpoint = from ?? {
       ordered: this.#ordered,
       at: status.sentAt ?? wallMs(),
@@ -118,13 +101,15 @@ export class Collector {
       return output.write(objects, checkpoint)
     }
     while (checkpoint.next !== undefined) {
-      // An older node has only always-writable objects, and refuses the parameter.
-      const ordered = lacksOrdered && !checkpoint.ordered ? undefined : checkpoint.ordered
-      const page = await this.#listed({ next: checkpoint.next || undefined, ordered })
+      const { ordered } = checkpoint
+      const page = await this.#page({
+        next: checkpoint.next || undefined,
+        ordered,
+        classes: part?.classes?.join()
+      })
       const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
-      if (checkpoint.next === '')
-        await output.write([await this.#firstLine(!lacksOrdered && ordered !== false)])
+      if (checkpoint.next === '') await output.write([await this.#firstLine(ordered !== false)])
       checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
       await write([...objects, ...sends])
     }
@@ -140,7 +125,7 @@ export class Collector {
     // Objects that the pages lacked, although they existed before the export began.
     let skipped = 0
     if (part?.keys !== undefined) {
-      await output.write([await this.#firstLine(!lacksOrdered && part.keys.values().some(isOrdered))])
+      await output.write([await this.#firstLine(part.keys.values().some(isOrdered))])
       for (const key of part.keys) await addIfMissing(key)
     }
     // The check. /v1/keys lists only always-writable objects.
@@ -155,9 +140,7 @@ export class Collector {
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#minW, status.body.quorum.w)
-    const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= LEVELS.ordered)
     const doubts = [
-      lacksOrdered && hasNewer && checkpoint.ordered !== false && !part?.keys && BLIND,
       // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.
       !part && checkpoint.flaw,
       silent.length >= w && `no answer from ${silent.join(', ')} (down, or without --allow-export)`,
@@ -184,17 +167,6 @@ export class Collector {
     const at = new Date(wallMs()).toISOString()
     const found = hasOrdered ? await readRevisions(this.#retries) : undefined
     return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
-  }
-
-  /** Fetches a page of the listing. If the node is too old for the parameter `classes`, it is asked again without. */
-  async #listed(parameters: { next: string | undefined; ordered: boolean | undefined }): Promise<Page> {
-    try {
-      return await this.#page({ ...parameters, classes: this.#classes })
-    } catch (error) {
-      if (this.#classes === undefined || !hasCode(error, 'REQUEST_INVALID')) throw error
-      this.#classes = undefined
-      return this.#page(parameters)
-    }
   }
 
   #page(query: Query): Promise<Page> {

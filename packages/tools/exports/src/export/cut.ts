@@ -1,7 +1,7 @@
 // Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease. The API calls such a snapshot a cut
 // (interfaces/library/src/backup/snapshot.ts). For an import, a cut is only a pause of the groups' timers and deliveries.
 
-import { hasCode, type Retries } from '@halley/cli-kit'
+import type { Retries } from '@halley/cli-kit'
 import type { Cut } from 'halley'
 
 /**
@@ -19,7 +19,6 @@ export class HeldCut {
   #renewal: Promise<void> = Promise.resolve()
 
   /**
-   * Undefined if the node or a member of a group is too old for snapshots.
    * @param id continues this snapshot
    * @param isNew begins the pause of an import under that id. The groups cannot have had it, so it counts as intact whatever they say
    */
@@ -28,22 +27,17 @@ export class HeldCut {
     purpose: keyof typeof LEASE_MS,
     id?: string,
     isNew = false
-  ): Promise<HeldCut | undefined> {
+  ): Promise<HeldCut> {
     const request = async (options: { id?: string | undefined; leaseMs: number }): Promise<Cut> => {
       const body = { ...options, isImport: purpose === 'import' }
       return (await retries.ask<Cut>({ method: 'POST', path: '/v1/cuts', body })).body
     }
-    try {
-      // Only a request without an id creates the groups.
-      if (isNew) await request({ leaseMs: 0 })
-      const cut = await request({ id, leaseMs: LEASE_MS[purpose] })
-      return new HeldCut(isNew ? { ...cut, isIntact: true } : cut, LEASE_MS[purpose], (leaseMs) =>
-        request({ id: cut.id, leaseMs })
-      )
-    } catch (error) {
-      if (hasCode(error, 'ROUTE_UNKNOWN', 'OUTBOX_UNSUPPORTED')) return undefined
-      throw error
-    }
+    // Only a request without an id creates the groups.
+    if (isNew) await request({ leaseMs: 0 })
+    const cut = await request({ id, leaseMs: LEASE_MS[purpose] })
+    return new HeldCut(isNew ? { ...cut, isIntact: true } : cut, LEASE_MS[purpose], (leaseMs) =>
+      request({ id: cut.id, leaseMs })
+    )
   }
 
   private constructor({ id, isIntact }: Cut, leaseMs: number, renew: (leaseMs: number) => Promise<Cut>) {

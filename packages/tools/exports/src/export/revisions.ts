@@ -1,13 +1,13 @@
-// Keeps the revisions of ordered objects growing across an import. Applications use revisions as fencing tokens, so afterwards they have to
-// exceed all that the source cluster has handed out, including those after the export or backup was made. They are raised only if that is
-// necessary, because a cluster with raised revisions cannot be downgraded safely.
+// Keeps the revisions of ordered objects growing across an import. Applications use revisions as fencing
+// tokens, so afterwards they have to exceed all that the source cluster has handed out, including those after
+// the export or backup was made.
 import { randomUUID } from 'node:crypto'
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { decodeContext, OLDEST_PEER, orderedKey, REVISIONS_PER_MS } from '@halley/model'
-import type { GroupView, Status } from 'halley'
+import { decodeContext, orderedKey, REVISIONS_PER_MS } from '@halley/model'
+import type { GroupView } from 'halley'
 
-/** What an export or a backup knows of its source. Exports of older versions know neither the cluster nor the revision. */
+/** What an export or a backup knows of its source. A stored file may lack the cluster and the revision. */
 export interface Source {
   /** The id in the contexts of its ordered objects. */
   readonly cluster?: string | undefined
@@ -24,7 +24,7 @@ export async function readRevisions(retries: Retries) {
   try {
     const { groups } = await retries.get<{ groups: GroupView[] }>('/v1/groups')
     if (groups.length === 0) return undefined
-    // Even older nodes name their cluster in the context of an absent object, and no handler runs for it.
+    // The context of an absent object names the cluster, and no handler runs for it.
     const key = randomUUID()
     const context = await retries.contextOfAbsent(`/v1/ordered/${key}`)
     const [cluster] = context === undefined ? [] : Object.keys(decodeContext(orderedKey(key), context))
@@ -37,32 +37,17 @@ export async function readRevisions(retries: Retries) {
   }
 }
 
-/**
- * Raises the revisions above those of the source, if necessary, and resolves to how they compare afterwards. They stay `lower` or `unknown` only if
- * some node is too old for a raise: as a leader, it would go back to the low revisions.
- */
-export async function raiseRevisions(
-  retries: Retries,
-  source: Source
-): Promise<'higher' | 'lower' | 'unknown'> {
+/** Raises the revisions above those of the source, if necessary. */
+export async function raiseRevisions(retries: Retries, source: Source): Promise<void> {
   const { cluster, revision = 0, at } = source
   const here = await readRevisions(retries)
   // A cluster that was started on older copies has the same id, but is behind.
-  if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return 'higher'
+  if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return
   const now = wallMs()
   // The most that the source can have reached by now: by a recovery, which goes by the clock, or by writes since the export.
   const reached = Math.ceil(
     Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
   )
-  const lowest = here?.lowest ?? 0
-  if (lowest >= reached) return 'higher'
-  if ((await levelOf(retries)) < OLDEST_PEER.forms) return lowest < revision ? 'lower' : 'unknown'
+  if ((here?.lowest ?? 0) >= reached) return
   await retries.post('/v1/cuts', { leaseMs: 0, above: reached + MARGIN })
-  return 'higher'
-}
-
-/** The latest protocol level that all members read. */
-export async function levelOf(retries: Retries): Promise<number> {
-  const { programs } = await retries.get<Partial<Status>>('/v1/status')
-  return programs?.readByAll ?? 0
 }

@@ -4,7 +4,7 @@
 // The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
 // messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
 
-import { hasCode, plural, type Retries } from '@halley/cli-kit'
+import { plural, type Retries } from '@halley/cli-kit'
 import { sha256 } from '@halley/model'
 import { HeldCut } from '../export/cut.ts'
 import { raiseRevisions, type Source } from '../export/revisions.ts'
@@ -19,9 +19,6 @@ export interface SendToStore {
 }
 
 const RAN = 'timers have run since the import was interrupted'
-
-const NOT_RAISED =
-  'lower than at the source, because some nodes run a version before 0.3.0. Update all nodes, and run this command again'
 
 /** For an import that continues after a key. */
 export interface Resumption {
@@ -49,11 +46,11 @@ export class SendsImport {
   readonly #failed: object[] = []
   /** Undefined for lines that were written by hand. */
   #source: Source | undefined
-  /** How the cluster's revisions compare with those of the source. Undefined until they were compared. */
-  #revisions: Awaited<ReturnType<typeof raiseRevisions>> | undefined
+  /** Whether the cluster's revisions are known to exceed those of the source. */
+  #isRaised = false
   #hasOrdered = false
-  /** Undefined until it is needed; null if the nodes are too old. */
-  #pause: HeldCut | null | undefined
+  /** Undefined until it is needed. */
+  #pause: HeldCut | undefined
 
   /** @param isWhole all objects are imported, not only some keys */
   constructor(retries: Retries, isWhole: boolean, resumption?: Resumption) {
@@ -79,31 +76,36 @@ export class SendsImport {
       }
       if ('source' in line) {
         this.#source = line.source
-        // Revisions are raised even without an ordered object: a lock that was free at the time of the export has had revisions, too.
-        const isDue = line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)
-        this.#revisions = isDue ? await raiseRevisions(this.#retries, line.source) : undefined
+        this.#isRaised = false
+        // Even without an ordered object: a lock that was free during the export has had revisions, too.
+        if (line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)) await this.#raise()
         continue
       }
       if ('object' in line && 'ordered' in line.object) {
         this.#hasOrdered = true
-        this.#revisions ??= this.#source && (await raiseRevisions(this.#retries, this.#source))
+        await this.#raise()
       }
       // A send, or an object with code, which may have timers. Its rows come before it, in lines with a `part`.
       const mayAct =
         'send' in line || ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
-      if (mayAct && this.#isWhole && this.#pause === undefined)
-        this.#pause = (await this.#takePause()) ?? null
+      if (mayAct && this.#isWhole) this.#pause ??= await this.#takePause()
       if ('send' in line) ('failure' in line.send ? this.#failed : this.#sends).push(line.send)
       else yield line
     }
   }
 
-  async #takePause(): Promise<HeldCut | undefined> {
+  async #raise(): Promise<void> {
+    if (this.#isRaised || this.#source === undefined) return
+    await raiseRevisions(this.#retries, this.#source)
+    this.#isRaised = true
+  }
+
+  async #takePause(): Promise<HeldCut> {
     const [retries, resumption] = [this.#retries, this.#resumption]
     const id = this.#source && sha256(JSON.stringify(this.#source)).slice(0, 16)
     if (id === undefined) return HeldCut.take(retries, 'import')
     const named = await HeldCut.take(retries, 'import', id, resumption === undefined)
-    if (named === undefined || named.isIntact) return named
+    if (named.isIntact) return named
     // The pause has lapsed. A further resume must notice that too, so this attempt continues under another id.
     const pause = await HeldCut.take(retries, 'import')
     await named.end()
@@ -119,22 +121,16 @@ export class SendsImport {
 
   /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */
   async finish(hasKept: boolean): Promise<void> {
-    if (this.#revisions === 'lower' && this.#hasOrdered) this.flaws.add(`revisions are ${NOT_RAISED}`)
-    else if (this.#revisions !== undefined && this.#revisions !== 'higher')
-      this.warnings.push(`revisions may be ${NOT_RAISED}`)
     const { length } = this.#sends
     const isLeftOut = hasKept || !this.#pause
     if (length > 0 && isLeftOut) {
-      const why =
-        this.#pause === null
-          ? 'some nodes are below protocol level 19'
-          : 'only a part of the objects was imported'
       this.counts.sendsLeftOut = length
-      const text = `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
-      if (this.#pause === null) this.flaws.add(text)
-      else this.warnings.push(text)
+      this.warnings.push(
+        `left out ${plural(length, 'send')} (messages and webhooks that waited), because only a part of the objects was imported`
+      )
     } else if (length > 0) this.counts.sends = await this.#store(this.#sends)
-    if (this.#failed.length > 0) await this.#storeFailed()
+    // Failed sends are stored after a partial import too, because none is sent before an operator resends it.
+    if (this.#failed.length > 0) this.counts.failedSends = await this.#store(this.#failed)
     if ((await this.#pause?.end()) === false)
       this.flaws.add(
         'the pause of timers and sends may have ended early, so messages may be lost or repeated'
@@ -144,19 +140,6 @@ export class SendsImport {
   /** The pause lasts a little longer, so that the import can be resumed within it. */
   abandon(): void {
     this.#pause?.leave()
-  }
-
-  /** Stores the failed sends, also after a partial import, because none is sent before an operator resends it. */
-  async #storeFailed(): Promise<void> {
-    try {
-      this.counts.failedSends = await this.#store(this.#failed)
-    } catch (error) {
-      // An older node takes such a line for a malformed one, and the oldest lack the route.
-      if (!hasCode(error, 'REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN')) throw error
-      this.flaws.add(
-        `the nodes did not take all failed sends, as versions before 0.3.0 do not: ${error.message}`
-      )
-    }
   }
 
   async #store(sends: readonly object[]): Promise<number> {

@@ -22,22 +22,13 @@ import {
   type Terminal,
   unless
 } from '@halley/cli-kit'
-import { bareKey, LEVELS, orderedKey } from '@halley/model'
+import { bareKey, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
-import type { ClassView, Disks, Status } from 'halley'
+import type { ClassView, Disks } from 'halley'
 import { HeldCut } from '../export/cut.ts'
-import { levelOf } from '../export/revisions.ts'
 import { checkImport } from '../import/check.ts'
 import { storeSends } from '../import/sends.ts'
-import {
-  bringBackCode,
-  Contents,
-  classOf,
-  deployedClasses,
-  honoursPauses,
-  type Line,
-  markedKeyOf
-} from './classes.ts'
+import { bringBackCode, Contents, classOf, deployedClasses, type Line, markedKeyOf } from './classes.ts'
 import { misfits } from './harm.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
@@ -106,13 +97,10 @@ export async function bringBack(
   await checkRoom(linesOf(wanted, first), retries)
   await checkImport(linesOf(wanted, first), contents, retries, options)
   const { action } = wanted
-  const whileHeld = (await levelOf(retries)) >= LEVELS.release05
-  if (!whileHeld)
-    warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
-  const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {
+  const done = await holding(classesThatGoBack(first), retries, warn, async (renewHold) => {
     // The hold does not cover single objects, so each is replaced only if its context still matches; one that has changed is `kept`.
     // `wanted.save` is the save that is brought back, and `own` the new one, by which this command can be undone in turn.
-    const contexts = whileHeld ? await contextsOf(first, retries) : undefined
+    const contexts = await contextsOf(first, retries)
     const own = await saveFirst(action, scope, options, terminal)
     // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
     const pause = first.hasOutboxes ? await HeldCut.take(retries, 'import') : undefined
@@ -142,8 +130,13 @@ export async function bringBack(
     try {
       await bringBackCode(plan.code, contents, options, retries)
       await renewHold()
-      const guarded = { ...options, whileHeld, contexts }
-      const kept = await replaceObjects(linesOf(wanted, plan), plan, contents, guarded, terminal)
+      const kept = await replaceObjects(
+        linesOf(wanted, plan),
+        plan,
+        contents,
+        { ...options, contexts },
+        terminal
+      )
       if (kept.size > 0)
         warn(
           `${plural(kept.size, 'object has', 'objects have')} changed during the ${action}, and did not go back: ${[...kept].slice(0, 10).map(bareKey).join(', ')}. "halley import ${wanted.save?.file} KEY" replaces one all the same`
@@ -205,7 +198,6 @@ async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retr
   for (const { name, isPaused } of present) {
     const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
     if (!hasSpared || isPaused || save?.about.action !== 'deploy') continue
-    if (!(await honoursPauses(retries))) return
     // The node refuses if the rollout has ended.
     if (await retries.post(classPath(name, 'pause')).catch(unless('REQUEST_INVALID'))) yield name
   }
@@ -215,19 +207,12 @@ async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retr
 async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<void> {
   let bytes = 0
   for await (const line of lines) bytes += ROOM_FACTOR * JSON.stringify(line).length
-  const full = (await disksOf(retries)).filter(({ freeBytes }) => freeBytes < bytes)
+  const { disks } = await retries.get<Disks>('/v1/disks')
+  const full = disks.filter(({ freeBytes }) => freeBytes < bytes)
   if (full.length === 0) return
   const rooms = full.map(({ node, freeBytes }) => `the disk of ${node} has ${grouped(freeBytes)} bytes free`)
   const message = `${rooms.join(', ')}, and the objects may need ${grouped(bytes)}; nothing was changed`
   throw new CliError('DISK_FULL', message)
-}
-
-/** The free space of all nodes. A node of an earlier release reports only its own. */
-async function disksOf(retries: Retries): Promise<Disks['disks']> {
-  const all = await retries.get<Disks>('/v1/disks').catch(unless('ROUTE_UNKNOWN'))
-  if (all !== undefined) return all.disks
-  const { disk } = await retries.get<Partial<Status>>('/v1/status')
-  return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
 }
 
 export async function confirm(

@@ -15,18 +15,8 @@ import {
   unless,
   withQuery
 } from '@halley/cli-kit'
-import {
-  fromJson,
-  LEVELS,
-  orderedKey,
-  parseStub,
-  RESERVED_PREFIX,
-  sha256,
-  stubOf,
-  type Value
-} from '@halley/model'
+import { fromJson, orderedKey, parseStub, RESERVED_PREFIX, sha256, stubOf, type Value } from '@halley/model'
 import type { ClassView, Inspection, VersionView } from 'halley'
-import { levelOf } from '../export/revisions.ts'
 import type { Remark, SendToStore } from '../import/sends.ts'
 import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
 
@@ -202,11 +192,6 @@ export function inspected(retries: Retries, key: string): Promise<Inspection | u
 export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
   const listing = retries.ask<ClassList>({ method: 'GET', path: '/v1/classes' })
   return (await listing.catch(unless('CLASSES_ABSENT')))?.body.classes ?? []
-}
-
-/** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
-export async function honoursPauses(retries: Retries): Promise<boolean> {
-  return (await levelOf(retries)) >= LEVELS.fields
 }
 
 /** The versions that instances get. During a canary, `percent` of them get the latest and the others `stable`. A paused rollout gives out only `stable`. */

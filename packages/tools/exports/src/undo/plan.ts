@@ -10,15 +10,7 @@ import { bareKey, isOrdered, orderedKey } from '@halley/model'
 import { type EarlierRelease, earlierRelease } from '@halley/project'
 import type { ClassView } from 'halley'
 import { type Books, booksOf } from './books.ts'
-import {
-  type Contents,
-  classOf,
-  deployedClasses,
-  honoursPauses,
-  type Line,
-  showCode,
-  targetsOf
-} from './classes.ts'
+import { type Contents, classOf, deployedClasses, type Line, showCode, targetsOf } from './classes.ts'
 import { brokenTransfers, INTO_EMPTY, movedOn, repeatedSteps } from './harm.ts'
 import { notesOf } from './notes.ts'
 import {
@@ -126,8 +118,7 @@ export async function planOf(
           before:
             save.about.action === 'deploy' && save.about.isUndone
               ? new Set<string>()
-              : await save.noted('spared'),
-          canPause: await honoursPauses(retries)
+              : await save.noted('spared')
         }
   const classes: Plan['classes'][number][] = []
   for (const view of whole)

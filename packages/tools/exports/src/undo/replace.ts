@@ -3,7 +3,7 @@
 // and any other object must not have changed.
 //
 // An undo returns objects to their state in an earlier export. The plan says which keys go back, `contents` what the export has, and the hold keeps calls
-// from their classes meanwhile. An object that goes back and is not in the export is deleted. Without a hold there are no `contexts`, and no conditions.
+// from their classes meanwhile. An object that goes back and is not in the export is deleted.
 import { hasCode, objectPath, Retries, type Terminal, unless, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
@@ -46,7 +46,7 @@ export async function replaceObjects(
   lines: AsyncIterable<Line>,
   plan: Plan,
   contents: Contents,
-  { contexts, ...options }: StoreOptions & { readonly contexts: Contexts | undefined },
+  { contexts, ...options }: StoreOptions & { readonly contexts: Contexts },
   terminal: Terminal
 ): Promise<Set<string>> {
   const retries = new Retries(options, terminal)
@@ -58,13 +58,13 @@ export async function replaceObjects(
   const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
   const kept = new Set<string>()
   await forEach(gone, async (key) => {
-    const context = contexts?.get(key)
-    if (!(await erase(key, context === '*' ? undefined : context, options, retries))) kept.add(key)
+    const context = contexts.get(key)
+    if (!(await erase(key, context === '*' ? undefined : context, retries))) kept.add(key)
   })
   if (!contents.keys.values().some(plan.goesBack)) return kept
 
-  const instances = new Set(contexts && plan.classes.flatMap(({ scope }) => scope.existing))
-  const conditionOf = (key: string) => (instances.has(key) ? '*' : contexts?.get(key))
+  const instances = new Set(plan.classes.flatMap(({ scope }) => scope.existing))
+  const conditionOf = (key: string) => (instances.has(key) ? '*' : contexts.get(key))
   async function* conditional(): AsyncGenerator<Line> {
     for await (const line of renumbered(lines, deployed))
       yield 'object' in line && !isRowsPart(line.object)
@@ -73,7 +73,11 @@ export async function replaceObjects(
   }
   const onKept = (object: object) => kept.add(markedKeyOf(object))
   const silent = { ...terminal, out() {} }
-  await storeObjects(conditional(), { ...options, keys: [], isPartial: true, onKept }, silent)
+  await storeObjects(
+    conditional(),
+    { ...options, keys: [], isPartial: true, whileHeld: true, onKept },
+    silent
+  )
   return kept
 }
 
@@ -81,17 +85,11 @@ export async function replaceObjects(
  * Deletes an object without running onDelete, which could refuse or send. It first becomes a plain value, which expires if the command is killed.
  * @returns false if it does not meet `ifMatch`
  */
-async function erase(
-  marked: string,
-  ifMatch: string | null | undefined,
-  { whileHeld }: StoreOptions,
-  retries: Retries
-): Promise<boolean> {
+async function erase(marked: string, ifMatch: string | null | undefined, retries: Retries): Promise<boolean> {
   const [key, ordered] = [bareKey(marked), isOrdered(marked)]
   const expiresAt = Math.round(wallMs()) + ERASED_MS
   const body = { key, ...(ordered && { ordered }), value: null, expiresAt, ifMatch }
-  const importPath = withQuery('/v1/import', { whileHeld: whileHeld || undefined })
-  const stored = await retries.post(importPath, body).catch(unless('PRECONDITION_FAILED'))
+  const stored = await retries.post('/v1/import?whileHeld=true', body).catch(unless('PRECONDITION_FAILED'))
   if (stored === undefined) return false
   const condition = ifMatch === undefined ? {} : { ifMatch: String(stored.context) }
   const path = withQuery(objectPath(key, '', ordered), condition)

@@ -14,8 +14,6 @@ export interface Sparing {
   readonly isDeploy: boolean
   /** The keys that an earlier attempt has spared. Its rollback has given all instances a new version. */
   readonly before: ReadonlySet<string>
-  /** A rollout can be paused. Otherwise an instance that it has not reached yet may get the version at any moment. */
-  readonly canPause: boolean
 }
 
 /** What becomes of the instances of one class. The keys of ordered ones have their prefix (`orderedKey`). */
@@ -55,9 +53,8 @@ export async function scopeOf(
     // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
     if (sparing.before.has(key)) return !others.includes(version)
-    // An instance below all those versions never had them. That is certain only if all nodes have answered, and no rollout can still reach it.
-    const isSettled = isComplete && (sparing.canPause || now.state === 'current')
-    return others.every((other) => isSettled && other > version)
+    // An instance below all those versions never had them. That is certain only if all nodes answered.
+    return others.every((other) => isComplete && other > version)
   }
   const has = (key: string): boolean => isInstanceOf(saved, key) && !isSpared(key)
   const existing = [...versions.keys()]
