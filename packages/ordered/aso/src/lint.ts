@@ -15,6 +15,7 @@ import {
   childrenOf,
   descendantsOf,
   isFunction,
+  isMember,
   keyOf,
   lastNameIn,
   parseOutput,
@@ -197,7 +198,7 @@ class ObjectModule {
   #rootOf(part: Node | undefined, depth = 0): Node | undefined {
     if (part === undefined || depth > 64) return undefined
     if (part.type === 'ThisExpression') return part
-    if ('object' in part) return this.#rootOf(part.object, depth + 1)
+    if (isMember(part)) return this.#rootOf(part.object, depth + 1)
     const call = methodCall(part)
     if (call !== undefined)
       return ['get', 'find', 'at'].includes(call.method) ? this.#rootOf(call.object, depth + 1) : undefined
@@ -228,7 +229,7 @@ function membersOf(members: readonly Node[]): Map<string, Node> {
 /** The parts of `object.method(…operands)`. */
 function methodCall(node: Node): { object: Node; method: string; operands: readonly Node[] } | undefined {
   if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return undefined
-  if (!('object' in node.callee)) return undefined
+  if (!isMember(node.callee)) return undefined
   const method = 'computed' in node.callee && node.callee.computed ? '' : propertyOf(node.callee)
   return { object: node.callee.object, method, operands: node.arguments }
 }
@@ -425,7 +426,7 @@ function selfForThis(module: ObjectModule): Finding[] {
   const at = module.nodes.find((node) => {
     if (!module.isGlobal(node, 'self') || module.methodAround(node) === undefined) return false
     const parent = module.scopes.parentOf(node) as Node
-    if ('object' in parent) return parent.object === node && !WEB_GLOBAL.test(propertyOf(parent))
+    if (isMember(parent)) return parent.object === node && !WEB_GLOBAL.test(propertyOf(parent))
     if (parent.type === 'VariableDeclarator')
       return destructuredBy(parent).some((name) => module.members.has(name))
     return ['CallExpression', 'ReturnStatement', 'SpreadElement'].includes(parent.type)
@@ -457,7 +458,7 @@ function unknownMembers(module: ObjectModule): Finding[] {
   const { scopes } = module
   // An import of `comet` is bundled as a variable with the value `globalThis.comet`.
   const isGlobalComet = (node: Node): boolean =>
-    'object' in node
+    isMember(node)
       ? propertyOf(node) === 'comet' && module.isGlobal(node.object, 'globalThis')
       : module.isGlobal(node, 'comet')
   const isComet = (node: Node): boolean => {

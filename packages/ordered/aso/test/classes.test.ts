@@ -236,11 +236,19 @@ it('an initial value may be one that cannot be stored, if it is replaced in time
     await bundled(t, { 'a.ts': `export default class A ${rest}` })
 })
 
-it("a class's file may declare a namespace with the older keyword `module`", async (t) => {
-  const source =
-    'module Prices { export const seat = 12 }\nexport default class A { price() { return Prices.seat } }'
-  const instance = await instanceOf(await bundled(t, { 'a.ts': source }))
+it('a namespace that is declared with the keyword `module` is refused, with what to write', async (t) => {
+  const prices = 'module Prices { export const seat = 12 }\n'
+  const own = `${prices}export default class A { price() { return Prices.seat } }`
+  await assert.rejects(bundled(t, { 'a.ts': own }), { message: /a\.ts.*Use `namespace/ })
+  const instance = await instanceOf(await bundled(t, { 'a.ts': own.replace('module', 'namespace') }))
   assert.equal(await instance.call('price'), 12)
+
+  // Otherwise the argument would go unchecked.
+  const files = {
+    'a.ts': "import type { Seat } from './types.ts'\nexport default class A { book(seat: Seat) {} }",
+    'types.ts': `${prices}export type Seat = number`
+  }
+  await assert.rejects(bundled(t, files), { message: /types\.ts.*Use `namespace/ })
 })
 
 const TYPES = `import type { Far } from './far.ts'
@@ -274,6 +282,8 @@ const IMPORTED = {
 const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong: Value[][]])[] = [
   ['a: number, b?: string', [[1], [1, 'x'], [1, null]], [[], ['1'], [null], [1, 2], [1, 'x', 3]]],
   ['a: Colour | -1 | true', [['red'], [-1], [true]], [['blue'], [1], [false]]],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: the source of a type
+  ['a: `id-${number}`', [['id-1']], [[1]]],
   ['a: readonly (string | null)[]', [[[]], [['x', null]]], [['x'], [[1]]]],
   [
     '{ x }: { x: number; y?: boolean }',
@@ -294,7 +304,7 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
   ['a: Uint8Array, ...b: T[]', [[new Uint8Array(1), 1, 2]], [[[0]], [new Uint8Array(1), 1, '2']]],
   ['a: string | undefined, b = 1', [[null], [], ['x', 2]], [['x', 'y']]],
   ['a: Far, b: unknown', [[1, null]], [[1]]],
-  ['a: Packaged, b: Broken, c: model.Missing', [[1, 1, 1]], []],
+  ['a: Packaged, b: model.Missing', [[1, 1]], []],
   ['a: Note', [[{ title: 'x', at: { x: 1 } }]], [[{ title: 1 }], [{ title: 'x', at: {} }]]],
   [
     'a: model.Maybe, b: Point',

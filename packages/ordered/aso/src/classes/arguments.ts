@@ -104,8 +104,8 @@ export class ArgumentChecks {
         return type.literal.type === 'TemplateLiteral'
           ? `typeof ${value} === 'string'`
           : `${value} === ${scope.module.textOf(type.literal)}`
-      case 'TSParenthesizedType':
-        return test(type.typeAnnotation)
+      case 'TSTemplateLiteralType':
+        return `typeof ${value} === 'string'`
       case 'TSTypeOperator':
         return type.operator === 'readonly' ? test(type.typeAnnotation) : ANY
       case 'TSUnionType':
@@ -158,7 +158,7 @@ export class ArgumentChecks {
     const mayRecurse = (member: TSTypeElement): number =>
       Number(
         !this.#names
-          .alternatives(member.typeAnnotation?.typeAnnotation, scope)
+          .alternatives(typeOfMember(member), scope)
           .every(({ node }) => node.type in PRIMITIVES || node.type === 'TSLiteralType')
       )
     const ordered = members.toSorted((a, b) => mayRecurse(a) - mayRecurse(b))
@@ -166,7 +166,7 @@ export class ArgumentChecks {
   }
 
   #member(member: TSTypeElement, value: string, scope: Scope): string {
-    const type = member.typeAnnotation?.typeAnnotation
+    const type = typeOfMember(member)
     if (member.type === 'TSIndexSignature') return this.#every(`Object.values(${value})`, type, scope)
     const name = member.type === 'TSPropertySignature' ? keyOf(member) : undefined
     const isOptional = 'optional' in member && member.optional === true
@@ -176,12 +176,12 @@ export class ArgumentChecks {
   }
 
   #reference(type: TSTypeReference, value: string, scope: Scope): string {
-    const { typeName, typeParameters } = type
+    const { typeName, typeArguments } = type
     const declarations = this.#names.declarationsOf(typeName, scope)
     if (declarations.length > 0) return this.#namedType(declarations, value)
     const name = scope.module.textOf(typeName)
     if (scope.module.imported(name) !== undefined) return ANY
-    const [first, second] = typeParameters?.params ?? []
+    const [first, second] = typeArguments?.params ?? []
     switch (name) {
       case 'Array':
       case 'ReadonlyArray':
@@ -294,12 +294,16 @@ function parameterOf(node: Node, module: Module) {
   }
 }
 
+function typeOfMember(member: TSTypeElement): Node | undefined {
+  return 'typeAnnotation' in member ? member.typeAnnotation?.typeAnnotation : undefined
+}
+
 function all(tests: readonly string[]): string {
   return tests.filter((test) => test !== ANY).join(' && ') || ANY
 }
 
 /** The test of an enum. The numbers of one that looks like a set of flags may be combined. */
-function enumTest({ members }: TSEnumDeclaration, module: Module): string {
+function enumTest({ body: { members } }: TSEnumDeclaration, module: Module): string {
   const values: (string | number)[] = []
   for (const { initializer } of members) {
     if (initializer?.type === 'StringLiteral' || initializer?.type === 'NumericLiteral')

@@ -98,7 +98,7 @@ export class Conversions {
       }
       case 'TSTypeReference': {
         const name = globalName({ node, scope })
-        const [first, second] = node.typeParameters?.params ?? []
+        const [first, second] = node.typeArguments?.params ?? []
         if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return part(first, 'all')
         if (name === 'Record') return part(second, 'all')
         return /^(?:Readonly|Partial|Pick|Omit)$/.test(name) ? part(first, 'same') : []

@@ -24,6 +24,7 @@ const SIMPLE: Partial<Record<Node['type'], IndexType>> = {
   TSBigIntKeyword: 'bigint',
   StringLiteral: 'string',
   TemplateLiteral: 'string',
+  TSTemplateLiteralType: 'string',
   NumericLiteral: 'number',
   BooleanLiteral: 'boolean',
   BigIntLiteral: 'bigint'
@@ -64,7 +65,8 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       const property = (name: string) => {
         const found = members.find((one) => 'key' in one && keyOf(one) === name)
         if (found === undefined) return isComplete ? undefined : UNKNOWN
-        return of(found.type === 'ObjectProperty' ? found.value : (found as TSTypeElement).typeAnnotation)
+        if (found.type === 'ObjectProperty') return of(found.value)
+        return found.type === 'TSPropertySignature' ? of(found.typeAnnotation) : UNKNOWN
       }
       return [{ kind: 'object', property }]
     }
@@ -87,7 +89,9 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       case 'UnaryExpression':
         return node.operator === '-' && node.argument.type === 'NumericLiteral' ? of(node.argument) : UNKNOWN
       case 'TSEnumDeclaration':
-        return node.members.flatMap(({ initializer }) => (initializer ? of(initializer) : { kind: 'number' }))
+        return node.body.members.flatMap(({ initializer }) =>
+          initializer ? of(initializer) : { kind: 'number' }
+        )
       case 'TSArrayType':
         return [{ kind: 'list', items: () => of(node.elementType) }]
       case 'ArrayExpression':
@@ -101,7 +105,7 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       case 'TSTypeReference':
       case 'NewExpression': {
         const name = scope.module.textOf(node.type === 'NewExpression' ? node.callee : node.typeName)
-        const [first] = node.typeParameters?.params ?? []
+        const [first] = node.typeArguments?.params ?? []
         if (scope.module.imported(name) !== undefined || scope.generics.includes(name)) return UNKNOWN
         if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return [{ kind: 'list', items: () => of(first) }]
         if (/^(?:Readonly)?Map$/.test(name)) return [{ kind: 'Map' }]

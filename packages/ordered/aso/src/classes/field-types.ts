@@ -31,9 +31,9 @@ export async function warnOfUnstorableFields(chain: readonly Declared[], names: 
     const name = keyOf(member)
     const search = searcher(names, sources, constructedFor(name, node, module))
     // `new Map<string, Money>()` declares a type as well.
-    const { typeParameters } = member.value?.type === 'NewExpression' ? member.value : {}
+    const { typeArguments } = member.value?.type === 'NewExpression' ? member.value : {}
     const scope = { module, generics: genericsOf(node) }
-    const found = await search([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
+    const found = await search([member.typeAnnotation, ...(typeArguments?.params ?? [])], scope)
     if (found === undefined) continue
     const why = `the field ${name} is declared to hold ${found}, which cannot be stored as such; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
     sources.warn(module.mistake(member, why).message)
@@ -82,7 +82,6 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
       }
       case 'TSTypeAnnotation':
       case 'TSTypeAliasDeclaration':
-      case 'TSParenthesizedType':
       case 'TSIndexSignature':
       case 'TSOptionalType':
       case 'TSRestType':
@@ -117,7 +116,7 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
     return found.includes(undefined) ? undefined : found[0]
   }
 
-  async function inReference({ typeName, typeParameters }: TSTypeReference, scope: Scope): Found {
+  async function inReference({ typeName, typeArguments }: TSTypeReference, scope: Scope): Found {
     const { module, generics } = scope
     const name = module.textOf(typeName)
     const declarations = names.declarationsOf(typeName, scope)
@@ -127,7 +126,7 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
     const imported = module.imported(root)
     const binding = imported?.name === '*' ? { ...imported, name: member ?? '' } : imported
     if (binding !== undefined) return inPackage(name, module, binding)
-    const given = typeParameters?.params ?? []
+    const given = typeArguments?.params ?? []
     if (NOT_VALUES.test(name)) return `an instance of ${name}`
     return inAny(name === 'Record' ? given.slice(1) : CONTAINERS.test(name) ? given : [], scope)
   }

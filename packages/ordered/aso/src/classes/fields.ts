@@ -124,7 +124,7 @@ function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void
       const isAccess = node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
       text.update(start, end, isAccess ? `[${quoted}]` : quoted)
       const dot = text.original.lastIndexOf('.', start)
-      if (isAccess && node.optional !== true) text.remove(dot, dot + 1)
+      if (isAccess && !('optional' in node && node.optional)) text.remove(dot, dot + 1)
     } else if (child.type === 'ClassDeclaration' || child.type === 'ClassExpression') {
       const shadowed = new Set(privateMembers(child).map(({ key }) => key.id.name))
       rename(child, names.difference(shadowed), text)

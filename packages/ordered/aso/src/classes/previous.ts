@@ -4,7 +4,7 @@
 
 import type { Node } from '@babel/types'
 import { nameOf } from '../syntax/scopes.ts'
-import { keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
+import { isMember, keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
 
 /** Methods that change their object. `sort` and `reverse` are left out, because code often calls them only to read in another order. */
@@ -25,7 +25,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     if (node?.type === 'CallExpression') return isOfObject(node.callee, 'values') && isPart(node.arguments[0])
     return (
       !!node &&
-      ('object' in node ? isPart(node.object) : 'expression' in node && isPart(node.expression as Node))
+      (isMember(node) ? isPart(node.object) : 'expression' in node && isPart(node.expression as Node))
     )
   }
   // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself does not count.
@@ -40,12 +40,12 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     if (node.type === 'VariableDeclarator' && isPart(node.init)) bind(node.id)
     if (node.type === 'ForOfStatement' && isPart(node.right)) bind(node.left)
     const target = targetOf(node)
-    isChanged ||= target !== undefined && 'object' in target && isInner(target.object)
+    isChanged ||= target !== undefined && isMember(target) && isInner(target.object)
     if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return
     const { callee } = node
     const [first] = node.arguments
     isChanged ||= isOfObject(callee, 'assign') && isInner(first)
-    if (!('object' in callee) || !isPart(callee.object)) return
+    if (!isMember(callee) || !isPart(callee.object)) return
     isChanged ||= CHANGING.test(propertyOf(callee))
     if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
   })
@@ -54,7 +54,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
 }
 
 function isOfObject(callee: Node, method: string): boolean {
-  return 'object' in callee && nameOf(callee.object) === 'Object' && propertyOf(callee) === method
+  return isMember(callee) && nameOf(callee.object) === 'Object' && propertyOf(callee) === method
 }
 
 /** The variables that a pattern declares. A rest element is a new object, so it does not count. */

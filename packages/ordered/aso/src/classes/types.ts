@@ -3,7 +3,7 @@
 import type { Node } from '@babel/types'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { unlessFaulty } from '../errors.ts'
+import { SourceError } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
 
 export interface Scope {
@@ -18,21 +18,24 @@ export interface Scoped<T extends Node = Node> {
 }
 
 export class TypeNames {
-  /** For each module, the author's modules that it imports, by their specifiers. */
-  readonly #imports = new Map<Module, Map<string, Module>>()
+  /** For each module, the author's modules that it imports, by their specifiers, or their syntax errors. */
+  readonly #imports = new Map<Module, Map<string, Module | SourceError>>()
 
   /** Reads the files that the module may take types from. */
   async read(module: Module, sources: Sources): Promise<void> {
     if (this.#imports.has(module) || !isTypeScript(module.path)) return
-    const imports = new Map<string, Module>()
+    const imports = new Map<string, Module | SourceError>()
     this.#imports.set(module, imports)
     for (const node of module.statements) {
       const from = 'source' in node ? node.source?.value : undefined
       if (from === undefined) continue
-      const other = await sources.imported(from, module, true).catch(unlessFaulty)
+      const other = await sources.imported(from, module, true).catch((error: unknown) => {
+        if (error instanceof SourceError) return error
+        throw error
+      })
       if (other === undefined) continue
       imports.set(from, other)
-      await this.read(other, sources)
+      if (!(other instanceof SourceError)) await this.read(other, sources)
     }
   }
 
@@ -50,8 +53,7 @@ export class TypeNames {
     if (node === undefined || seen.includes(node)) return []
     const of = (inner: Node, within = scope) => this.alternatives(inner, within, [...seen, node])
     if (node.type === 'TSUnionType') return node.types.flatMap((one) => of(one))
-    if (node.type === 'TSParenthesizedType' || node.type === 'TSTypeAliasDeclaration')
-      return of(node.typeAnnotation)
+    if (node.type === 'TSTypeAliasDeclaration') return of(node.typeAnnotation)
     const declarations = node.type === 'TSTypeReference' ? this.declarationsOf(node.typeName, scope) : []
     return declarations.length > 0
       ? declarations.flatMap((one) => of(one.node, one.scope))
@@ -69,6 +71,8 @@ export class TypeNames {
 
   #exported(importer: Module, from: string, name: string, way: readonly Module[]): Scoped[] {
     const module = this.#imports.get(importer)?.get(from)
+    // A faulty file matters only if a type comes from it, whose arguments would otherwise go unchecked.
+    if (module instanceof SourceError) throw module
     if (module === undefined || way.includes(module)) return []
     const further = [...way, module]
     for (const node of module.statements) {
@@ -98,5 +102,5 @@ function declaredName(node: Node): string | undefined {
 
 export function genericsOf(node: Node): string[] {
   const declared = ('typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
-  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params.map(({ name }) => name) : []
+  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params.map(({ name }) => name.name) : []
 }

@@ -138,7 +138,11 @@ function writtenVisibility({ node }: Declared, name: string, isStatic: boolean):
   const members = membersOf(node, isStatic).get(name)
   if (members === undefined) return undefined
   const modifiers = members.map((member) => ('accessibility' in member ? member.accessibility : undefined))
-  const parts = members.flatMap((member): Node[] => [member, member.key, ...(member.decorators ?? [])])
+  const parts = members.flatMap((member): Node[] => [
+    member,
+    member.key,
+    ...(('decorators' in member && member.decorators) || [])
+  ])
   const comments = parts.flatMap(({ leadingComments }) => leadingComments ?? []).map(({ value }) => value)
   const jsdoc = comments.filter((text) => text.startsWith('*')).join('\n')
   if (modifiers.includes('private') || modifiers.includes('protected') || HIDING_TAG.test(jsdoc))

@@ -5,7 +5,7 @@
 import type { Class, Function as FunctionNode, Node } from '@babel/types'
 import { getOrInsert } from '@halley/model'
 import type { Scopes } from './scopes.ts'
-import { childrenOf, isFunction, keyOf, lastNameIn } from './tree.ts'
+import { childrenOf, isFunction, isMember, keyOf, lastNameIn } from './tree.ts'
 
 /** The members that one object literal or class declares, by name. */
 type Layer = ReadonlyMap<string, Node>
@@ -273,7 +273,6 @@ function invocationsBy(node: Node): { readonly callee: Node; readonly operands?:
   if (lastNameIn(callee) === '__name') return []
   const callbacks = operands.map((operand) => ({ callee: operand }))
   const form = callee.type === 'MemberExpression' ? lastNameIn(callee) : ''
-  if (!('object' in callee) || (form !== 'call' && form !== 'apply'))
-    return [{ callee, operands }, ...callbacks]
+  if (!isMember(callee) || (form !== 'call' && form !== 'apply')) return [{ callee, operands }, ...callbacks]
   return [{ callee: callee.object, ...(form === 'call' && { operands: operands.slice(1) }) }, ...callbacks]
 }

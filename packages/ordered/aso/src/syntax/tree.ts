@@ -1,6 +1,6 @@
 // Reads Babel's syntax trees, for the bundler, the compilers and the linter. The console runs the linter, so nothing here needs Node.js.
 import { parse } from '@babel/parser'
-import type { Function as FunctionNode, Node } from '@babel/types'
+import type { Function as FunctionNode, MemberExpression, Node, OptionalMemberExpression } from '@babel/types'
 
 /** The syntax tree of JavaScript, such as what esbuild has written. Faults in it are for the sandbox to report. */
 export function parseOutput(code: string): Node {
@@ -22,6 +22,11 @@ export function keyOf(member: {
 export function fieldOf(node: Node): string | undefined {
   if (node.type !== 'MemberExpression' || node.object.type !== 'ThisExpression') return undefined
   return keyOf({ key: node.property, computed: node.computed })
+}
+
+/** Whether this is `a.b` or `a?.b`, also with a computed name. */
+export function isMember(node: Node): node is MemberExpression | OptionalMemberExpression {
+  return node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
 }
 
 /** `b` for `a.b`. Empty for anything else. */
