@@ -1,22 +1,46 @@
 // The fast encoder and decoder give the same result as the general ones, or none.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
 import * as fc from 'fast-check'
 import { VALUE_DEPTH } from '../src/limits.ts'
 import { decodeFast, encodeFast } from '../src/values/fast-value.ts'
 import { decodeValue, encodeValue } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
-/** While one value is being encoded, another one is left to the general encoder. */
-function general(value: unknown): Uint8Array {
-  let bytes: Uint8Array = new Uint8Array()
-  encodeFast({
-    get within() {
-      bytes = encodeValue([value]).subarray(1)
-      return null
-    }
-  })
-  return new Uint8Array(bytes)
+function bigNumber(tag: number, magnitude: bigint): Token[] {
+  const hex = magnitude.toString(16)
+  const bytes = Uint8Array.fromHex(hex.length % 2 === 0 ? hex : `0${hex}`)
+  return [new Token(Type.tag, tag), new Token(Type.bytes, bytes)]
+}
+
+const tokensOf = (value: unknown): ReturnType<typeof objectToTokens> => objectToTokens(value, CBORG)
+
+/** Makes cborg write the forms that value.ts describes. */
+const CBORG: EncodeOptions = {
+  ignoreUndefinedProperties: true,
+  mapSorter: () => 0,
+  typeEncoders: {
+    number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, -0)] : null),
+    bigint: (value: bigint) => (value >= 0n ? bigNumber(2, value) : bigNumber(3, -1n - value)),
+    Date: (date: Date) => [new Token(Type.tag, 1), tokensOf(date.getTime() / 1000)],
+    Set: (set: Set<unknown>) => [new Token(Type.tag, 258), tokensOf([...set])],
+    Map: (map: Map<unknown, unknown>) => [
+      new Token(Type.tag, 259),
+      new Token(Type.map, map.size),
+      [...map].flat().map(tokensOf)
+    ]
+  }
+}
+
+/** Whether the value has a subnormal half float other than a power of two, for which cborg takes fewer bytes. */
+function hasSubnormalHalf(value: unknown): boolean {
+  if (typeof value === 'number') {
+    const units = Math.abs(value) * 2 ** 24
+    return Number.isInteger(units) && units < 1024 && (units & (units - 1)) !== 0
+  }
+  if (value instanceof Map || value instanceof Set) return [...value].some(hasSubnormalHalf)
+  return typeof value === 'object' && value !== null && Object.values(value).some(hasSubnormalHalf)
 }
 
 /** Only the general decoder reads an array of indefinite length. */
@@ -50,16 +74,39 @@ const { small } = fc.letrec<{ small: unknown }>((tie) => ({
 }))
 
 describe('the fast encoder and decoder', () => {
-  it('encode values like the general encoder', async () => {
+  it('encode values like cborg', async () => {
     await fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
         const bytes = encodeFast(value)
-        if (bytes === undefined) return assert.throws(() => general(value), { code: 'VALUE_INVALID' })
-        assert.deepEqual(bytes, general(value))
+        if (bytes === undefined) return assert.throws(() => encodeValue(value), { message: /__proto__/ })
+        fc.pre(!hasSubnormalHalf(value))
+        assert.deepEqual(bytes, new Uint8Array(encode(value, CBORG)))
         assert.equal(bytes.buffer.byteLength, bytes.length)
       }),
       { seed: 31, numRuns: 3_000 }
     )
+  })
+
+  it('encode a value whose getter encodes another one, even an invalid one', () => {
+    const value = {
+      before: 'x'.repeat(100),
+      get within() {
+        assert.throws(() => encodeValue([1, Symbol()]), { code: 'VALUE_INVALID' })
+        return encodeValue({ inner: 3 * 2 ** -24 })
+      },
+      after: 1
+    }
+    assert.deepEqual(encodeValue(value), encodeValue({ ...value }))
+  })
+
+  it('refuse a value that is invalid only at its first reading', () => {
+    const readings = [1, Symbol()]
+    const value = {
+      get changing() {
+        return readings.pop() ?? 1
+      }
+    }
+    assert.throws(() => encodeValue(value), { code: 'VALUE_INVALID', message: /has changed/ })
   })
 
   it('decode values like the general decoder', async () => {

@@ -26,8 +26,7 @@ describe('encodeValue and decodeValue', () => {
     assert.deepStrictEqual(decodeValue(encodeValue([-0, 0, { a: -0 }])), [-0, 0, { a: -0 }])
   })
 
-  it('the smallest half floats keep the bytes that released nodes write', () => {
-    // Within a set, so that the general encoder writes them.
+  it('the smallest half floats keep the bytes that stored checksums cover', () => {
     const bytes = encodeValue(new Set([2 ** -24, 3 * 2 ** -24]))
     assert.equal(Buffer.from(bytes).toString('hex'), 'd9010282f90001fa34400000')
   })
@@ -163,7 +162,7 @@ describe('values: the size', () => {
     for (const read of [decodeValue, decodeBoxed]) assert.ok(read(encode(text)) === text)
   })
 
-  it('bytes of any length are encoded as the general encoder does, and read again', () => {
+  it('bytes of any length are encoded as cborg does, and read again', () => {
     for (const length of [0, 23, 24, 255, 256, 65_535, 65_536, 1_048_576]) {
       const value = new Uint8Array(length).fill(length)
       const bytes = encodeValue(value, 'the value', PLAIN_VALUE_BYTES)

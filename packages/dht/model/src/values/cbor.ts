@@ -18,7 +18,10 @@ export function timeAt(seconds: number): number {
 
 const FLOAT = new DataView(new ArrayBuffer(4))
 
-/** A single float other than NaN as a half float, or undefined if that cannot hold it. Of the subnormal ones, the general encoder writes only powers of two. */
+/**
+ * A single float other than NaN as a half float, or undefined if that cannot hold it. Of the subnormal ones,
+ * only powers of two are written this way, and stored checksums depend on that.
+ */
 export function halfBits(single: number): number | undefined {
   FLOAT.setFloat32(0, single)
   const bits = FLOAT.getInt32(0)

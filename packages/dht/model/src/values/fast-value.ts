@@ -1,9 +1,9 @@
-// A fast encoder and decoder for valid values. An object with two properties takes 0.2 µs each way; the general encoder needs 2.6 µs for it,
-// and the general decoder 0.8 µs. A value may have a million parts, and the node serves nobody else meanwhile, so little is allocated here
-// but the result.
+// The encoder of values, and a fast decoder (CBOR, RFC 8949). An object with two properties takes 0.2 µs each
+// way, whereas cborg needs 2.6 µs to encode it and 0.8 µs to decode it. A value may have a million parts, and
+// the node serves nobody else meanwhile, so little is allocated here but the result.
 //
-// The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
-// write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
+// Stored checksums and receipts cover the encoded bytes, so those must never change. value.ts explains what
+// is wrong with an invalid value, and decodes the forms of CBOR that nodes do not write.
 
 import { VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, halfBits, halfFloat, MAJOR, SIMPLE, timeAt } from './cbor.ts'
@@ -17,31 +17,29 @@ const FLOAT = new DataView(new ArrayBuffer(8))
 /** A CBOR head with an argument below this takes at most five bytes; other heads take nine. */
 const TWO_TO_32 = 2 ** 32
 
-// A value is written into `target` first, which is SCRATCH until it outgrows that. If a getter of the value encodes another one, the other
-// one is left to the general encoder.
+// A value is written into `target` first, which is SCRATCH until it outgrows that.
 const SCRATCH = new Uint8Array(16_384)
 let target = SCRATCH
 let writeAt = 0
-let isWriting = false
 
-/** Undefined if the general encoder has to do it. */
+/** Undefined if the value is invalid. */
 export function encodeFast(value: unknown): Uint8Array | undefined {
-  if (value instanceof Uint8Array) return encodeBytes(value)
-  if (isWriting) return undefined
-  isWriting = true
+  if (value instanceof Uint8Array && value.length < TWO_TO_32) return encodeBytes(value)
+  // A getter of a value may encode another one, which must leave the first one's bytes alone.
+  const outerTarget = target
+  const outerAt = writeAt
+  if (writeAt > 0) target = new Uint8Array()
   writeAt = 0
   try {
-    if (!write(value, 0)) return undefined
-    return target.slice(0, writeAt)
+    return write(value, 0) ? target.slice(0, writeAt) : undefined
   } finally {
-    isWriting = false
-    target = SCRATCH
+    target = outerTarget
+    writeAt = outerAt
   }
 }
 
-function encodeBytes(value: Uint8Array): Uint8Array | undefined {
+function encodeBytes(value: Uint8Array): Uint8Array {
   const { length } = value
-  if (length >= TWO_TO_32) return undefined
   const head = length < 24 ? 1 : length < 0x100 ? 2 : length < 0x10000 ? 3 : 5
   const bytes = new Uint8Array(head + length)
   bytes[0] = (MAJOR.bytes << 5) | (head === 1 ? length : head === 2 ? 24 : head === 3 ? 25 : 26)
@@ -50,7 +48,7 @@ function encodeBytes(value: Uint8Array): Uint8Array | undefined {
   return bytes
 }
 
-// Each of these functions returns whether the value was written. If not, it is invalid or unusual.
+// Each of these functions returns whether the value was written. If not, it is invalid.
 function write(value: unknown, level: number): boolean {
   switch (typeof value) {
     case 'string':

@@ -6,7 +6,7 @@
 //   258    a Set, as an array in its order
 //   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
 
-import { decode, type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
+import { decode, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, timeAt } from './cbor.ts'
@@ -30,7 +30,7 @@ export type EncodedValue = Uint8Array
  * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes more than `max` bytes
  */
 export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTES): EncodedValue {
-  return withinSize(encodeFast(value) ?? encodeAny(value, what), what, max)
+  return withinSize(encodeFast(value) ?? refuse(value, what), what, max)
 }
 
 /** @throws ModelError VALUE_TOO_LARGE */
@@ -113,9 +113,9 @@ export function timeOfDate(value: unknown): number | undefined {
   return value instanceof Date ? value.getTime() : undefined
 }
 
-function encodeAny(value: unknown, what: string): EncodedValue {
+function refuse(value: unknown, what: string): never {
   check(value, what, 0)
-  return encode(value, ENCODING)
+  throw invalid(what, 'has changed while it was being encoded')
 }
 
 function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string): Value {
@@ -171,28 +171,6 @@ function check(value: unknown, path: string, depth: number): void {
   }
 }
 
-const ENCODING: EncodeOptions = {
-  ignoreUndefinedProperties: true,
-  // Keys keep the order in which they were written, as JSON does.
-  mapSorter: () => 0,
-  typeEncoders: {
-    // Without this the encoder would write -0 as the integer 0.
-    number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, -0)] : null),
-    bigint: (value: bigint) => (value >= 0n ? bigNumber(2, value) : bigNumber(3, -1n - value)),
-    Date: (date: Date) => [new Token(Type.tag, CBOR_TAG.date), tokensOf(date.getTime() / 1000)],
-    Set: (set: Set<Value>) => [new Token(Type.tag, CBOR_TAG.set), tokensOf(contentOf(set))],
-    Map: (map: Map<Value, Value>) => [
-      new Token(Type.tag, CBOR_TAG.map),
-      new Token(Type.map, map.size),
-      (contentOf(map) as Value[][]).flat().map(tokensOf)
-    ]
-  }
-}
-
-function tokensOf(value: unknown): ReturnType<typeof objectToTokens> {
-  return objectToTokens(value, ENCODING)
-}
-
 const decodingWith = (build: CollectionBuilder) => ({
   allowUndefined: false,
   rejectDuplicateMapKeys: true,
@@ -225,12 +203,6 @@ function distinct(key: Value): Value {
 function withoutRepeats(collection: Value | undefined): Value {
   if (collection === undefined) throw new Error('a Map or a Set repeats a key')
   return collection
-}
-
-function bigNumber(tag: number, magnitude: bigint): Token[] {
-  const hex = magnitude.toString(16)
-  const bytes = Uint8Array.from(Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex'))
-  return [new Token(Type.tag, tag), new Token(Type.bytes, bytes)]
 }
 
 /** The bytes, copied if they are part of a larger buffer, such as a message or Node's pool. A cache would otherwise keep all of that alive. */
