@@ -1,22 +1,3 @@
-// The queue in front of a node that is short of CPU. It decides when each request starts, and which are refused. The gateway and the simulator drive it.
-//
-// The backlog is the number of requests that have arrived and were not served. Only a backlog that keeps growing shows overload: that of a burst
-// shrinks, and that of a fixed number of clients stays level, however long they wait.
-//
-//   the backlog has grown for   state        requests start                                  refused
-//   ─────────────────────────   ──────────   ─────────────────────────────────────────────   ────────────────────────────────
-//   less than SURGE_MS          steady       at once, or the oldest first if some wait       none
-//   SURGE_MS                    surging      as the window allows, the newest first          none
-//   OVERLOAD_MS                 overloaded   the same                                        those that have waited STALE_MS
-//
-// Clients that wait, such as an import, gain nothing from a refusal. So until one has given up or been turned away, overload begins only at PATIENT_MS.
-//
-// Starting the newest first keeps most answers quick, where the oldest first would make all of them late (Maurer, "Fail at Scale", 2015). Sources take
-// turns, and the requests of one connection keep their order.
-//
-// The window (request-window.ts) limits the running requests. It does not hold back those that wait for a disk or a distant node: admission control
-// (request-path/src/request/admission.ts) limits those.
-import { getOrInsert } from './collections/get-or-insert.ts'
 import { RequestWindow } from './request-window.ts'
 import type { Millis } from './time.ts'
 
@@ -105,7 +86,7 @@ export class RequestQueue {
   }
 
   add(request: QueuedRequest, now: Millis): void {
-    getOrInsert(this.#bySource, request.source, () => []).push({ request, since: now })
+    this.#bySource.getOrInsertComputed(request.source, () => []).push({ request, since: now })
     this.#waiting++
     this.#queuedAt = now
     if (!Number.isFinite(this.window)) this.#window.size = FEW_REQUESTS

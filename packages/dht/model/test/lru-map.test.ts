@@ -57,3 +57,11 @@ it('counts an entry that is set again only once', () => {
   map.set('c', 4)
   assert.deepEqual([...map.values()], [3, 4])
 })
+
+it('getOrInsertComputed computes a value once, and counts as a use', () => {
+  const map = new LruMap<string, string>(2)
+  for (const key of ['a', 'b']) map.getOrInsertComputed(key, (name) => name.toUpperCase())
+  assert.equal(map.getOrInsertComputed('a', assert.fail), 'A')
+  map.getOrInsertComputed('c', () => 'C')
+  assert.deepEqual(map.values(), ['A', 'C'])
+})

@@ -11,7 +11,6 @@ import {
   demandedOwner,
   type Failure,
   following,
-  getOrInsert,
   holderOf,
   isOrdered,
   type Key,
@@ -62,7 +61,7 @@ export class Owners {
     if (ownership === undefined || !code?.handlers.includes(OWNED_MARK)) return false
     const { key, signedAt, terms, signature } = ownership
     const text = ownerText(objectKey, code.hash, signedAt, terms)
-    return getOrInsert(this.#verdicts, JSON.stringify([key, signature, text]), () => {
+    return this.#verdicts.getOrInsertComputed(JSON.stringify([key, signature, text]), () => {
       try {
         return this.#isSigned?.(key, text, signature) === true
       } catch {

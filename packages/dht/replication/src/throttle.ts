@@ -5,7 +5,6 @@ import {
   type Deadline,
   earliest,
   type Failure,
-  getOrInsert,
   type Message,
   type MessageId,
   type Millis,
@@ -292,7 +291,8 @@ export class BackgroundQueue {
       const ended = this.#throttle.beginCopy(bytesHeldBy(message))
       if (ended === undefined && now < this.#servedAt + MAX_INTERVAL_MS) return
       this.#queue.shift()
-      if (ended !== undefined) getOrInsert(this.#served, nameOf(from, message.id), () => []).push(ended)
+      if (ended !== undefined)
+        this.#served.getOrInsertComputed(nameOf(from, message.id), () => []).push(ended)
       this.#servedAt = now
       this.#init.serve(from, message)
     }

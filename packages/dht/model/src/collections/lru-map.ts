@@ -34,6 +34,14 @@ export class LruMap<K, V> {
     return entry.value
   }
 
+  /** As `Map#getOrInsertComputed`. */
+  getOrInsertComputed(key: K, compute: (key: K) => V): V {
+    if (this.#entries.has(key)) return this.get(key) as V
+    const value = compute(key)
+    this.set(key, value)
+    return value
+  }
+
   /** Like `get`, but does not count as a use. */
   peek(key: K): V | undefined {
     return this.#entries.get(key)?.value

@@ -1,6 +1,3 @@
-// The types that an author gives to the fields of an object with `crdt.counter()` and its relatives (docs/build/objects/crdt.md), and the values that
-// each type takes. The sandbox reports the declaration (sandbox/src/guest/crdt), and every version of the object stores it (stored.ts).
-import { getOrInsert } from '../collections/get-or-insert.ts'
 import { ModelError } from '../errors.ts'
 import type { Failure } from '../failure.ts'
 import { boxedCollection, contentOf, type Value } from '../values/collections.ts'
@@ -138,8 +135,7 @@ export function converted(declaration: Declaration, value: Part): Part {
 export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes: number): void {
   const weights = new Map<Declaration, number>()
   const weightOf = (record: RecordDeclaration): number =>
-    getOrInsert(
-      weights,
+    weights.getOrInsertComputed(
       record,
       () => encodeValue(initialOf(record), 'the initial values', Infinity).length + countFields(record)
     )

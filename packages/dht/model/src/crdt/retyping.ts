@@ -1,5 +1,3 @@
-// Carries the writes of a state over to the declaration of new code, so that a deploy does not hide them from a merge with a concurrent version.
-import { getOrInsert } from '../collections/get-or-insert.ts'
 import type { Value } from '../values/value.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { type Declaration, idOf, type Part, type RecordDeclaration, typeOfEntry } from './declaration.ts'
@@ -60,7 +58,7 @@ function nodeAt(root: TreeNode, path: readonly string[]): TreeNode | undefined {
 function place(root: TreeNode, path: readonly string[], moved: TreeNode | undefined): void {
   const node = path.reduce((parent, name) => {
     parent.entries ??= new Map()
-    return getOrInsert(parent.entries, idOf(name), () => newNode(name))
+    return parent.entries.getOrInsertComputed(idOf(name), () => newNode(name))
   }, root)
   Object.assign(node, moved, { key: node.key })
 }

@@ -1,16 +1,3 @@
-// Which writes a state has seen: the causal context of its fields. A write is named by its line and its stamp.
-//
-//   stamp    the time of the write in milliseconds, raised if necessary to exceed every stamp that the state has
-//   line     a run of writes by one actor (../record/version.ts), each of which has seen those before it. So one stamp says how much of it a state has seen
-//   period   the lines of one database, until it leaves the object alone for RESTING_MS
-//
-// Each start of a node begins a new line, so old lines have to be forgotten. They go into an archive, a line that stands for all of them:
-//
-//   the archive of a period    takes all but the period's latest RECENT_LINES
-//   the archive of everybody   takes the periods that have ended GRACE_MS ago, if there are many
-//
-// A merge is exact unless one side has a write that the other side's archive covers, but has never seen. docs/build/objects/crdt.md says when that can be.
-import { getOrInsert } from '../collections/get-or-insert.ts'
 import { type Actor, databaseOf } from '../record/version.ts'
 import type { Millis } from '../time.ts'
 
@@ -110,7 +97,7 @@ export class Writers {
   /** Takes a new line as it is, because writes refer to it. */
   adopt(line: Line): void {
     if (isGlobalArchive(line)) this.#everybody = line
-    else getOrInsert(this.#periods, periodOf(line), () => []).push(line)
+    else this.#periods.getOrInsertComputed(periodOf(line), () => []).push(line)
   }
 
   #learn(given: Line): void {
@@ -193,6 +180,6 @@ export class Writers {
     }
     const holders = new Map<Line, Line[]>()
     return ({ line, at }) =>
-      getOrInsert(holders, line, () => holdersOf(line)).some(({ from, to }) => from <= at && at <= to)
+      holders.getOrInsertComputed(line, () => holdersOf(line)).some(({ from, to }) => from <= at && at <= to)
   }
 }

@@ -10,7 +10,7 @@ import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { getOrInsert, LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
+import { LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { peerAddressText, withinLimit } from '../addresses.ts'
@@ -174,7 +174,7 @@ export class Datagrams {
   get #terms(): ClusterTerms {
     const { name, secretOptional } = this.#init.cluster
     const { id, keys } = this.#init.credentials()
-    const derived = keys.map((key) => getOrInsert(datagramKeys, key, () => datagramKeyOf(key)))
+    const derived = keys.map((key) => datagramKeys.getOrInsertComputed(key, () => datagramKeyOf(key)))
     // Releases before 0.9.0 use the secret's key itself. Their questions are answered, and this node asks as they do while one is connected.
     const known = this.#earlierReleases.size > 0 ? [...keys, ...derived] : [...derived, ...keys]
     const psks = keys.length === 0 || secretOptional ? [...known, NO_SECRET] : known

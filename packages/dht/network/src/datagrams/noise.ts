@@ -6,7 +6,6 @@
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519, so a peer id is all that an asker needs.
 import { createHmac, createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
-import { getOrInsert } from '@halley/model'
 import { invert, mod } from '@noble/curves/abstract/modular.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
 import { channelCrypto, jwkOf, sharedSecret } from '../libp2p/ciphers.ts'
@@ -63,7 +62,7 @@ interface State {
 const mixedKeys = new WeakMap<Uint8Array, ReturnType<typeof channelCrypto.getHKDF>>()
 
 function begin({ prologue, psk, staticKey }: Terms): State {
-  const [ck, mixed] = getOrInsert(mixedKeys, psk, () => channelCrypto.getHKDF(PROTOCOL, psk))
+  const [ck, mixed] = mixedKeys.getOrInsertComputed(psk, () => channelCrypto.getHKDF(PROTOCOL, psk))
   return { ck, h: [prologue, staticKey, mixed].reduce(mixHash, PROTOCOL) }
 }
 

@@ -1,13 +1,3 @@
-// Keeps a silent connection for the streams of the embedding program, while the node itself continues without it.
-//
-// Halley gives up a connection after a few silent seconds, because its requests can fail over, and a new connection recovers sooner than
-// TCP's backoff. A program's stream cannot move to another connection. So a connection that carries one is stalled instead of closed:
-//
-//   1. To the node it is gone: its own streams there end, the peer is reported as lost, and a dial opens another connection.
-//   2. It is back when it answers a ping, and is closed when it has been silent for STALL_MS more (heartbeats.ts).
-//
-// A relay cannot see what its connections carry, so it keeps them all.
-import { getOrInsert } from '@halley/model'
 import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/interface'
 import { HALLEY_PROTOCOLS, isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
 import { hasUnconfirmedWrites, withUnconfirmedWrites } from './unconfirmed.ts'
@@ -31,7 +21,7 @@ export function isLive(connection: Connection): boolean {
 
 /** Calls the listener when the connection stalls, and when it is back. */
 export function onStall(connection: Connection, listener: (isStalled: boolean) => void): void {
-  getOrInsert(listeners, connection, () => []).push(listener)
+  listeners.getOrInsertComputed(connection, () => []).push(listener)
 }
 
 export function setStalled(connection: Connection, isNowStalled: boolean): void {
@@ -90,7 +80,7 @@ export function avoidingStalled(host: Pick<Libp2p, 'getConnections'>, open: Libp
     const best = live.find(({ direct }) => direct) ?? live.find(({ limits }) => isPeerId(target) && !limits)
     if (best !== undefined) return best
     const key = names.some((name) => name.includes('/p2p-circuit')) ? `${peer} by a relay` : `${peer}`
-    return getOrInsert(dials, key, () =>
+    return dials.getOrInsertComputed(key, () =>
       open(target, { ...options, force: true }).finally(() => dials.delete(key))
     )
   }

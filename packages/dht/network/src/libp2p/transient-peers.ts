@@ -2,7 +2,7 @@
 //
 // A transient peer has entered the store only through a connection or a dial. It ceases to be one when the embedding program gives it a tag, metadata
 // or an address, or dials it for a protocol of its own. When transient peers take too much memory, the oldest that are not connected are deleted.
-import { getOrInsert, LruMap } from '@halley/model'
+import { LruMap } from '@halley/model'
 import type { Libp2p, Peer, PeerData, PeerId, PeerStore, PeerUpdate } from '@libp2p/interface'
 import { isOwnProtocol } from '../protocol.ts'
 import { parsedPeerId } from './dial.ts'
@@ -20,7 +20,7 @@ const unverifiedWrites = new WeakMap<PeerStore, Set<{ readonly peer: PeerId }>>(
 
 /** The methods by which Halley stores what peers say. An address that arrives otherwise is the program's. */
 export function forUnverifiedAddresses(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'patch'> {
-  const writes = getOrInsert(unverifiedWrites, peerStore, () => new Set())
+  const writes = unverifiedWrites.getOrInsertComputed(peerStore, () => new Set())
   const noting = (method: 'merge' | 'patch') => (peer: PeerId, data: PeerData) => {
     const write = { peer }
     writes.add(write)

@@ -2,7 +2,6 @@
 // the system and of relays, and it leaves its connection when both ends have closed it. The answer to a ping confirms all that preceded the ping.
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { getOrInsert } from '@halley/model'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
 import { byTimeline } from './muxer.ts'
@@ -27,7 +26,7 @@ const writesOn = new WeakMap<Connection, Writes>()
 const answered = new WeakSet<Stream>()
 
 function writesOf(connection: Connection): Writes {
-  return getOrInsert(writesOn, connection, () => ({
+  return writesOn.getOrInsertComputed(connection, () => ({
     made: 0,
     unconfirmed: new Map(),
     pinged: undefined,

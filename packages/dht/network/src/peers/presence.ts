@@ -14,7 +14,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { KnownPeer, Roster } from '@halley/membership'
-import { getOrInsert, showDuration } from '@halley/model'
+import { showDuration } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -582,7 +582,7 @@ export class Presence {
     const id = connection.remotePeer.toString()
     if (this.#identified.has(id)) return
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const waiting = getOrInsert(this.#awaitingIdentify, id, () => new Set()).add(resolve)
+    const waiting = this.#awaitingIdentify.getOrInsertComputed(id, () => new Set()).add(resolve)
     const gone = () => reject(new Error('the connection closed before the peer told its protocols'))
     const late = () => reject(options.signal?.reason)
     connection.addEventListener('close', gone)

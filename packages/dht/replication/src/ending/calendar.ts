@@ -2,7 +2,7 @@
 //
 // The key space is divided into 65,536 cells. For each cell the calendar has the earliest time at which one of its copies is due. That takes at most
 // 3 MB, however many keys there are. A copy that changes leaves its former time behind, which only causes a needless look at its cell.
-import { type Bits64, getOrInsert, type IndexMark, type Millis, type Region, regionOf } from '@halley/model'
+import { type Bits64, type IndexMark, type Millis, type Region, regionOf } from '@halley/model'
 import { shrinkDelayMs } from './endings.ts'
 
 const CELL_BITS = 16
@@ -39,7 +39,7 @@ export class Calendar {
   add(position: Bits64, times: Times): void {
     const due = Math.floor(this.dueAt(times) / 1_000)
     if (due === Number.POSITIVE_INFINITY) return
-    const cells = getOrInsert(this.#due, times.n, () => new Map())
+    const cells = this.#due.getOrInsertComputed(times.n, () => new Map())
     const cell = regionOf(position.high >>> (32 - CELL_BITS), CELL_BITS)
     cells.set(cell, Math.min(cells.get(cell) ?? due, due))
   }

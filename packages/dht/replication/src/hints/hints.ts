@@ -5,7 +5,7 @@
 // The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
 //
 // A copy that was refused is set aside, and sent again only after the others. So copies that a home will not take hold up no others.
-import { getOrInsert, type Key, type Millis, type NodeId } from '@halley/model'
+import type { Key, Millis, NodeId } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 
 /** One attempt to hand a copy over. */
@@ -50,13 +50,13 @@ export class Hints {
 
   /** A copy is kept for `home`. Returns true if the hint is new. */
   add(home: NodeId, key: Key, now: Millis): boolean {
-    const keys = getOrInsert(this.#waiting, home, () => new Map())
+    const keys = this.#waiting.getOrInsertComputed(home, () => new Map())
     const isNew = !keys.has(key)
     if (isNew) {
       this.#size++
       keys.set(key, now)
     }
-    getOrInsert(this.#ready, home, () => new Set()).add(key)
+    this.#ready.getOrInsertComputed(home, () => new Set()).add(key)
     const sent = this.#sending.get(home)?.get(key)
     if (sent !== undefined) sent.isOutdated = true
     return isNew

@@ -14,7 +14,6 @@ import {
   type ClientResponse,
   contentDigest,
   type Failure,
-  getOrInsert,
   type Key,
   LruMap,
   liveSiblings,
@@ -178,7 +177,9 @@ export class ExtraCopies {
     const done = (answer?: Message): void => {
       if (answer === undefined) return unanswered()
       if (answer.type === 'leased')
-        getOrInsert(this.#holders, key, () => new Map()).set(node, { until, digest: hexOf(answer.digest) })
+        this.#holders
+          .getOrInsertComputed(key, () => new Map())
+          .set(node, { until, digest: hexOf(answer.digest) })
       onAnswer(answer.type === 'failed' ? { node, failure: answer.failure } : { node })
     }
     const bytes = Math.min(RECORD_BYTES, bytesOf(record))

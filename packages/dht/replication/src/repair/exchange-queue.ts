@@ -7,7 +7,6 @@
 // after failed transfers, the peer waits no longer than the cost of the exchange warrants.
 import {
   COMPARED_REGIONS,
-  getOrInsert,
   type Millis,
   type NodeId,
   type Range,
@@ -189,7 +188,7 @@ export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): Exch
   const shared = new Map<NodeId, Region[]>()
   for (const { prefix, bits, homes } of ranges)
     for (const peer of homes)
-      if (peer !== self) getOrInsert(shared, peer, () => []).push(regionOf(prefix, bits))
+      if (peer !== self) shared.getOrInsertComputed(peer, () => []).push(regionOf(prefix, bits))
   const plans: ExchangePlan[] = []
   for (const [peer, regions] of shared) {
     const joined = mergeHalves(regions)

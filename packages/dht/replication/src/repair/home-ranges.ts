@@ -11,7 +11,6 @@ import {
   Deadlines,
   earliest,
   firstWord,
-  getOrInsert,
   inRegion,
   type Key,
   type Millis,
@@ -197,7 +196,7 @@ export class XorRanges implements Ranges {
   }
 
   of(n: number): readonly Range[] {
-    return getOrInsert(this.#ranges, n, () => this.find(n, (homes) => homes.includes(this.#self)))
+    return this.#ranges.getOrInsertComputed(n, () => this.find(n, (homes) => homes.includes(this.#self)))
   }
 
   everywhere(n: number): readonly Range[] {
@@ -213,7 +212,7 @@ export class XorRanges implements Ranges {
   }
 
   outsiderOf(n: number, key: Key): NodeId | undefined {
-    const ranges = getOrInsert(this.#withOutsider, n, () =>
+    const ranges = this.#withOutsider.getOrInsertComputed(n, () =>
       this.of(n).filter(({ outsider }) => outsider !== undefined)
     )
     return ranges.find(({ prefix, bits }) => inRegion(regionOf(prefix, bits), positionOf(key)))?.outsider

@@ -13,7 +13,6 @@ import {
   digestOf,
   endOfLife,
   firstExpiry,
-  getOrInsert,
   type IndexEntry,
   type IndexMark,
   isEmptyRecord,
@@ -92,7 +91,7 @@ export class Trees {
 
   /** The tree of the copies with N = `n`. */
   tree(n: number): HashTree {
-    return getOrInsert(this.#trees, n, () => new HashTree())
+    return this.#trees.getOrInsertComputed(n, () => new HashTree())
   }
 
   /** False if this node is sure to have no durable copy of the key, because it has none in the key's smallest region. */

@@ -2,7 +2,7 @@
 // requests are the first for their key at their origin, and each would read a quorum only to be declined.
 //
 // After STREAK declines in a row, only one request in SAMPLE_EVERY tries, until one succeeds. A wrong prediction does not change a request's result.
-import { type ClientResponse, getOrInsert, HEDGE_DECLINED, type NodeId } from '@halley/model'
+import { type ClientResponse, HEDGE_DECLINED, type NodeId } from '@halley/model'
 import { declinedTrait, type Trait } from './key-traits.ts'
 import type { Progress } from './plan.ts'
 
@@ -44,6 +44,9 @@ export class DeclineStreaks {
 
   #streakOf({ request, list }: Progress): Streak {
     const role = list.slice(0, this.#n).includes(this.#self) ? 'home' : 'other'
-    return getOrInsert(this.#streaks[role], declinedTrait(request), () => ({ declines: 0, predictions: 0 }))
+    return this.#streaks[role].getOrInsertComputed(declinedTrait(request), () => ({
+      declines: 0,
+      predictions: 0
+    }))
   }
 }

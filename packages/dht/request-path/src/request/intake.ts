@@ -14,7 +14,6 @@ import {
   type ClientResponse,
   Counts,
   type Failure,
-  getOrInsert,
   type Key,
   type Millis,
   sourceOf,
@@ -64,7 +63,10 @@ export class Intake {
   /** @param waitMs how long the client would wait for a later reply */
   request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
     const { options, proofs, groupOf, now } = this.#init
-    const admission = getOrInsert(this.#admissions, groupOf(request.key), () => new Admission(options, 1))
+    const admission = this.#admissions.getOrInsertComputed(
+      groupOf(request.key),
+      () => new Admission(options, 1)
+    )
     this.#unanswered.set(id, admission)
     const caller = proofs.prove(request, claimed)
     if ('code' in caller) return this.#answer(id, { ok: false, failure: caller })

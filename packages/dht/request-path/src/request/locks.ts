@@ -13,7 +13,6 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
-  getOrInsert,
   type Key,
   LruMap,
   type Message,
@@ -238,7 +237,7 @@ export class Locks {
   #allowanceOf(node: NodeId, list: readonly NodeId[]): TokenBucket | undefined {
     const { options, isDown, now } = this.#init
     if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown)) return undefined
-    return getOrInsert(this.#allowances, node, () => new TokenBucket(WAITING, now()))
+    return this.#allowances.getOrInsertComputed(node, () => new TokenBucket(WAITING, now()))
   }
 
   // ── this node's locks ──

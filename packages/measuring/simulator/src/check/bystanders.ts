@@ -7,7 +7,6 @@
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
 import { type Dot, decodeValue, type Key, type ObjectRecord, type Sibling } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { hasOlderPeers, type Plan } from '../plan/plan.ts'
 import { programOf, REHEARSED, TICKING } from '../world/programs.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
@@ -43,7 +42,7 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
   // A vector that was pruned no longer knows the put, and the messages of release 0.3.0 do not tell a tick from a write.
   if (forgetsWithin(EVER_MS, plan) || hasOlderPeers(plan)) return () => false
   const puts = new Map<string, Dot>()
-  const writes = new DefaultMap<Key, { dot: Dot; seen: ObjectRecord['context'] }[]>(() => [])
+  const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context'] }[]>()
   for (const operation of operations) {
     const [{ request }, success] = [operation, successOf(operation)]
     if (request.op !== 'put' && request.op !== 'delete') continue
@@ -51,18 +50,19 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     if (success === undefined || dot === undefined) continue
     puts.set(`${request.key} ${tagOf(request)}`, dot)
     const seen = request.context ?? (request.op === 'delete' ? success.context : {})
-    writes.of(request.key).push({ dot, seen })
+    writes.getOrInsert(request.key, []).push({ dot, seen })
   }
   // A put that two coordinators have carried out has a second version, which its client does not know.
-  const times = new DefaultMap<string, Set<number>>(() => new Set())
+  const times = new Map<string, Set<number>>()
   for (const { key, record } of stores)
     for (const version of record.siblings)
       if (TICKING.has(programOf(version.code?.source ?? '')) && stateOf(version).ticks === undefined)
-        times.of(`${key} ${stateOf(version).tag}`).add(version.writtenAt)
+        times.getOrInsertComputed(`${key} ${stateOf(version).tag}`, () => new Set()).add(version.writtenAt)
   return (key: Key, tag: string, { context }: ObjectRecord): boolean => {
     const put = puts.get(`${key} ${tag}`)
-    if (put === undefined || times.of(`${key} ${tag}`).size > 1) return false
-    return writes.of(key).some(({ dot, seen }) => knows(seen, put) && knows(context, dot))
+    if (put === undefined || times.getOrInsertComputed(`${key} ${tag}`, () => new Set()).size > 1)
+      return false
+    return writes.getOrInsert(key, []).some(({ dot, seen }) => knows(seen, put) && knows(context, dot))
   }
 }
 

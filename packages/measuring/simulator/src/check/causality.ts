@@ -5,7 +5,6 @@
 // pruned while a copy outside the key's homes still has that version.
 
 import type { Dot, Key, VersionVector } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { plainKeysOf } from '../plan/plan.ts'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
 import { forgetsWithin, knows, mayResurrect, nameOf } from './versions.ts'
@@ -19,14 +18,14 @@ interface Write {
 export const causality: Checker = ({ operations, stores }, plan) => {
   if (mayResurrect(plan)) return []
   const plainKeys = plainKeysOf(plan)
-  const writes = new DefaultMap<Key, Write[]>(() => [])
+  const writes = new Map<Key, Write[]>()
   for (const operation of operations) {
     const { request, call } = operation
     if (request.op !== 'put' || request.context === undefined || !plainKeys.has(request.key)) continue
     const success = successOf(operation)
     if (success?.op !== 'put') continue
     const { key, context } = request
-    for (const dot of success.dots) writes.of(key).push({ call, dot, context })
+    for (const dot of success.dots) writes.getOrInsert(key, []).push({ call, dot, context })
   }
   const violations = new Map<string, Violation>()
   const seen = new WeakSet()
@@ -40,7 +39,7 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   for (const stored of stores) {
     if (seen.has(stored.record)) continue
     seen.add(stored.record)
-    for (const { call, dot, context } of writes.of(stored.key)) {
+    for (const { call, dot, context } of writes.getOrInsert(stored.key, [])) {
       if (!knows(stored.record.context, dot)) continue
       const again = stored.record.siblings.find((sibling) => knows(context, sibling.dot))
       if (again === undefined || wasPruned(stored, dot, again.dot)) continue

@@ -4,7 +4,6 @@
 // A run ends with a healing phase, in which all faults are over and clients are idle. Then every key is read.
 
 import type { Key, NodeId, ObjectRecord, Sibling } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING, MERGING } from '../world/programs.ts'
 import { showRecord } from '../world/trace-text.ts'
@@ -50,7 +49,7 @@ export const healing: Checker = (story, plan) => {
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.
     if (live.some((node) => damages.has(`${node} ${key}`))) return []
-    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(disks.of(key).get(node), plan, now)
+    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(disks.get(key)?.get(node), plan, now)
     const homes = homesOf(story, plan, key)
     const check = 'healing'
     const shown = differences(homes, copyAt)
@@ -68,13 +67,14 @@ export const healing: Checker = (story, plan) => {
 const SWEEP_MS = 10_000
 
 /** The copies on all disks at the end of the healing phase, by key and node. */
-function disksWhenHealed({ only }: Story): DefaultMap<Key, Map<NodeId, ObjectRecord>> {
-  const disks = new DefaultMap<Key, Map<NodeId, ObjectRecord>>(() => new Map())
+function disksWhenHealed({ only }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
+  const disks = new Map<Key, Map<NodeId, ObjectRecord>>()
   for (const event of only('phase', 'stored')) {
     if (event.type === 'phase' && event.name === 'reading') break
     if (event.type !== 'stored') continue
-    if (event.forgotten === true) disks.of(event.key).delete(event.node)
-    else if (event.record !== undefined) disks.of(event.key).set(event.node, event.record)
+    if (event.forgotten === true) disks.get(event.key)?.delete(event.node)
+    else if (event.record !== undefined)
+      disks.getOrInsertComputed(event.key, () => new Map()).set(event.node, event.record)
   }
   return disks
 }
@@ -90,7 +90,7 @@ export const merged: Checker = (story, plan) => {
     // Only homes merge without a read, and one with a wrong clock runs no handler.
     if (homes.every((node) => story.clocks.mayBeWrong(node, story.healedAt))) return []
     return homes.flatMap((node) => {
-      const siblings = disks.of(key).get(node)?.siblings ?? []
+      const siblings = disks.get(key)?.get(node)?.siblings ?? []
       const states = countValues(siblings.filter(({ code }) => code !== undefined))
       if (states < 2) return []
       const message = `${node} still holds ${states} versions of ${key}, which merges itself`

@@ -15,7 +15,6 @@ import {
   type ObjectRecord,
   type VersionVector
 } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
 import type { Checker } from './story.ts'
@@ -26,21 +25,21 @@ type Disks = Map<NodeId, VersionVector>
 export const fresh: Checker = function* (story, plan) {
   const { only, byCall } = story
   const absences = new Absences(story, plan)
-  const disks = new DefaultMap<Key, Disks>(() => new Map())
+  const disks = new Map<Key, Disks>()
   /** For each get in flight, the writes that the replicas covered when it began. */
   const before = new Map<number, Disks>()
   /** The latest record on each disk, by `node key`. */
   const latest = new Map<string, ObjectRecord>()
   /** The nodes that a node has read, by `reader key`. */
-  const reads = new DefaultMap<string, { readonly at: Millis; readonly from: NodeId }[]>(() => [])
+  const reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
   for (const event of only('stored', 'damaged', 'asked', 'sent', 'answered')) {
     if (event.type === 'stored' || event.type === 'damaged') {
       if (event.type === 'stored' && event.record === undefined && event.forgotten !== true) continue
       if (event.type === 'stored' && event.record !== undefined)
         latest.set(`${event.node} ${event.key}`, event.record)
-      const former = disks.of(event.key).get(event.node) ?? EMPTY_VECTOR
+      const former = disks.get(event.key)?.get(event.node) ?? EMPTY_VECTOR
       const now = event.type === 'damaged' ? EMPTY_VECTOR : (event.record?.context ?? EMPTY_VECTOR)
-      disks.of(event.key).set(event.node, now)
+      disks.getOrInsertComputed(event.key, () => new Map()).set(event.node, now)
       // A copy that is dropped, replaced or damaged during the get does not count. Its versions may be at homes that cannot be reached.
       if (event.type === 'damaged' || event.forgotten === true || !knowsAll(now, former))
         for (const [call, atStart] of before)
@@ -49,10 +48,10 @@ export const fresh: Checker = function* (story, plan) {
       if (event.request.op === 'get') before.set(event.call, new Map(disks.get(event.request.key)))
     } else if (event.type === 'sent') {
       const { node, to, message, at } = event
-      if (message.type === 'read') reads.of(`${node} ${message.key}`).push({ at, from: to })
+      if (message.type === 'read') reads.getOrInsert(`${node} ${message.key}`, []).push({ at, from: to })
       // The receiver of a request reads the versions that its sender has sent along.
       if (message.type === 'request' && message.knows !== undefined)
-        reads.of(`${to} ${message.request.key}`).push({ at, from: node })
+        reads.getOrInsert(`${to} ${message.request.key}`, []).push({ at, from: node })
     } else if (event.type === 'answered') {
       const operation = byCall.get(event.call)
       const { response } = event
@@ -67,7 +66,7 @@ export const fresh: Checker = function* (story, plan) {
       if (response.op !== 'get' || known === undefined || operation.isRetry) continue
       const { key } = request
       const during = [response.coordinator, operation.node]
-        .flatMap((reader) => reads.of(`${reader} ${key}`))
+        .flatMap((reader) => reads.getOrInsert(`${reader} ${key}`, []))
         .filter(({ at }) => at >= operation.askedAt)
       const replicas = new Set([response.coordinator, ...during.map(({ from }) => from)])
       const r = leastR(plan, key)

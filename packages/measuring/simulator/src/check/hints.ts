@@ -18,7 +18,6 @@ import {
   type ObjectRecord,
   type VersionVector
 } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { EventOf, TraceEvent } from '../world/trace.ts'
@@ -35,18 +34,18 @@ class HintTracker {
   readonly #story: Story
   readonly #plan: Plan
   /** The latest record on each disk, by `node key`. */
-  readonly #disks = new DefaultMap<string, ObjectRecord>(() => EMPTY_RECORD)
+  readonly #disks = new Map<string, ObjectRecord>()
   /** For each hint, the copy that the node held when it last wrote the hint. */
   readonly #keptCopies = new Map<string, ObjectRecord>()
   /** The entries that some disk has pruned from a key's vector. An outdated copy may bring one back with a lower counter. */
-  readonly #pruned = new DefaultMap<Key, Set<Actor>>(() => new Set())
+  readonly #pruned = new Map<Key, Set<Actor>>()
   readonly #clocks = new Map<NodeId, ClockOptions>()
   /** All hints that were ever on a disk, as `node key home`. */
   readonly #everHinted = new Set<string>()
   /** Hints that a node was asked to keep, by `node sender message`. */
   readonly #requestedHints = new Map<string, string>()
   /** All preference lists that a node has found for a key, by `node key`. */
-  readonly #lists = new DefaultMap<string, Set<readonly NodeId[]>>(() => new Set())
+  readonly #lists = new Map<string, Set<readonly NodeId[]>>()
   /** In a ring: the members that each node has heard of. */
   readonly #members = new Map<NodeId, ReadonlyMap<NodeId, Member>>()
   readonly #rings = new Map<NodeId, Ring>()
@@ -62,7 +61,8 @@ class HintTracker {
     if (event.type === 'stored') return this.#stored(event)
     if (event.type === 'sent') return this.#sent(event)
     if (event.type === 'started' || event.type === 'clock') this.#clocks.set(node, event.clock)
-    else if (event.type === 'located') this.#lists.of(`${node} ${event.key}`).add(event.list)
+    else if (event.type === 'located')
+      this.#lists.getOrInsertComputed(`${node} ${event.key}`, () => new Set()).add(event.list)
     else if (event.type === 'members') this.#heard(node, event.members)
     else if (event.type === 'received') this.#received(event)
     return []
@@ -74,7 +74,8 @@ class HintTracker {
     const hasChanged = ring.make(members.filter(({ status }) => status === 'joined'))
     if (!hasChanged && this.#rings.has(node)) return
     this.#rings.set(node, ring)
-    for (const { key } of this.#plan.keys) this.#lists.of(`${node} ${key}`).add(ring.list(key))
+    for (const { key } of this.#plan.keys)
+      this.#lists.getOrInsertComputed(`${node} ${key}`, () => new Set()).add(ring.list(key))
   }
 
   #received({ node, from, message }: EventOf<'received'>): void {
@@ -95,7 +96,7 @@ class HintTracker {
     if (message.type === 'write' && message.hint !== undefined) {
       // The sender may only name a home from one of the preference lists that it has found.
       const { key, hint, record } = message
-      const lists = [...this.#lists.of(`${node} ${key}`)]
+      const lists = [...this.#lists.getOrInsertComputed(`${node} ${key}`, () => new Set())]
       const n = Math.max(quorumOf(this.#plan, key).n, this.#nOf(key, record))
       if (lists.length > 0 && !lists.some((list) => list.slice(0, n).includes(hint)))
         yield `${node} has ${key} kept for ${hint}, which is not one of its homes`
@@ -116,18 +117,19 @@ class HintTracker {
       yield `${node} drops its hint of ${key} for ${home}, which does not have the copy`
     }
     if (record !== undefined) {
-      this.#notePruned(key, this.#disks.of(name).context, record.context)
+      this.#notePruned(key, this.#disks.getOrInsert(name, EMPTY_RECORD).context, record.context)
       this.#disks.set(name, record)
     }
     for (const home of added) {
       this.#everHinted.add(`${name} ${home}`)
-      this.#keptCopies.set(`${name} ${home}`, this.#disks.of(name))
+      this.#keptCopies.set(`${name} ${home}`, this.#disks.getOrInsert(name, EMPTY_RECORD))
     }
   }
 
   #notePruned(key: Key, before: VersionVector, after: VersionVector): void {
     if (!forgetsWithin(EVER_MS, this.#plan)) return
-    for (const actor in before) if (after[actor] === undefined) this.#pruned.of(key).add(actor)
+    for (const actor in before)
+      if (after[actor] === undefined) this.#pruned.getOrInsertComputed(key, () => new Set()).add(actor)
   }
 
   // A copy that is older than the grace time is not delivered. The homes are asked first what they know about it, because they may have
@@ -138,17 +140,17 @@ class HintTracker {
     const now = Math.max(...[AHEAD, this.#clocks.get(node) ?? AHEAD].map((clock) => readingOf(clock, at)))
     const isOld = ({ siblings }: ObjectRecord): boolean =>
       siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
-    return isOld(kept) || isOld(this.#disks.of(`${node} ${key}`))
+    return isOld(kept) || isOld(this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD))
   }
 
   #isWhereItBelongs(node: NodeId, key: Key, home: NodeId, vector: VersionVector, at: Millis): boolean {
-    const held = this.#disks.of(`${node} ${key}`)
+    const held = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
     // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be delivered.
     const { context } = unlessPurgeable(held, this.#plan, this.#story.clocks.latest(at))
     if (knowsAll({}, context)) return true
     if (this.#story.damages.has(`${node} ${key}`) || this.#has(home, key, vector)) return true
     const n = this.#nOf(key, held)
-    return [...this.#lists.of(`${node} ${key}`)].some((list) => {
+    return [...this.#lists.getOrInsertComputed(`${node} ${key}`, () => new Set())].some((list) => {
       const homes = list.slice(0, n)
       return !homes.includes(home) && homes.every((other) => other === node || this.#has(other, key, vector))
     })
@@ -163,8 +165,9 @@ class HintTracker {
   /** Whether the node's disk covers the vector. A damaged copy is excused, and so are entries that this run may have pruned (`remembered`). */
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
     if (this.#story.damages.has(`${node} ${key}`)) return true
-    const { context } = this.#disks.of(`${node} ${key}`)
-    const hasReturned = (actor: Actor): boolean => actor in context && this.#pruned.of(key).has(actor)
+    const { context } = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
+    const hasReturned = (actor: Actor): boolean =>
+      actor in context && this.#pruned.getOrInsertComputed(key, () => new Set()).has(actor)
     const expected = Object.entries(remembered(vector, context, this.#plan))
     return knowsAll(context, Object.fromEntries(expected.filter(([actor]) => !hasReturned(actor))))
   }

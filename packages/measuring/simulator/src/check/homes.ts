@@ -2,7 +2,7 @@
 // the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
 
 import { Ring } from '@halley/cores'
-import { getOrInsert, type Key, type NodeId } from '@halley/model'
+import type { Key, NodeId } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { Story } from './story.ts'
@@ -27,7 +27,7 @@ const rings = new WeakMap<Story, Ring>()
 
 /** The ring as the first live node knows it. The check `ring` makes sure that all live nodes know the same one. */
 function ringOf(story: Story, plan: Plan): Ring {
-  return getOrInsert(rings, story, () => {
+  return rings.getOrInsertComputed(story, () => {
     const [first = ''] = story.live
     const ring = new Ring(first, plan.world.node.partitions)
     ring.make((story.members.get(first) ?? []).filter(({ status }) => status === 'joined'))

@@ -3,7 +3,6 @@
 // The check `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
 
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Story } from './story.ts'
@@ -53,7 +52,7 @@ class GrantedLeases {
   readonly #leaseMs: Millis
   /** Requests for leases, by `receiver sender message`. */
   readonly #asked = new Map<string, LeaseRequest>()
-  readonly #leases = new DefaultMap<NodeId, Map<Key, Lease>>(() => new Map())
+  readonly #leases = new Map<NodeId, Map<Key, Lease>>()
   /** Copies that will be purged because the object was deleted or expires, by `node key`. A lease does not keep those. */
   readonly #ending = new Set<string>()
 
@@ -62,7 +61,7 @@ class GrantedLeases {
   }
 
   of(node: NodeId, key: Key): Lease | undefined {
-    return this.#leases.of(node).get(key)
+    return this.#leases.get(node)?.get(key)
   }
 
   note(event: TraceEvent): void {
@@ -94,7 +93,9 @@ class GrantedLeases {
 
   #grant(node: NodeId, { key, leaseMs, keepUntil: promised }: LeaseRequest, at: Millis): void {
     const keepUntil = this.#ending.has(`${node} ${key}`) ? 0 : promised
-    this.#leases.of(node).set(key, { keepUntil, endsBy: at + 1.1 * leaseMs })
+    this.#leases
+      .getOrInsertComputed(node, () => new Map())
+      .set(key, { keepUntil, endsBy: at + 1.1 * leaseMs })
   }
 }
 

@@ -13,7 +13,6 @@
 // just as it would if the object had lowered its N (dht/replication/src/repair/vouching.ts).
 
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import { Absences, WITNESSES } from './sleepers.ts'
@@ -25,14 +24,14 @@ export const leftovers: Checker = function* (story, plan) {
   /** By `node key`: the copy on each disk, the last copy that was purged there, and the preference lists that the node has found. */
   const disks = new Map<string, ObjectRecord>()
   const purged = new Map<string, ObjectRecord>()
-  const lists = new DefaultMap<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>(() => [])
-  const recordsEver = new DefaultMap<Key, ObjectRecord[]>(() => [])
+  const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
+  const recordsEver = new Map<Key, ObjectRecord[]>()
   const { graceMs, isOpenNetwork, quorum } = plan.world.node
   const absences = new Absences(story, plan)
   const isKnownToAny = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
     homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
   const wasSuperseded = (key: Key, dot: Dot): boolean =>
-    recordsEver.of(key).some((record) => supersedes(record, dot))
+    recordsEver.getOrInsert(key, []).some((record) => supersedes(record, dot))
   const isOldAndSuperseded = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
     siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
     siblings.every(({ dot }) => wasSuperseded(key, dot))
@@ -52,21 +51,21 @@ export const leftovers: Checker = function* (story, plan) {
     return record !== undefined && siblings.every(({ dot }) => supersedes(record, dot))
   }
   for (const event of only('located', 'stored')) {
-    if (event.type === 'located') lists.of(`${event.node} ${event.key}`).push(event)
+    if (event.type === 'located') lists.getOrInsert(`${event.node} ${event.key}`, []).push(event)
     if (event.type !== 'stored') continue
     const { node, key, record, at, askedAt } = event
     const name = `${node} ${key}`
     const held = disks.get(name)
     if (record !== undefined) {
       disks.set(name, record)
-      recordsEver.of(key).push(record)
+      recordsEver.getOrInsert(key, []).push(record)
     }
     if (event.forgotten !== true) continue
     disks.delete(name)
     const before = unlessPurgeable(held, plan, story.clocks.latest(at))
     if (held !== undefined && before !== held) purged.set(name, held)
     // The homes are those that the node knew of when it began to drop the copy.
-    const known = lists.of(name).findLast((located) => located.at <= askedAt)?.list ?? []
+    const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
     // The tombstone of a key that had no object has the nodes' N, whatever the puts of the plan ask for.
     const { n } = held?.siblings.every((version) => version.quorum === undefined)
       ? quorum

@@ -5,7 +5,6 @@
 
 import { isGossip } from '@halley/cores'
 import type { Key, NodeId } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { showMember } from '../world/trace-text.ts'
 import type { Checker, Story, Violation } from './story.ts'
 
@@ -56,10 +55,10 @@ function* askedAfterLeaving({ only, members }: Story): Iterable<Violation> {
 
 /** Copies that a node still held when it left. */
 function* heldAfterLeaving({ only }: Story): Iterable<Violation> {
-  const disks = new DefaultMap<NodeId, Set<Key>>(() => new Set())
+  const disks = new Map<NodeId, Set<Key>>()
   for (const event of only('stored', 'left')) {
     const { node, at } = event
-    const keys = disks.of(node)
+    const keys = disks.getOrInsertComputed(node, () => new Set())
     if (event.type === 'stored' && event.forgotten === true) keys.delete(event.key)
     else if (event.type === 'stored' && event.record !== undefined) keys.add(event.key)
     else if (event.type === 'left' && keys.size > 0)

@@ -18,7 +18,6 @@ import {
   type OwnerMark,
   type Sibling
 } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { hasSmallQuotas, isRoomy, quorumOf } from '../plan/plan.ts'
 import { type Copy, NO_COPY } from '../world/disk.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -38,26 +37,27 @@ const ALL: OwnerMark = -1
 export const room: Checker = function* ({ only, authors }, plan) {
   if (!hasSmallQuotas(plan)) return
   const options = plan.world.node
-  const disks = new DefaultMap<NodeId, DiskUsage>(() => new DiskUsage())
+  const disks = new Map<NodeId, DiskUsage>()
   /** All records that any disk ever held, by key. */
-  const records = new DefaultMap<string, ObjectRecord[]>(() => [])
+  const records = new Map<string, ObjectRecord[]>()
   /** Versions that their author has stored, or failed to store. The latter may come back from nodes that received them. */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their authors. */
-  const sent = new DefaultMap<string, Set<string>>(() => new Set())
+  const sent = new Map<string, Set<string>>()
   for (const event of only('started', 'clock', 'paused', 'sent', 'unstored', 'stored', 'phase')) {
     if (event.type === 'phase' && event.name === 'room') break
     const { node, at } = event
-    const usage = disks.of(node)
+    const usage = disks.getOrInsertComputed(node, () => new DiskUsage())
     if (event.type === 'started' || event.type === 'clock') usage.begin(at)
     if (event.type === 'paused') usage.begin(at + event.ms)
     if (event.type === 'sent' && event.message.type === 'write') {
       const { key, record } = event.message
-      const names = sent.of(`${node} ${key}`)
+      const names = sent.getOrInsertComputed(`${node} ${key}`, () => new Set())
       for (const { dot } of record.siblings)
         if (authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
     }
-    if (event.type === 'unstored') for (const name of sent.of(`${node} ${event.key}`)) seen.add(name)
+    if (event.type === 'unstored')
+      for (const name of sent.getOrInsertComputed(`${node} ${event.key}`, () => new Set())) seen.add(name)
     if (event.type !== 'stored') continue
     const { key, record } = event
     const madeHere = (record?.siblings ?? []).filter(({ dot }) => {
@@ -66,7 +66,7 @@ export const room: Checker = function* ({ only, authors }, plan) {
     })
     for (const { dot } of madeHere) seen.add(nameOf(key, dot))
     const change = usage.store(event)
-    const ever = records.of(key)
+    const ever = records.getOrInsert(key, [])
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
     // A store with versions that this node has not made comes from another coordinator. Local state never does.

@@ -1,15 +1,7 @@
 // A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
 // cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy
 // if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
-import {
-  clientTimeOf,
-  type Dot,
-  getOrInsert,
-  type Key,
-  type Millis,
-  type NodeId,
-  type ObjectRecord
-} from '@halley/model'
+import { clientTimeOf, type Dot, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import type { EventOf } from '../world/trace.ts'
@@ -110,7 +102,7 @@ export function wasKeptForAll(
   const hinted = new Map<NodeId, Set<NodeId>>()
   for (const event of only('stored')) {
     if (event.key !== key || !sleepers.has(event.node)) continue
-    const kept = getOrInsert(hinted, event.node, () => new Set())
+    const kept = hinted.getOrInsertComputed(event.node, () => new Set())
     for (const home of event.hints) kept.add(home)
     for (const home of event.unhints) kept.delete(home)
     if (homes.every((home) => home === event.node || kept.has(home))) return true

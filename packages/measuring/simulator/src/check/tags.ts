@@ -6,7 +6,6 @@ import {
   type Dot,
   decodeValue,
   type EncodedValue,
-  getOrInsert,
   type Key,
   type Millis,
   type NodeId,
@@ -15,7 +14,6 @@ import {
   type Value,
   type VersionVector
 } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { type Operation, type Story, successOf } from './story.ts'
 import { knows, nameOf } from './versions.ts'
 
@@ -23,7 +21,7 @@ const known = new WeakMap<EncodedValue, readonly string[]>()
 
 /** The tags in a state or a reply. */
 export function tagsIn(encoded: EncodedValue): readonly string[] {
-  return getOrInsert(known, encoded, () =>
+  return known.getOrInsertComputed(encoded, () =>
     encoded.length === 0 ? [] : tagsOf(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))
   )
 }
@@ -50,11 +48,11 @@ export class TagHistory {
   /** Tags that a disk holds at the end, as `key tag`. */
   readonly #held = new Set<string>()
   /** The dots (ids) of the versions that ever contained the tag. */
-  readonly #dots = new DefaultMap<string, Map<string, Dot>>(() => new Map())
+  readonly #dots = new Map<string, Map<string, Dot>>()
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
-  readonly #tombstones = new DefaultMap<Key, VersionVector[]>(() => [])
+  readonly #tombstones = new Map<Key, VersionVector[]>()
   readonly #only: Story['only']
 
   constructor({ only, operations, stores, held }: Story) {
@@ -82,7 +80,7 @@ export class TagHistory {
 
   /** The dots of the versions that ever contained the tag. Several coordinators may have carried out the same put. */
   dotsOf(key: Key, tag: string): Dot[] {
-    return [...this.#dots.of(`${key} ${tag}`).values()]
+    return [...this.#dots.getOrInsertComputed(`${key} ${tag}`, () => new Map()).values()]
   }
 
   hadSeen(client: string, key: Key, tag: string, at: Millis): boolean {
@@ -91,7 +89,7 @@ export class TagHistory {
 
   /** The context of the first record with a tombstone that covers this write. */
   burialOf(key: Key, dot: Dot): VersionVector | undefined {
-    return this.#tombstones.of(key).find((vector) => knows(vector, dot))
+    return this.#tombstones.get(key)?.find((vector) => knows(vector, dot))
   }
 
   /** When the last disk that held the tag gave it up: Infinity if one still holds it, and undefined if none ever did. */
@@ -127,8 +125,9 @@ export class TagHistory {
 
   #noteRecord(key: Key, { context, siblings }: ObjectRecord): void {
     for (const { dot, kind, state } of siblings) {
-      if (kind === 'tombstone') this.#tombstones.of(key).push(context)
-      for (const tag of tagsIn(state)) this.#dots.of(`${key} ${tag}`).set(nameOf(key, dot), dot)
+      if (kind === 'tombstone') this.#tombstones.getOrInsert(key, []).push(context)
+      for (const tag of tagsIn(state))
+        this.#dots.getOrInsertComputed(`${key} ${tag}`, () => new Map()).set(nameOf(key, dot), dot)
     }
   }
 }

@@ -14,7 +14,6 @@ import {
   createPrng,
   decodeEntries,
   EMPTY_RECORD,
-  getOrInsert,
   isOwned,
   join,
   type Key,
@@ -59,7 +58,7 @@ function liar(node: NodeLike, { self, boot }: NodeInit, lies: readonly Lie[]): N
       const { from, message } = input
       const { key } = message
       peers.add(from)
-      if (message.type === 'write') getOrInsert(received, key, () => []).push(message.record)
+      if (message.type === 'write') received.getOrInsertComputed(key, () => []).push(message.record)
       const answer = answerTo(message, key)
       const effects = answer === undefined ? node.step(input, now, wall) : [send(from, answer)]
       if (!prng.chance(0.5) || plants++ >= PLANTS) return effects

@@ -4,7 +4,6 @@
 // All nodes have the same capacity (room), but some are responsible for more keys than others. Objects are put until they would fill one
 // and a half times the room of all nodes.
 import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { largeWorld, type Results } from './large-world.ts'
 
 export const FILLING_DEFAULTS = {
@@ -27,7 +26,7 @@ const BATCH_MS: Millis = 1_000
 
 export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFAULTS): Results {
   const storageBytes = room * BYTES
-  const held = new DefaultMap<NodeId, Map<string, number>>(() => new Map())
+  const held = new Map<NodeId, Map<string, number>>()
   const { world, prng, live, populate } = largeWorld({
     seed,
     reach: 'near',
@@ -35,7 +34,7 @@ export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFA
     listen: (event) => {
       if (event.type !== 'stored' || event.record === undefined) return
       const bytes = bytesByOwner(event.record, null).reduce((sum, holding) => sum + holding.bytes, 0)
-      held.of(event.node).set(event.key, bytes)
+      held.getOrInsertComputed(event.node, () => new Map()).set(event.key, bytes)
     }
   })
   populate(nodes, 1_000)
@@ -56,7 +55,9 @@ export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFA
   }
   /** The share of the room that is used, and the bytes beyond the room of full nodes, as a share of all room. */
   const usage = () => {
-    const stored = live.map((node) => [...held.of(node).values()].reduce((a, b) => a + b, 0))
+    const stored = live.map((node) =>
+      [...held.getOrInsertComputed(node, () => new Map()).values()].reduce((a, b) => a + b, 0)
+    )
     const sum = (bytesOf: (bytes: number) => number) =>
       stored.reduce((all, bytes) => all + bytesOf(bytes), 0) / (nodes * storageBytes)
     return {

@@ -5,7 +5,6 @@
 import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type GroupMessage, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'
-import { DefaultMap } from '../default-map.ts'
 import type { Aim } from '../plan/plan.ts'
 import type { MemberChange } from './margins.ts'
 import type { OrderedWay } from './ways.ts'
@@ -50,13 +49,7 @@ export class Eavesdropper {
   readonly ways = new Set<OrderedWay>()
   /** The changes of members that leaders have sent, once for each message. margins.ts checks them. */
   readonly changes: MemberChange[] = []
-  readonly #histories = new DefaultMap<string, GroupHistory>(() => ({
-    terms: new Map(),
-    committed: new Map(),
-    votes: new Map(),
-    voters: [],
-    newcomers: []
-  }))
+  readonly #histories = new Map<string, GroupHistory>()
   readonly #notice: (moment: Moment) => void
   readonly #rolledBack: readonly NodeId[]
   #at: Millis = 0
@@ -67,6 +60,16 @@ export class Eavesdropper {
     this.#notice = notice
   }
 
+  #historyOf(group: string): GroupHistory {
+    return this.#histories.getOrInsertComputed(group, () => ({
+      terms: new Map(),
+      committed: new Map(),
+      votes: new Map(),
+      voters: [],
+      newcomers: []
+    }))
+  }
+
   hear(from: NodeId, body: Uint8Array, at: Millis): void {
     this.#at = at
     const packet = decodePacket(body)
@@ -75,7 +78,7 @@ export class Eavesdropper {
     for (const message of packet.messages) {
       if (message.type === 'ask' && message.origin !== from) this.ways.add('relay')
       if (message.type === 'raft')
-        this.#raft(this.#histories.of(`${packet.groupSet?.id} ${message.group} ${message.epoch}`), message)
+        this.#raft(this.#historyOf(`${packet.groupSet?.id} ${message.group} ${message.epoch}`), message)
     }
   }
 

@@ -40,7 +40,6 @@ import {
   type Prng,
   sha256
 } from '@halley/model'
-import { DefaultMap } from '../default-map.ts'
 import { Agenda } from './agenda.ts'
 import { withCaches } from './caches.ts'
 import { Clock, type ClockOptions } from './clock.ts'
@@ -599,7 +598,7 @@ function written(id: number, durable: boolean): Input {
 
 /** Clients that nodes have not answered so far. */
 class Calls<Client extends Pick<Caller, 'broken'>> {
-  readonly #open = new DefaultMap<NodeId, Map<number, Client>>(() => new Map())
+  readonly #open = new Map<NodeId, Map<number, Client>>()
   #next: number
 
   constructor(first: number) {
@@ -609,12 +608,12 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
   /** Returns a number that names the request for the whole run. */
   open(node: NodeId, caller: Client): number {
     const id = this.#next++
-    this.#open.of(node).set(id, caller)
+    this.#open.getOrInsertComputed(node, () => new Map()).set(id, caller)
     return id
   }
 
   find(node: NodeId, caller: Client): number | undefined {
-    return [...this.#open.of(node)].find(([, open]) => open === caller)?.[0]
+    return [...this.#open.getOrInsertComputed(node, () => new Map())].find(([, open]) => open === caller)?.[0]
   }
 
   get(node: NodeId, id: number): Client | undefined {

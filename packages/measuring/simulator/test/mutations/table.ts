@@ -1288,8 +1288,8 @@ export const OPEN_NETWORK: readonly Mutation[] = [
     what: 'believes a node that no witness names',
     caughtBy: 'a stranger cannot end a group by announcing a later epoch, even during an election',
     file: 'ordered/order/src/groups/witnesses.ts',
-    find: 'if (!this.#isNamed(group, node)) return false\n    getOrInsert',
-    replace: 'getOrInsert'
+    find: 'if (!this.#isNamed(group, node)) return false\n    this.#believed',
+    replace: 'this.#believed'
   },
   {
     what: 'ends its probation at once',

@@ -9,7 +9,7 @@
 //
 // If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
 // For ten minutes after this node has first learned of the groups, it takes any node for a possible creator (../order.ts).
-import { getOrInsert, LruMap, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
+import { LruMap, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -76,7 +76,7 @@ export class Witnesses {
     }
     if (now() < (this.#believed.get(group)?.get(node) ?? Number.NEGATIVE_INFINITY)) return true
     if (!this.#isNamed(group, node)) return false
-    getOrInsert(this.#believed, group, () => new LruMap(BELIEVED)).set(node, now() + TRANSITION_MS)
+    this.#believed.getOrInsertComputed(group, () => new LruMap(BELIEVED)).set(node, now() + TRANSITION_MS)
     return true
   }
 
@@ -153,7 +153,7 @@ export class Witnesses {
   /** Asks at most once in a heartbeat. */
   #ask(group: number, { witnesses }: Inquiry, node: NodeId): Witness {
     const { options, now, ask } = this.#init
-    const witness = getOrInsert(witnesses, node, () => ({ firstAskedAt: now(), askedAt: -Infinity }))
+    const witness = witnesses.getOrInsertComputed(node, () => ({ firstAskedAt: now(), askedAt: -Infinity }))
     if (now() - witness.askedAt >= options.heartbeatMs) {
       witness.askedAt = now()
       ask(node, group)

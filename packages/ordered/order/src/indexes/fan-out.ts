@@ -2,7 +2,7 @@
 // A group for which that node cannot answer is asked separately, so that the router looks for its leader.
 // If any group does not answer, the question fails. Only a question for the status leaves out the groups that refuse this node.
 // A watch is a long poll that compares stamps. A group's stamp is a number that changes whenever its part of the index does, and 0 stands for unknown.
-import { type Failure, getOrInsert, type NodeId } from '@halley/model'
+import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
   type AnyIndexQuestion,
@@ -88,7 +88,7 @@ export function askAllGroups(
   for (let group = 0; group < count; group++) {
     const leader = router.leaderOf(group)
     if (leader === undefined) ask([group])
-    else getOrInsert(byNode, leader, () => []).push(group)
+    else byNode.getOrInsertComputed(leader, () => []).push(group)
   }
   for (const groups of byNode.values()) ask(groups)
 }

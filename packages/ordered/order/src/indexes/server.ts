@@ -10,7 +10,7 @@
 // A request is routed by its first group, and gets NOT_HERE unless this node serves that one. Other groups that it does not serve are reported as `missed`.
 // A slot is one group's part of an index, and its stamp is the position of the last log entry that may have changed it. A watch is a long poll, which ends
 // when a stamp differs from the one in the request.
-import { type Failure, getOrInsert, type Millis, type NodeId } from '@halley/model'
+import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import type { Service } from '../objects/service.ts'
@@ -179,7 +179,7 @@ export class IndexServer {
       const epoch = this.#init.groups()?.epochOf(group) ?? 0
       for (const { member, node, nonce } of votersOf(leader.members)) {
         const check = { group, epoch, term: leader.term, nonce }
-        if (node !== self) getOrInsert(round.asked, node, () => []).push(check)
+        if (node !== self) round.asked.getOrInsertComputed(node, () => []).push(check)
         else if (this.#holds(check)) agree(round, group, member)
       }
     }
@@ -253,7 +253,7 @@ export class IndexServer {
   #watch(asker: Asker): void {
     const { id } = asker.request.question
     this.#watches.add(asker)
-    getOrInsert(this.#watchesById, id, () => new Set()).add(asker)
+    this.#watchesById.getOrInsertComputed(id, () => new Set()).add(asker)
     if (this.#isOutdated(asker)) this.#endWatch(asker)
   }
 
@@ -290,7 +290,7 @@ const VOTERS = new WeakMap<Members, readonly { member: MemberId; node: NodeId; n
 
 function votersOf(members: Members) {
   const split = (member: MemberId) => ({ member, node: nodeOf(member), nonce: member.slice(0, NONCE_DIGITS) })
-  return getOrInsert(VOTERS, members, () => allVoters(members).map(split))
+  return VOTERS.getOrInsertComputed(members, () => allVoters(members).map(split))
 }
 
 function missedBy({ request, led }: Asker): number[] {

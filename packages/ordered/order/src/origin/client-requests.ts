@@ -6,7 +6,6 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  getOrInsert,
   type Key,
   Numbering,
   sha256
@@ -59,7 +58,7 @@ export class ClientRequests {
   #sessionOf(group: number): Numbering {
     const { secret, boot } = this.#init
     const begin = () => new Numbering(sha256(`${secret} session ${boot} ${group}`).slice(0, 32))
-    return getOrInsert(this.#sessions, group, begin)
+    return this.#sessions.getOrInsertComputed(group, begin)
   }
 
   #withLifetime(attempt: Attempt, request: ClientRequest): Attempt {

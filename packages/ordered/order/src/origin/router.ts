@@ -11,7 +11,6 @@
 // says how many there are. A query is a client's request, or any other question for a leader (../questions.ts).
 import {
   type Failure,
-  getOrInsert,
   type Key,
   type Millis,
   mayTakeEffect,
@@ -508,7 +507,7 @@ export class Router {
 
   #route(group: number): Route {
     const never = Number.NEGATIVE_INFINITY
-    return getOrInsert(this.#routes, group, () => ({
+    return this.#routes.getOrInsertComputed(group, () => ({
       group,
       pending: new TransitMap(),
       epoch: 0,

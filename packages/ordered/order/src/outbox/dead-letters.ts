@@ -4,7 +4,7 @@
 // A letter is stored under its serial, the number of the send in its group, as two keys: a head with its id and its envelope (sender, receiver and so on),
 // and a body with its content and its answer. `wasTold` in the head says that the sender has learnt of the failure, and is not told of it again.
 // The leader keeps only an index in memory. If a method returns changes, the caller has to put them into the next entry of the log.
-import { getOrInsert, type Millis, under } from '@halley/model'
+import { type Millis, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Readable } from '../objects/view.ts'
@@ -143,7 +143,7 @@ export class DeadLetters {
     const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
     const bytes = envelope.bytes + HEAD_BYTES
     const letter = { serial, id, from: envelope.from, kind, queue, failedAt, bytes } as const
-    const own = getOrInsert(this.#queues, queue, () => ({ letters: new Set<Indexed>(), bytes: 0 }))
+    const own = this.#queues.getOrInsertComputed(queue, () => ({ letters: new Set<Indexed>(), bytes: 0 }))
     own.letters.add(letter)
     own.bytes += bytes
     this.#byId.set(letter.id, letter)

@@ -3,7 +3,7 @@
 //
 // Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A tenant gets a slot only while it holds
 // fewer than are free. Of 32 slots, one slow tenant thus takes at most 16, a second one 8, and so on, which leaves slots for the others.
-import { CountMap, getOrInsert, type Millis } from '@halley/model'
+import { CountMap, type Millis } from '@halley/model'
 
 /** Works on the first items of a lane, and deletes those that it is done with. It calls `done` once, with the lane's pause. */
 export type Serve<T> = (items: Set<T>, done: (pauseMs: Millis) => void) => void
@@ -64,7 +64,7 @@ export class Lanes<T> {
   }
 
   #wait(tenant: string, lane: string): void {
-    getOrInsert(this.#ready, tenant, () => new Set()).add(lane)
+    this.#ready.getOrInsertComputed(tenant, () => new Set()).add(lane)
   }
 
   get #free(): number {

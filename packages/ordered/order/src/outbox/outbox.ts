@@ -28,7 +28,6 @@ import {
   EXCHANGE_BYTES,
   encodeValue,
   type Failure,
-  getOrInsert,
   type Key,
   LruMap,
   type Millis,
@@ -343,7 +342,7 @@ export class Outbox {
       if (lane.size === 0) done(0)
       else serve(lane, done)
     }
-    return getOrInsert(this.#pools, name, () => new Lanes(slots, this.#later, serveWaiting))
+    return this.#pools.getOrInsertComputed(name, () => new Lanes(slots, this.#later, serveWaiting))
   }
 
   // ── messages ──

@@ -7,7 +7,6 @@
 import {
   bareKey,
   type Failure,
-  getOrInsert,
   type Key,
   type Millis,
   type OutboxSummary,
@@ -351,8 +350,8 @@ export class Pending {
 
   #enter(entry: Entry): void {
     const [sender, { bytes }] = [senderOf(entry.envelope), entry.envelope]
-    const own = getOrInsert(this.#bySender, sender, emptyBox)
-    const alike = getOrInsert(this.#byTarget, this.#targetOf(entry.envelope), emptyBox)
+    const own = this.#bySender.getOrInsertComputed(sender, emptyBox)
+    const alike = this.#byTarget.getOrInsertComputed(this.#targetOf(entry.envelope), emptyBox)
     this.#serials.add(entry.serial)
     for (const box of [own, alike, this.#all]) {
       box.entries.add(entry)

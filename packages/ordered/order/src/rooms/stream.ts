@@ -3,7 +3,7 @@
 //
 // The last page is kept until a poll acknowledges it, so a lost message loses nothing. A new stream begins after a change of leader, after 4 seconds
 // without a poll, or when 8 MiB of events wait. The gateway then tells its clients that they have missed events.
-import { getOrInsert, type Key, type Millis } from '@halley/model'
+import type { Key, Millis } from '@halley/model'
 import {
   type Cursor,
   LISTEN_MS,
@@ -61,7 +61,7 @@ export class Stream {
   }
 
   change(key: Key, change: PeerChange): void {
-    const room = getOrInsert(this.#peers, key, () => ({ isFirst: false, changes: new Map() }))
+    const room = this.#peers.getOrInsertComputed(key, () => ({ isFirst: false, changes: new Map() }))
     const identity = change.presence && room.changes.get(change.id)?.identity
     room.changes.set(change.id, identity === undefined ? change : { ...change, identity })
   }

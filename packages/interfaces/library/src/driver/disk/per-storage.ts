@@ -1,9 +1,7 @@
-// State that the driver keeps beside a database, such as a cache.
-import { getOrInsert } from '@halley/model'
 import type { Storage } from '@halley/storage'
 
 /** Returns a function that gives each storage its own value, which is created on first use. */
 export function perStorage<T extends object>(create: (storage: Storage) => T): (storage: Storage) => T {
   const all = new WeakMap<Storage, T>()
-  return (storage) => getOrInsert(all, storage, () => create(storage))
+  return (storage) => all.getOrInsertComputed(storage, () => create(storage))
 }

@@ -14,7 +14,6 @@ import type { Effect, Input, Verdict } from '@halley/cores'
 import {
   boxedFromJson,
   codeLimits,
-  getOrInsert,
   ModelError,
   NOT_THE_HANDLERS_FAULT,
   OBJECT_LIMITS,
@@ -173,7 +172,7 @@ class NestedQueue<T> {
   push([name, ...rest]: readonly string[], item: T): void {
     this.size++
     if (name === undefined) return void this.#items.push(item)
-    getOrInsert(this.#branches, name, () => new NestedQueue<T>()).push(rest, item)
+    this.#branches.getOrInsertComputed(name, () => new NestedQueue<T>()).push(rest, item)
   }
 
   shift(): T | undefined {

@@ -1,12 +1,3 @@
-// Decides whom a swarm dials and when, whom it admits, and whom it drops. It has no clock and does no I/O.
-//
-//   1. A node dials random peers until it has half of `maxPeers`. The other half is room for latecomers.
-//   2. The ids form a ring, and a node also dials the next peer on it. So groups that have enough sockets among themselves, as after a partition,
-//      still merge.
-//   3. A full node refuses a peer, unless that becomes one of its two neighbours on the ring. It then drops another.
-//
-// A node that only dials, only accepts or has a single socket cannot link two neighbours, so it is not on the ring.
-import { getOrInsert } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import { OVERDUE_MS } from '../entries.ts'
 import type { TopicPeer } from '../topics.ts'
@@ -150,7 +141,7 @@ export class Peers {
   }
 
   #peer(id: string): Peer {
-    return getOrInsert(this.#peers, id, () => ({
+    return this.#peers.getOrInsertComputed(id, () => ({
       id,
       state: 'idle',
       since: 0,

@@ -2,7 +2,6 @@
 // links and slow them down. When a connection breaks, the messages in flight are lost.
 
 import type { Message, Millis, NodeId, Prng } from '@halley/model'
-import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 import { draw, type Latency } from '../latency.ts'
 import type { Trace } from '../trace.ts'
@@ -54,10 +53,7 @@ export class Links {
   readonly nat: Nat
   readonly #init: LinksInit
   /** By sender and receiver. */
-  readonly #links = new DefaultMap(
-    (from: NodeId) =>
-      new DefaultMap((to: NodeId): Link => ({ pair: this.#pair(from, to), cut: false, last: 0 }))
-  )
+  readonly #links = new Map<NodeId, Map<NodeId, Link>>()
   /** When the line of each node is free again. */
   readonly #freeAt = new Map<NodeId, Millis>()
   /** By what factor a fault slows down the links of a node. */
@@ -110,8 +106,7 @@ export class Links {
     const { latency, between } = this.options
     const delay = Math.max(this.#delays.get(from) ?? 0, this.#delays.get(to) ?? 0)
     const usual =
-      delay +
-      (between?.(from, to) ?? draw(latency, this.#init.prng) * this.#links.of(from).of(to).pair.factor)
+      delay + (between?.(from, to) ?? draw(latency, this.#init.prng) * this.#link(from, to).pair.factor)
     if (this.#slow.size === 0) return usual
     const slowness = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1)
     return Math.min(usual * slowness, usual + SLOWEST_MS)
@@ -135,7 +130,7 @@ export class Links {
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
-    return this.#links.of(from).of(to).cut
+    return this.#link(from, to).cut
   }
 
   /** Whether neither direction is cut. */
@@ -145,14 +140,14 @@ export class Links {
 
   /** From now on, no message passes in this direction. */
   cut(from: NodeId, to: NodeId): void {
-    const link = this.#links.of(from).of(to)
+    const link = this.#link(from, to)
     if (link.cut) return
     link.cut = true
     this.#init.trace.add(from, { type: 'cut', to })
   }
 
   heal(from: NodeId, to: NodeId): void {
-    const link = this.#links.of(from).of(to)
+    const link = this.#link(from, to)
     if (!link.cut) return
     link.cut = false
     this.#init.trace.add(from, { type: 'healed', to })
@@ -160,7 +155,7 @@ export class Links {
 
   /** Breaks the connection. Messages in flight between the two nodes are lost. */
   breakConnection(a: NodeId, b: NodeId): void {
-    this.#links.of(a).of(b).pair.breaks++
+    this.#link(a, b).pair.breaks++
   }
 
   #lossOf(from: NodeId, to: NodeId): number {
@@ -168,7 +163,7 @@ export class Links {
   }
 
   #carry(from: NodeId, to: NodeId, message: Message): void {
-    const link = this.#links.of(from).of(to)
+    const link = this.#link(from, to)
     const { pair } = link
     const { breaks } = pair
     this.#init.agenda.after(this.#delay(from, to, message, link), () => {
@@ -197,6 +192,11 @@ export class Links {
 
   #drop(from: NodeId, to: NodeId, message: Message, why: string): void {
     this.#init.trace.add(to, { type: 'dropped', from, message, why })
+  }
+
+  #link(from: NodeId, to: NodeId): Link {
+    const links = this.#links.getOrInsertComputed(from, () => new Map())
+    return links.getOrInsertComputed(to, () => ({ pair: this.#pair(from, to), cut: false, last: 0 }))
   }
 
   #pair(from: NodeId, to: NodeId): Pair {

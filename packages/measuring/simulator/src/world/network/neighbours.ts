@@ -2,7 +2,6 @@
 // real driver, this happens at intervals, and only if the nodes have changed.
 
 import { type Millis, type NodeId, sha256 } from '@halley/model'
-import { DefaultMap } from '../../default-map.ts'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
 
@@ -11,15 +10,12 @@ const WATCHING_MS: Millis = 1_000
 
 export class Neighbours {
   readonly #overlay: Overlay
-  readonly #neighbours: DefaultMap<NodeId, { id: NodeId; position: Uint8Array; machine: string }>
+  readonly #hosts: ReadonlyMap<NodeId, Host>
+  readonly #neighbours = new Map<NodeId, { id: NodeId; position: Uint8Array; machine: string }>()
 
   constructor(overlay: Overlay, hosts: ReadonlyMap<NodeId, Host>) {
     this.#overlay = overlay
-    this.#neighbours = new DefaultMap((id) => ({
-      id,
-      position: Buffer.from(sha256(id), 'hex'),
-      machine: hosts.get(id)?.address ?? id
-    }))
+    this.#hosts = hosts
   }
 
   /** Tells the node of each change, until it crashes. */
@@ -35,7 +31,11 @@ export class Neighbours {
     const contacts = this.#overlay.contacts(host.id)
     const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
     const neighbours = homes.sort().map((id) => ({
-      ...this.#neighbours.of(id),
+      ...this.#neighbours.getOrInsertComputed(id, () => ({
+        id,
+        position: Buffer.from(sha256(id), 'hex'),
+        machine: this.#hosts.get(id)?.address ?? id
+      })),
       metAs: this.#overlay.metAs(host.id, id),
       isOnlySighted: this.#overlay.hasOnlySighted(host.id, id)
     }))

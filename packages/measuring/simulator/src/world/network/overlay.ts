@@ -14,7 +14,6 @@ import {
   targetOf
 } from '@halley/membership'
 import { type Key, type Millis, memoize, type NodeId, REPLICAS } from '@halley/model'
-import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 
 export interface OverlayOptions {
@@ -70,11 +69,7 @@ const positionOf = memoize(100_000, (name: string) => targetOf(name).position)
 
 export class Overlay {
   readonly #init: OverlayInit
-  readonly #members = new DefaultMap(
-    (self: NodeId): Member => ({
-      roster: new Roster({ self, forgetAfterMs: this.#init.options.forgetAfterMs, positionOf })
-    })
-  )
+  readonly #members = new Map<NodeId, Member>()
   /** While a node joins: the answers that are delivered at once. */
   #answers: (() => void)[] | undefined
 
@@ -82,11 +77,17 @@ export class Overlay {
     this.#init = init
   }
 
+  #member(self: NodeId): Member {
+    return this.#members.getOrInsertComputed(self, () => ({
+      roster: new Roster({ self, forgetAfterMs: this.#init.options.forgetAfterMs, positionOf })
+    }))
+  }
+
   /** The node has started, and joins. @param stores false for a visiting node that will never store */
   start(node: NodeId, stores: boolean): void {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     const whileUp = (ms: Millis, run: () => void): void =>
       void agenda.after(ms, () => member.core === core && run())
     const core: Core = new Core({
@@ -113,7 +114,7 @@ export class Overlay {
   }
 
   stop(node: NodeId): void {
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     member.core = undefined
     for (const peer of member.roster.all()) peer.metAs = undefined
   }
@@ -121,27 +122,27 @@ export class Overlay {
   join(node: NodeId): void {
     const answers: (() => void)[] = []
     this.#answers = answers
-    this.#members.of(node).core?.join()
+    this.#member(node).core?.join()
     for (const deliver of answers) deliver()
     this.#answers = undefined
   }
 
   lookAround(node: NodeId): void {
-    this.#members.of(node).core?.lookAround()
+    this.#member(node).core?.lookAround()
   }
 
   closest(node: NodeId, key: Key, options: ClosestOptions, found: (list: readonly NodeId[]) => void): void {
     const isCached = this.#init.options.refreshMs !== undefined
-    this.#members.of(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
+    this.#member(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
   }
 
   withSilent(node: NodeId, key: Key, list: readonly NodeId[]): NodeId[] | undefined {
-    return this.#members.of(node).core?.withSilent(key, list)
+    return this.#member(node).core?.withSilent(key, list)
   }
 
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     if (this.hasOnlySighted(node, peer)) {
       if (this.isVisitor(peer)) return this.forget(node, peer)
       member.roster.get(peer)!.hasParted = false
@@ -157,7 +158,7 @@ export class Overlay {
   /** `node` failed to reach `peer`. */
   fail(node: NodeId, peer: NodeId): void {
     const { now } = this.#init.agenda
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     const known = member.roster.get(peer)
     // Nothing else redials a node that was never connected.
     if (known?.hasParted) {
@@ -174,22 +175,22 @@ export class Overlay {
     if (refreshMs === undefined) return
     for (const ms of [timeoutMs, timeoutMs + forgetAfterMs])
       this.#init.agenda.after(ms, () => {
-        if (this.#members.of(node).core !== undefined && isStillCut()) this.fail(node, peer)
+        if (this.#member(node).core !== undefined && isStillCut()) this.fail(node, peer)
       })
   }
 
   /** A visiting node enters no roster, and is on none of its own lists. */
   setVisitor(node: NodeId, isVisitor: boolean): void {
-    this.#members.of(node).roster.hasSelf = !isVisitor
+    this.#member(node).roster.hasSelf = !isVisitor
   }
 
   isVisitor(node: NodeId): boolean {
-    return !this.#members.of(node).roster.hasSelf
+    return !this.#member(node).roster.hasSelf
   }
 
   /** `node` no longer counts `peer` among the homes. */
   forget(node: NodeId, peer: NodeId): void {
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     if (member.roster.has(peer) && !this.isVisitor(peer))
       member.roster.silent.set(peer, this.#init.agenda.now)
     member.roster.remove(peer)
@@ -197,30 +198,30 @@ export class Overlay {
   }
 
   metAs(node: NodeId, peer: NodeId): 'empty' | 'late' | undefined {
-    return this.#members.of(node).roster.get(peer)?.metAs
+    return this.#member(node).roster.get(peer)?.metAs
   }
 
   /** How many of the k nearest nodes that the node's last join has heard of have not answered yet. */
   unmet(node: NodeId): number {
-    return this.#members.of(node).core?.unmet ?? 0
+    return this.#member(node).core?.unmet ?? 0
   }
 
   knows(node: NodeId, peer: NodeId): boolean {
-    return this.#members.of(node).roster.has(peer)
+    return this.#member(node).roster.has(peer)
   }
 
   hasOnlySighted(node: NodeId, peer: NodeId): boolean {
-    return this.#members.of(node).roster.get(peer)?.isOnlySighted === true
+    return this.#member(node).roster.get(peer)?.isOnlySighted === true
   }
 
   /** Whether the peer is in the node's roster, and the two have been connected. */
   hasMet(node: NodeId, peer: NodeId): boolean {
-    return this.#members.of(node).roster.get(peer)?.isOnlySighted === false
+    return this.#member(node).roster.get(peer)?.isOnlySighted === false
   }
 
   /** All nodes in the roster of `node`. The same list is returned as long as the roster does not change. */
   contacts(node: NodeId): readonly NodeId[] {
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     member.listed ??= Array.from(member.roster.all(), ({ id }) => id)
     return member.listed
   }
@@ -255,7 +256,7 @@ export class Overlay {
   }
 
   #sight(node: NodeId, peer: NodeId): void {
-    const member = this.#members.of(node)
+    const member = this.#member(node)
     if (!member.roster.sighted(peer, [], this.#init.agenda.now)) return
     member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
     member.listed = undefined

@@ -2,7 +2,6 @@
 // reported only sometimes; otherwise the node has to detect it by timeouts.
 
 import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
-import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
 import { draw, type Latency } from '../latency.ts'
@@ -49,7 +48,7 @@ export interface PresenceInit {
 export class Presence {
   readonly #init: PresenceInit
   /** Connections between nodes of which neither is in the other's table. */
-  readonly #kept = new DefaultMap<NodeId, NodeId[]>(() => [])
+  readonly #kept = new Map<NodeId, NodeId[]>()
 
   constructor(init: PresenceInit) {
     this.#init = init
@@ -111,8 +110,8 @@ export class Presence {
 
   /** The connection stays, although one of its nodes has become a visiting node. */
   keep(a: NodeId, b: NodeId): void {
-    this.#kept.of(a).push(b)
-    this.#kept.of(b).push(a)
+    this.#kept.getOrInsert(a, []).push(b)
+    this.#kept.getOrInsert(b, []).push(a)
   }
 
   /** A link was cut. Either node may be told that the connection is lost. */
@@ -144,7 +143,7 @@ export class Presence {
 
   /** The visiting nodes that are connected to this node. */
   visitorsOf(id: NodeId): NodeId[] {
-    return this.#kept.of(id).filter((peer) => this.#init.overlay.isVisitor(peer))
+    return this.#kept.getOrInsert(id, []).filter((peer) => this.#init.overlay.isVisitor(peer))
   }
 
   /** The nodes that are connected to this one, or were until now. */
@@ -153,7 +152,7 @@ export class Presence {
     if (options.reach !== 'near') return [...hosts.keys()].filter((other) => other !== id)
     const others = new Set([
       ...overlay.contacts(id).filter((other) => overlay.hasMet(id, other)),
-      ...this.#kept.of(id)
+      ...this.#kept.getOrInsert(id, [])
     ])
     for (const { id: other, isUp } of hosts.values()) if (isUp && overlay.hasMet(other, id)) others.add(other)
     return [...others]
